@@ -22,15 +22,15 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'remove-by-local-view',
     breaks: 'F4: a remove undoes every add acknowledged before it, even one that its coordinator missed',
     file: COORDINATOR,
-    find: '      const readValue = (): FoundItem => {',
-    replace: '      if (operation.kind === \'remove\') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n      const readValue = (): FoundItem => {',
+    find: '    const readValue = (): FoundItem => {',
+    replace: '      if (operation.kind === \'remove\') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    const readValue = (): FoundItem => {',
     foundBy: COORDINATOR_SPEC,
   },
   {
     name: 'commit-adds-what-it-holds',
     breaks: 'F5: COMMIT applies exactly the prepared bytes, so every attempt is the same operation',
     file: COORDINATOR,
-    find: '      const delta = decodeRequestDelta(request.delta);\n',
+    find: '    const delta = decodeRequestDelta(request.delta);\n',
     replace:
       '      const prepared = decodeRequestDelta(request.delta);\n      const delta = { ...prepared, supersedes: [...prepared.supersedes, ...this.ports.rows.latestVersions(request, prepared.item).map((held) => held.dot)] };\n',
     foundBy: COORDINATOR_SPEC,

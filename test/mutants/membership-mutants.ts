@@ -89,8 +89,8 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
     name: 'operations-outlive-their-epoch',
     breaks: 'F18: operations start over when the epoch changes',
     file: 'libs/store/src/node/membership/epoch-operations.ts',
-    find: 'for (const beginAnew of [...this.#running]) beginAnew();',
-    replace: 'for (const beginAnew of [...this.#running].slice(0, 0)) beginAnew();',
+    find: 'for (const operation of this.#running.values()) operation.beginAnew();',
+    replace: 'for (const operation of this.#running.values().slice(0, 0)) operation.beginAnew();',
     foundBy: 'libs/store/src/node/membership/cluster-members.spec.ts',
   },
   {

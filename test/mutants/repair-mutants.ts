@@ -126,8 +126,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'repair-misses-removals',
     breaks: 'anti-entropy delivers a missed removal without a read',
     file: 'libs/store/src/node/rows/row-differences.ts',
-    find: '      deltas.push(delta);\n',
-    replace: '      if (delta.version !== null) deltas.push(delta);\n',
+    find: '{ kind: \'deltas\', deltas, isPartial: false }',
+    replace: '{ kind: \'deltas\', deltas: deltas.filter((delta) => delta.version !== null), isPartial: false }',
     foundBy: ANTI_ENTROPY_SPEC,
   },
   {

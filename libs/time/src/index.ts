@@ -1,5 +1,6 @@
 export { backoffMs } from './backoff.js';
 export type { Cancel, Clock } from './clock.js';
+export { type InFlightEntry, InFlightList, InFlightMap } from './in-flight.js';
 export { type LatencyCounts, LatencyHistogram } from './latency-histogram.js';
 export type { Random } from './random.js';
 export { repeat } from './repeat.js';

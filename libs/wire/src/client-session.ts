@@ -6,7 +6,7 @@
  * has not: WIRE_UNREACHABLE. One that was handed to the network may have: WIRE_CONNECTION_LOST.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
-import { afterReading, type Cancel } from '@app/time';
+import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind } from './frame.js';
@@ -41,7 +41,7 @@ export class ClientSession implements LinkOwner {
   #phase: Phase = 'connecting';
   #refusedWith: TriptychError | null = null;
   #lastId = 0;
-  readonly #calls = new Map<number, ClientCall>();
+  readonly #calls = new InFlightMap<number, ClientCall>();
   readonly #cancelConnectTimeout: Cancel;
 
   /** @param peer name of the process that must answer; undefined accepts any process of the cluster */
@@ -142,7 +142,7 @@ export class ClientSession implements LinkOwner {
     this.#phase = 'dead';
     this.#cancelConnectTimeout();
     this.owner.down(this, this.#refusedWith ?? reason);
-    for (const call of [...this.#calls.values()]) call.failed(this.#lossOf(call, reason));
+    for (const call of this.#calls.values()) call.failed(this.#lossOf(call, reason));
   }
 
   #lossOf(call: ClientCall, reason: TriptychError): TriptychError {
@@ -195,6 +195,7 @@ export class ClientSession implements LinkOwner {
 
 export class ClientCall implements Expiring {
   readonly deadlineMs: number;
+  queued: Expiring['queued'];
   #over = false;
   /** Values the peer may still send. */
   #granted: number;

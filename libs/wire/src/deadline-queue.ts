@@ -3,7 +3,7 @@
  * it was the last one; when the timer fires for nothing, it is set again for the earliest deadline left. Setting and cancelling a task of the
  * clock for each call would cost five times as much. The price: a deadline expires up to DEADLINE_TICK_MS late, never early.
  */
-import { afterReading, type Cancel, type Clock } from '@app/time';
+import { afterReading, type Cancel, type Clock, type InFlightEntry, InFlightList } from '@app/time';
 
 export const DEADLINE_TICK_MS = 2;
 /** Timers reach no further (2^31 ms, 24 days): beyond it there is no deadline. */
@@ -12,13 +12,15 @@ export const FURTHEST_DEADLINE_MS = 2_147_483_647;
 export interface Expiring {
   /** Monotonic time, ms; must not change while queued. */
   readonly deadlineMs: number;
+  /** Belongs to the queue. */
+  queued?: InFlightEntry<Expiring> | undefined;
   expire(): void;
 }
 
 const NO_TIMER = Infinity;
 
 export class DeadlineQueue {
-  readonly #entries = new Set<Expiring>();
+  readonly #entries = new InFlightList<Expiring>();
   /** When the timer fires, rounded up to a whole tick, ms. Nothing queued is due earlier. */
   #firesAtMs = NO_TIMER;
   #cancelTimer: Cancel = () => {};
@@ -29,12 +31,12 @@ export class DeadlineQueue {
   /** Calls `expire` once after the deadline, unless the entry is removed before. */
   add(entry: Expiring, nowMs: number): void {
     if (!(entry.deadlineMs - nowMs < FURTHEST_DEADLINE_MS)) return;
-    this.#entries.add(entry);
+    entry.queued = this.#entries.add(entry);
     if (entry.deadlineMs < this.#firesAtMs - DEADLINE_TICK_MS) this.#setTimer(entry.deadlineMs, nowMs);
   }
 
   remove(entry: Expiring): void {
-    if (this.#entries.delete(entry) && this.#isClosing) this.#stopIfEmpty();
+    if (entry.queued !== undefined && this.#entries.remove(entry.queued) && this.#isClosing) this.#stopIfEmpty();
   }
 
   /** From now on no timer outlives the last call. */
@@ -44,7 +46,7 @@ export class DeadlineQueue {
   }
 
   #stopIfEmpty(): void {
-    if (this.#entries.size > 0) return;
+    if (this.#entries.oldest !== undefined) return;
     this.#cancelTimer();
     this.#firesAtMs = NO_TIMER;
   }
@@ -58,7 +60,7 @@ export class DeadlineQueue {
   readonly #fire = (): void => {
     const due: Expiring[] = [];
     let earliestMs = NO_TIMER;
-    for (const entry of this.#entries) {
+    for (const entry of this.#entries.values()) {
       if (entry.deadlineMs <= this.#firesAtMs) due.push(entry);
       else if (entry.deadlineMs < earliestMs) earliestMs = entry.deadlineMs;
     }
@@ -66,7 +68,7 @@ export class DeadlineQueue {
     if (earliestMs < NO_TIMER) this.#setTimer(earliestMs, this.clock.monotonicMs());
     // One that expires may remove others.
     for (const entry of due) {
-      if (!this.#entries.has(entry)) continue;
+      if (!entry.queued!.isListed) continue;
       this.remove(entry);
       entry.expire();
     }

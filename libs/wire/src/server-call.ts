@@ -35,6 +35,7 @@ export interface CallSession {
 
 export class ServerCall implements Observer<unknown>, Demand, Expiring {
   readonly deadlineMs: number;
+  queued: Expiring['queued'];
   #over = false;
   #encode: HandlerEntry['encode'] = asPayload;
   #calls: PatternCalls | null = null;

@@ -4,7 +4,7 @@
  */
 import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
-import { afterReading, type Cancel } from '@app/time';
+import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
 import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusal, refusalOf, type Peer, type WireIdentity } from './handshake.js';
@@ -32,7 +32,7 @@ export class ServerSession implements LinkOwner, CallSession {
   /** The version that the connection speaks, once the handshake is complete. */
   version = OLDEST_WIRE_VERSION;
   #open = false;
-  readonly #calls = new Map<number, ServerCall>();
+  readonly #calls = new InFlightMap<number, ServerCall>();
   readonly #cancelHelloTimeout: Cancel;
   #cancelExpiry: Cancel = () => {};
 
@@ -106,7 +106,7 @@ export class ServerSession implements LinkOwner, CallSession {
   lost(error: TriptychError): void {
     this.#cancelHelloTimeout();
     this.#cancelExpiry();
-    for (const call of [...this.#calls.values()]) call.leave();
+    for (const call of this.#calls.values()) call.leave();
     this.owner.report({ kind: error.code === 'WIRE_HANDSHAKE_REFUSED' ? 'peer-refused' : 'connection-lost', error, peer: this.peer });
     this.owner.over(this);
   }

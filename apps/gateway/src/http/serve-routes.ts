@@ -10,6 +10,7 @@ import { EmptyError, Subscriber } from 'rxjs';
 import type { ZodType } from 'zod';
 import { requestInvalid } from '@app/admin';
 import { assert } from '@app/contracts';
+import { type InFlightEntry, InFlightList } from '@app/time';
 import type { ProblemFilter } from './problem.filter.js';
 import type { Route } from './route.js';
 import type { InputsOf, RouteInputs } from './route-inputs.js';
@@ -63,7 +64,8 @@ function validated(schema: ZodType, value: unknown): unknown {
 class AnswerSubscriber extends Subscriber<unknown> {
   #isAnswered = false;
   #value: unknown;
-  readonly #neighbours: Set<AnswerSubscriber>;
+  readonly #neighbours: InFlightList<AnswerSubscriber>;
+  readonly #entry: InFlightEntry<AnswerSubscriber>;
 
   constructor(
     private readonly request: FastifyRequest,
@@ -72,11 +74,12 @@ class AnswerSubscriber extends Subscriber<unknown> {
     private readonly filter: ProblemFilter,
   ) {
     super();
-    this.#neighbours = subscribersOn(request.raw.socket).add(this);
+    this.#neighbours = subscribersOn(request.raw.socket);
+    this.#entry = this.#neighbours.add(this);
   }
 
   override unsubscribe(): void {
-    this.#neighbours.delete(this);
+    this.#neighbours.remove(this.#entry);
     super.unsubscribe();
   }
 
@@ -117,14 +120,14 @@ class AnswerSubscriber extends Subscriber<unknown> {
  * The requests being answered on a connection; more than one if they are pipelined. One listener per connection is enough, and a pipelined
  * response that waits for its turn would never notice the hang-up itself.
  */
-function subscribersOn(socket: Socket): Set<AnswerSubscriber> {
+function subscribersOn(socket: Socket): InFlightList<AnswerSubscriber> {
   let answering = connections.get(socket);
   if (answering === undefined) {
-    const subscribers = new Set<AnswerSubscriber>();
-    socket.once('close', () => subscribers.forEach((each) => each.unsubscribe()));
+    const subscribers = new InFlightList<AnswerSubscriber>();
+    socket.once('close', () => subscribers.values().forEach((each) => each.unsubscribe()));
     connections.set(socket, (answering = subscribers));
   }
   return answering;
 }
 
-const connections = new WeakMap<Socket, Set<AnswerSubscriber>>();
+const connections = new WeakMap<Socket, InFlightList<AnswerSubscriber>>();

@@ -17,6 +17,7 @@ import { NodeParts, type StoreNodeOptions, type StoreNodeStats } from './node-pa
 import type { ClusterMembers } from './membership/cluster-members.js';
 import { scanRows } from './rows/scan-rows.js';
 import { heldRow } from './rows/held-row.js';
+import type { ClientCall } from './replication/client-call.js';
 import { isFenced } from './replication/peer-calls.js';
 import type { RowStore } from './rows/row-store.js';
 import { UNLIMITED_DEMAND, type Demand } from './rows/row-watch.js';
@@ -43,12 +44,12 @@ export class StoreNode {
     return this.options.view.self;
   }
 
-  list = (request: ListRequest, context: CallContext): Observable<ListReply> => this.#coordinate(() => this.#parts.coordinator.list(request, context));
-  get = (request: GetRequest, context: CallContext): Observable<GetReply> => this.#coordinate(() => this.#parts.coordinator.get(request, context));
-  prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> => this.#coordinate(() => this.#parts.coordinator.prepare(request, context));
-  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> => this.#coordinate(() => this.#parts.coordinator.prepareAll(request, context));
-  commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> => this.#coordinate(() => this.#parts.coordinator.commitAll(request, context), true);
-  commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> => this.#coordinate(() => this.#parts.coordinator.commit(request, context), true);
+  list = (request: ListRequest, context: CallContext): Observable<ListReply> => this.#coordinate((call) => this.#parts.coordinator.list(request, context, call));
+  get = (request: GetRequest, context: CallContext): Observable<GetReply> => this.#coordinate((call) => this.#parts.coordinator.get(request, context, call));
+  prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> => this.#coordinate((call) => this.#parts.coordinator.prepare(request, context, call));
+  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> => this.#coordinate((call) => this.#parts.coordinator.prepareAll(request, context, call));
+  commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> => this.#coordinate((call) => this.#parts.coordinator.commitAll(request, context, call), true);
+  commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> => this.#coordinate((call) => this.#parts.coordinator.commit(request, context, call), true);
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts). Never completes. Errors: WATCH_LIMIT, REQUEST_INVALID; and if another
@@ -124,8 +125,9 @@ export class StoreNode {
     this.#parts.stop();
   }
 
-  #coordinate<T>(begin: () => Observable<T>, isCommit = false): Observable<T> {
-    return this.#parts.operations.run(() => this.#whenKnown(begin), isCommit);
+  #coordinate<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
+    const { operations, witness } = this.#parts;
+    return operations.run<T>((call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)), isCommit);
   }
 
   /** Just after a start, requests wait until the peers have said whether they know this node's disk. */

@@ -2,43 +2,55 @@
  * Restarts the client operations in progress when the epoch changes. An operation counts votes in the replica sets of one epoch, and a vote
  * from another epoch says nothing about those, so none is carried over. A COMMIT is sent again with the same bytes.
  */
-import { Observable, type Subscription } from 'rxjs';
-import { TriptychError } from '@app/contracts';
+import { Observable, type Subscriber, type Unsubscribable } from 'rxjs';
+import { type InFlightEntry, InFlightList } from '@app/time';
+import { ClientCall } from '../replication/client-call.js';
+
+interface Restartable {
+  beginAnew(): void;
+}
 
 export class EpochOperations {
-  readonly #running = new Set<() => void>();
+  readonly #running = new InFlightList<Restartable>();
 
-  run<T>(begin: () => Observable<T>, isCommit = false): Observable<T> {
+  /** Cold. Unsubscribing cancels the call. @param begin called again, with a new call, in each new epoch */
+  run<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
     return new Observable<T>((subscriber) => {
-      let inner: Subscription | undefined; // unset while `begin` answers synchronously
-      let hasBegunAnew = false;
-      const start = (): void => {
-        inner = begin().subscribe({
-          next: (value) => subscriber.next(value),
-          error: (error: unknown) => subscriber.error(isCommit && hasBegunAnew ? uncertain(error) : error),
-          complete: () => subscriber.complete(),
-        });
-      };
-      const beginAnew = (): void => {
-        hasBegunAnew = true;
-        inner?.unsubscribe();
-        start();
-      };
-      this.#running.add(beginAnew);
-      subscriber.add(() => {
-        this.#running.delete(beginAnew);
-        inner?.unsubscribe();
-      });
-      start();
+      const operation = new Operation(this.#running, subscriber, begin, isCommit);
+      subscriber.add(operation);
+      operation.call.attempt(begin);
     });
   }
 
   epochChanged(): void {
-    for (const beginAnew of [...this.#running]) beginAnew();
+    for (const operation of this.#running.values()) operation.beginAnew();
   }
 }
 
-function uncertain(error: unknown): unknown {
-  if (!(error instanceof TriptychError) || error.applied === 'unknown') return error;
-  return new TriptychError('STORE_WRITE_UNCERTAIN', `the membership changed during the write: ${error.message}`, {}, { cause: error });
+class Operation<T> implements Restartable, Unsubscribable {
+  call: ClientCall<T>;
+  readonly #entry: InFlightEntry<Restartable>;
+
+  constructor(
+    private readonly running: InFlightList<Restartable>,
+    private readonly subscriber: Subscriber<T>,
+    private readonly begin: (call: ClientCall<T>) => void,
+    private readonly isCommit: boolean,
+  ) {
+    this.call = new ClientCall(subscriber, false);
+    this.#entry = running.add(this);
+  }
+
+  beginAnew(): void {
+    // Restarting another operation may have ended this one.
+    if (!this.#entry.isListed) return;
+    this.call.cancel();
+    this.call = new ClientCall(this.subscriber, this.isCommit);
+    this.call.attempt(this.begin);
+  }
+
+  unsubscribe(): void {
+    this.running.remove(this.#entry);
+    this.call.cancel();
+  }
 }

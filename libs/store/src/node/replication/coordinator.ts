@@ -6,8 +6,9 @@
  * dot, a forgotten one could surface hours later and undo what happened since (row model, 3b).
  *
  * Only the replicas of a row coordinate it, because only they mint dots. Any other node answers STORE_NOT_REPLICA.
+ *
+ * Each request is answered through its call. A method may also throw the error that the call is to fail with.
  */
-import { Observable, type Subscriber, Subscription } from 'rxjs';
 import {
   ITEMS_AT_ONCE_MAX,
   TriptychError,
@@ -31,8 +32,8 @@ import {
   type PrepareRequest,
   type RowKey,
   type RowReply,
-
 } from '@app/contracts';
+import { InFlightMap } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
@@ -41,11 +42,11 @@ import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
 import type { DotMinter } from '../rows/dot-minter.js';
+import type { ClientCall } from './client-call.js';
 import { DeltaPreparation, readsItemFirst, type FoundItem } from './delta-preparation.js';
 import type { HintedHandoff } from './hinted-handoff.js';
 import { QuorumRead, type QuorumAnswer, type QuorumReadPorts } from './quorum-read.js';
 import { QuorumWrite, type QuorumWritePorts } from './quorum-write.js';
-import { asStoreError } from '../store-error.js';
 import { check, checkItem, checkItems, checkNewItem, checkNewItems, decodeRequestDelta, filterOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
 import { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { notSynced, rowId, type Page } from '../rows/row-records.js';
@@ -74,7 +75,7 @@ interface ReplyBasis {
 const replyOf = ({ achieved, seen }: ReplyBasis): RowReply => ({ achieved, seen: encodeSeen(seen) });
 
 export class Coordinator {
-  readonly #writes = new Map<string, Set<QuorumWrite>>();
+  readonly #writes = new InFlightMap<string, QuorumWrite[]>();
   readonly #unacknowledged = new UnacknowledgedWrites();
   readonly #preparation: DeltaPreparation;
 
@@ -82,32 +83,28 @@ export class Coordinator {
     this.#preparation = new DeltaPreparation(ports);
   }
 
-  /** One page of a row. Unsubscribing cancels the read. Errors: those of ListStore.list, STORE_NOT_REPLICA, STORE_ROW_DAMAGED. */
-  list(request: ListRequest, context: CallContext): Observable<ListReply> {
-    return this.#run<ListReply>((call) => {
-      const terms = readTermsOf(request, this.ports);
-      check(Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX, `limit is 1 to ${LIST_LIMIT_MAX}`);
-      const isNextPage = request.after !== undefined;
-      refuseLevel(terms.level === 'LINEARIZABLE' && isNextPage, 'only the first page of a list can be LINEARIZABLE: pages are read at different moments');
-      const wanted = filterOf(request, terms.schema);
-      check(request.fromEnd === undefined || (!isNextPage && wanted === undefined), 'a page from the end is the only one, and has no filter');
-      const { rows } = this.ports;
-      const readValue = (): Page => (request.fromEnd ? rows.lastPage(request, request.limit) : rows.page(request, request.limit, request.after, wanted));
-      this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => {
-        const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
-        call.answer({ ...answer.value, achieved, seen });
-      });
+  /** One page of a row. Cancelling the call cancels the read. Errors: those of ListStore.list, STORE_NOT_REPLICA, STORE_ROW_DAMAGED. */
+  list(request: ListRequest, context: CallContext, call: ClientCall<ListReply>): void {
+    const terms = readTermsOf(request, this.ports);
+    check(Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX, `limit is 1 to ${LIST_LIMIT_MAX}`);
+    const isNextPage = request.after !== undefined;
+    refuseLevel(terms.level === 'LINEARIZABLE' && isNextPage, 'only the first page of a list can be LINEARIZABLE: pages are read at different moments');
+    const wanted = filterOf(request, terms.schema);
+    check(request.fromEnd === undefined || (!isNextPage && wanted === undefined), 'a page from the end is the only one, and has no filter');
+    const { rows } = this.ports;
+    const readValue = (): Page => (request.fromEnd ? rows.lastPage(request, request.limit) : rows.page(request, request.limit, request.after, wanted));
+    this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => {
+      const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
+      call.answer({ ...answer.value, achieved, seen });
     });
   }
 
-  /** Some items, all from the same state of the row. Unsubscribing cancels the read. Errors: those of ListStore.get, and as for `list`. */
-  get(request: GetRequest, context: CallContext): Observable<GetReply> {
-    return this.#run<GetReply>((call) => {
-      const terms = readTermsOf(request, this.ports);
-      checkItems(request.items);
-      const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
-      this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }));
-    });
+  /** Some items, all from the same state of the row. Cancelling the call cancels the read. Errors: those of ListStore.get, and as for `list`. */
+  get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
+    const terms = readTermsOf(request, this.ports);
+    checkItems(request.items);
+    const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
+    this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }));
   }
 
   /**
@@ -117,85 +114,77 @@ export class Coordinator {
    * yet; answering from it would lose acknowledged adds. If a quorum has the item, nothing is written, so the item keeps its date and
    * place. A remove of unknown outcome, or one acknowledged at ONE, may still take it away afterwards.
    */
-  prepare(request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
-    return this.#run<PrepareReply>((call) => {
-      const terms = writeTermsOf(request, this.ports);
-      const { level, seen } = terms;
-      checkItem(request.item);
-      this.#checkCanMint(request);
-      const { operation } = request;
-      if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
-      const pending = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
-      if (request.pending !== undefined) pending.push(decodeRequestDelta(request.pending, request.item).dot);
-      const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis): void => {
-        const { delta, item } = this.#preparation.prepare(request, terms, pending, found);
-        const after = delta === null ? before : seenAfterPrepare(before, delta);
-        call.answer({ ...replyOf({ achieved, seen: after }), delta: delta === null ? null : encodeDelta(delta), item });
-      };
-      // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
-      // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
-      // while it has had no effect.
-      const isNew = operation.kind === 'add' && !isRelative(operation.placement) && this.ports.rows.latestItem(request, request.item) === null;
-      if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
-        return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });
-      }
-      const readValue = (): FoundItem => {
-        const { rows } = this.ports;
-        return { item: rows.item(request, request.item), dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [] };
-      };
-      // SESSION lets a read rest on one replica, but never a write.
-      this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) => answer(read.value, this.#basisOf(terms, read)));
-    });
+  prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
+    const terms = writeTermsOf(request, this.ports);
+    const { level, seen } = terms;
+    checkItem(request.item);
+    this.#checkCanMint(request);
+    const { operation } = request;
+    if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
+    const pending = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
+    if (request.pending !== undefined) pending.push(decodeRequestDelta(request.pending, request.item).dot);
+    const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis): void => {
+      const { delta, item } = this.#preparation.prepare(request, terms, pending, found);
+      const after = delta === null ? before : seenAfterPrepare(before, delta);
+      call.answer({ ...replyOf({ achieved, seen: after }), delta: delta === null ? null : encodeDelta(delta), item });
+    };
+    // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
+    // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
+    // while it has had no effect.
+    const isNew = operation.kind === 'add' && !isRelative(operation.placement) && this.ports.rows.latestItem(request, request.item) === null;
+    if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
+      return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });
+    }
+    const readValue = (): FoundItem => {
+      const { rows } = this.ports;
+      return { item: rows.item(request, request.item), dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [] };
+    };
+    // SESSION lets a read rest on one replica, but never a write.
+    this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) => answer(read.value, this.#basisOf(terms, read)));
   }
 
   /**
    * PREPARE of up to 200 adds to one row, after a single read. Each item gets a delta and a dot of its own. Minting and writing in one call
    * would be cheaper, but a retry would be a second operation (row model, 3b).
    */
-  prepareAll(request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> {
-    return this.#run<PrepareAllReply>((call) => {
-      const terms = writeTermsOf(request, this.ports);
-      refuseLevel(terms.level === 'ANY', 'ANY is not available for many adds at once');
-      checkNewItems(request.items);
-      this.#checkCanMint(request);
-      const { rows } = this.ports;
-      const readValue = (): (Item | null)[] => request.items.map(({ item }) => rows.item(request, item));
-      this.#read(call, request, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readValue, (answer) => {
-        const isNew = request.items.map(({ item }) => rows.latestItem(request, item) === null);
-        this.#preparation.requireRoom(request, terms.schema, request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])));
-        const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
-          // An item whose removal is on its way to disk here is added anew, even if the other replicas still show it.
-          const found = { item: isNew[at] ? null : answer.value[at]!, dots: [] };
-          return this.#preparation.prepare({ ...request, item, writtenAtMs, operation: { kind: 'add', value } }, terms, [], found);
-        });
-        call.answer({ achieved: this.#basisOf(terms, answer).achieved, deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])) });
+  prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
+    const terms = writeTermsOf(request, this.ports);
+    refuseLevel(terms.level === 'ANY', 'ANY is not available for many adds at once');
+    checkNewItems(request.items);
+    this.#checkCanMint(request);
+    const { rows } = this.ports;
+    const readValue = (): (Item | null)[] => request.items.map(({ item }) => rows.item(request, item));
+    this.#read(call, request, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readValue, (answer) => {
+      const isNew = request.items.map(({ item }) => rows.latestItem(request, item) === null);
+      this.#preparation.requireRoom(request, terms.schema, request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])));
+      const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
+        // An item whose removal is on its way to disk here is added anew, even if the other replicas still show it.
+        const found = { item: isNew[at] ? null : answer.value[at]!, dots: [] };
+        return this.#preparation.prepare({ ...request, item, writtenAtMs, operation: { kind: 'add', value } }, terms, [], found);
       });
+      call.answer({ achieved: this.#basisOf(terms, answer).achieved, deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])) });
     });
   }
 
-  /** Sends a prepared delta to all replicas. Unsubscribing only stops waiting; the write continues. */
-  commit(request: CommitRequest, context: CallContext): Observable<CommitReply> {
-    return this.#run<CommitReply>((call) => {
-      const { schema, level, seen } = writeTermsOf(request, this.ports);
-      const delta = decodeRequestDelta(request.delta);
-      this.ports.checkWritable(request);
-      // At ANY, one durable copy anywhere is enough: if this node is not a replica, it stores the write as hints for those that are.
-      if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
-      this.#replicate(call, request, [delta], level, mayBeSloppy(schema, level) ? this.#sparesOf(request) : null, context, (achieved, isOnQuorum) =>
-        replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
-      );
-    });
+  /** Sends a prepared delta to all replicas. Cancelling the call only stops waiting; the write continues. */
+  commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
+    const { schema, level, seen } = writeTermsOf(request, this.ports);
+    const delta = decodeRequestDelta(request.delta);
+    this.ports.checkWritable(request);
+    // At ANY, one durable copy anywhere is enough: if this node is not a replica, it stores the write as hints for those that are.
+    if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
+    this.#replicate(call, request, [delta], level, mayBeSloppy(schema, level) ? this.#sparesOf(request) : null, context, (achieved, isOnQuorum) =>
+      replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
+    );
   }
 
-  commitAll(request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> {
-    return this.#run<CommitAllReply>((call) => {
-      const { level } = writeTermsOf(request, this.ports);
-      refuseLevel(level === 'ANY', 'ANY is not available for many adds at once');
-      const { deltas } = request;
-      check(Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX, `1 to ${ITEMS_AT_ONCE_MAX} writes can be committed at once`);
-      this.ports.checkWritable(request);
-      this.#replicate(call, request, deltas.map((bytes) => decodeRequestDelta(bytes)), level, null, context, (achieved) => ({ achieved }));
-    });
+  commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
+    const { level } = writeTermsOf(request, this.ports);
+    refuseLevel(level === 'ANY', 'ANY is not available for many adds at once');
+    const { deltas } = request;
+    check(Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX, `1 to ${ITEMS_AT_ONCE_MAX} writes can be committed at once`);
+    this.ports.checkWritable(request);
+    this.#replicate(call, request, deltas.map((bytes) => decodeRequestDelta(bytes)), level, null, context, (achieved) => ({ achieved }));
   }
 
   #replicate<T>(call: ClientCall<T>, key: RowKey, deltas: readonly Delta[], level: ConsistencyLevel, spares: readonly NodeId[] | null, context: CallContext, reply: (achieved: Achieved, isOnQuorum: boolean) => T): void {
@@ -204,10 +193,10 @@ export class Coordinator {
     for (const delta of deltas) hlc.observe(delta.hlc, clock.wallMs());
     const id = rowId(key);
     const required = replicasRequired(level, this.ports.view.replicationFactor);
-    const writes = this.#writes.get(id) ?? new Set<QuorumWrite>();
+    const writes = this.#writes.get(id) ?? [];
     const write = new QuorumWrite(this.ports, key, deltas, placement, required, spares, context, (settled) => {
-      writes.delete(write);
-      if (writes.size === 0) this.#writes.delete(id);
+      writes.splice(writes.indexOf(write), 1);
+      if (writes.length === 0) this.#writes.delete(id);
       if ('error' in settled) {
         for (const { dot } of deltas) this.#unacknowledged.add(key, dot);
         call.fail(settled.error);
@@ -216,7 +205,7 @@ export class Coordinator {
         call.answer(reply(this.#achieved(level, replicas, { sloppy }), this.#isQuorum(required) && !sloppy));
       }
     });
-    this.#writes.set(id, writes.add(write));
+    if (writes.push(write) === 1) this.#writes.set(id, writes);
     write.start();
   }
 
@@ -307,38 +296,6 @@ export class Coordinator {
 
   #isQuorum(votes: number): boolean {
     return votes >= replicasRequired('QUORUM', this.ports.view.replicationFactor);
-  }
-
-  #run<T>(begin: (call: ClientCall<T>) => void): Observable<T> {
-    return new Observable<T>((subscriber) => {
-      const call = new ClientCall(subscriber);
-      call.attempt(() => begin(call));
-    });
-  }
-}
-
-class ClientCall<T> {
-  constructor(private readonly subscriber: Subscriber<T>) {}
-
-  answer(value: T): void {
-    this.subscriber.next(value);
-    this.subscriber.complete();
-  }
-
-  fail(error: unknown): void {
-    this.subscriber.error(asStoreError(error));
-  }
-
-  attempt(step: () => void): void {
-    try {
-      step();
-    } catch (error) {
-      this.fail(error);
-    }
-  }
-
-  onCancel(cancel: () => void): void {
-    this.subscriber.add(new Subscription(cancel));
   }
 }
 

@@ -8,7 +8,7 @@
  * in a row without a reply as no answer at all.
  */
 import type { NodeId } from '@app/contracts';
-import type { Clock } from '@app/time';
+import { type Clock, type InFlightEntry, InFlightList } from '@app/time';
 import { LatencyEstimate } from '../../core/snitch/latency-estimate.js';
 
 /** For a peer with too few replies so far, ms. */
@@ -35,7 +35,7 @@ export interface PeerLatency {
 
 interface Peer {
   readonly estimate: LatencyEstimate;
-  readonly pending: Set<TimedRequest>;
+  readonly pending: InFlightList<TimedRequest>;
   lateInARow: number;
   hedgeDelayMs: number;
   hedgeDelayAtMs: number;
@@ -56,7 +56,7 @@ export class LatencyTracker {
     if (peer === undefined) return null;
     if (peer.lateInARow >= LATE_IN_A_ROW) return Infinity;
     const { averageMs } = peer.estimate;
-    const [oldest] = peer.pending;
+    const { oldest } = peer.pending;
     if (oldest === undefined) return averageMs;
     const ageMs = this.clock.monotonicMs() - oldest.startedAtMs;
     if (averageMs === null) return ageMs > HEDGE_DELAY_UNKNOWN_MS ? ageMs : null;
@@ -83,13 +83,13 @@ export class LatencyTracker {
   }
 
   stalled(): void {
-    for (const { pending } of this.#peers.values()) for (const request of pending) request.restart();
+    for (const { pending } of this.#peers.values()) for (const request of pending.values()) request.restart();
   }
 
   #peer(node: NodeId): Peer {
     let peer = this.#peers.get(node);
     if (peer === undefined) {
-      peer = { estimate: new LatencyEstimate(), pending: new Set(), lateInARow: 0, hedgeDelayMs: HEDGE_DELAY_UNKNOWN_MS, hedgeDelayAtMs: -Infinity };
+      peer = { estimate: new LatencyEstimate(), pending: new InFlightList(), lateInARow: 0, hedgeDelayMs: HEDGE_DELAY_UNKNOWN_MS, hedgeDelayAtMs: -Infinity };
       this.#peers.set(node, peer);
     }
     return peer;
@@ -97,7 +97,7 @@ export class LatencyTracker {
 }
 
 export class TimedRequest {
-  #isOver = false;
+  readonly #entry: InFlightEntry<TimedRequest>;
   #isUntimed = false;
   readonly #lateAfterMs: number;
 
@@ -107,7 +107,7 @@ export class TimedRequest {
     public startedAtMs = clock.monotonicMs(),
   ) {
     this.#lateAfterMs = peer.hedgeDelayMs;
-    peer.pending.add(this);
+    this.#entry = peer.pending.add(this);
   }
 
   answered(): void {
@@ -136,9 +136,6 @@ export class TimedRequest {
   }
 
   #end(): boolean {
-    if (this.#isOver) return false;
-    this.#isOver = true;
-    this.peer.pending.delete(this);
-    return true;
+    return this.peer.pending.remove(this.#entry);
   }
 }

@@ -8,7 +8,7 @@
  * every counter would have to be on disk before PREPARE answers.
  */
 import type { RowKey } from '@app/contracts';
-import type { Random } from '@app/time';
+import { InFlightMap, type Random } from '@app/time';
 import { actorIdFrom, type ActorId, type Dot } from '../../core/causality/dot.js';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { rowId } from './row-records.js';
@@ -18,7 +18,7 @@ const PREPARED_ROWS_MAX = 100_000;
 
 export class DotMinter {
   #actor: ActorId;
-  readonly #prepared = new Map<string, number>();
+  #prepared = new InFlightMap<string, number>();
 
   constructor(private readonly random: Random) {
     this.#actor = actorIdFrom(random.bytes(8));
@@ -41,6 +41,6 @@ export class DotMinter {
   /** Continues as a fresh actor, so that no dot this memory may have forgotten is minted again. */
   renewActor(): void {
     this.#actor = actorIdFrom(this.random.bytes(8));
-    this.#prepared.clear();
+    this.#prepared = new InFlightMap();
   }
 }

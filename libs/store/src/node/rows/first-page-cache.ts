@@ -15,6 +15,8 @@ interface CachedPage {
   readonly header: RowHeader;
   readonly limit: number;
   readonly page: Page;
+  /** Read since it was cached or last spared. */
+  isUsed: boolean;
 }
 
 export class FirstPageCache {
@@ -24,18 +26,14 @@ export class FirstPageCache {
   get(id: string, header: RowHeader, limit: number, take: () => Page): Page {
     const kept = this.#pages.get(id);
     if (kept !== undefined && kept.header === header && kept.limit === limit) {
-      this.#pages.delete(id);
-      this.#pages.set(id, kept);
+      kept.isUsed = true;
       return kept.page;
     }
     const page = take();
     this.forget(id);
-    this.#pages.set(id, { header, limit, page });
+    this.#pages.set(id, { header, limit, page, isUsed: false });
     this.#items += page.items.length + 1;
-    for (const oldest of this.#pages.keys()) {
-      if (this.#items <= ITEMS_MAX) break;
-      this.forget(oldest);
-    }
+    if (this.#items > ITEMS_MAX) this.#evict();
     return page;
   }
 
@@ -44,5 +42,17 @@ export class FirstPageCache {
     if (kept === undefined) return;
     this.#pages.delete(id);
     this.#items -= kept.page.items.length + 1;
+  }
+
+  /** Drops the oldest pages, but spares once those that were read again. So a read that finds its page changes no Map. */
+  #evict(): void {
+    for (const [id, kept] of this.#pages) {
+      if (this.#items <= ITEMS_MAX) return;
+      if (kept.isUsed) {
+        kept.isUsed = false;
+        this.#pages.delete(id);
+        this.#pages.set(id, kept);
+      } else this.forget(id);
+    }
   }
 }

@@ -56,14 +56,10 @@ export class RowDifferences {
 
   #missingDeltas(key: RowKey, missing: CausalContext, unvoided: CausalContext): RowDifference | null {
     if (missing.isEmpty || missing.dotCount > DELTAS_MAX_COUNT) return null;
-    const deltas: Delta[] = [];
+    const deltas = this.recent.find(rowId(key), [...missing.dots()]);
+    if (deltas === null) return null;
     let stillUnvoided = unvoided;
-    for (const dot of missing.dots()) {
-      const delta = this.recent.find(rowId(key), dot);
-      if (delta === undefined) return null;
-      deltas.push(delta);
-      for (const superseded of delta.supersedes) stillUnvoided = stillUnvoided.without(superseded);
-    }
+    for (const { supersedes } of deltas) for (const superseded of supersedes) stillUnvoided = stillUnvoided.without(superseded);
     return stillUnvoided.isEmpty ? { kind: 'deltas', deltas, isPartial: false } : null;
   }
 

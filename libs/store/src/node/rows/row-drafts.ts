@@ -3,6 +3,7 @@
  * that write. It exists while a write of its row is in flight.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
+import { InFlightMap } from '@app/time';
 import type { LiveDelta } from '../../core/row/delta.js';
 import type { InlineItems, RowItems } from '../../core/row/inline-items.js';
 import type { RowHeader } from '../../core/row/row-header.js';
@@ -32,7 +33,7 @@ export interface DraftChange {
 }
 
 export class RowDrafts {
-  readonly #drafts = new Map<string, Draft>();
+  readonly #drafts = new InFlightMap<string, Draft>();
   writesInFlight = 0;
 
   constructor(

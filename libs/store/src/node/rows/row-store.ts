@@ -55,6 +55,8 @@ export class RowStore {
   readonly #records: RowRecords;
   readonly #drafts: RowDrafts;
   readonly #headers = new Map<string, RowHeader>();
+  /** Continues where the last eviction stopped. A new iterator would first skip all that was evicted before. */
+  #oldestHeaders: Iterator<string> | null = null;
   readonly #recent = new RecentDeltas();
   readonly #pages = new FirstPageCache();
   readonly #differences: RowDifferences;
@@ -388,9 +390,10 @@ export class RowStore {
   }
 
   #cacheHeader(id: string, header: RowHeader): void {
-    this.#headers.delete(id);
+    // The mark may not be on disk yet, so this header must be the last to be evicted.
+    if (header.isDamaged) this.#headers.delete(id);
     this.#headers.set(id, header);
-    if (this.#headers.size > CACHED_HEADERS) this.#headers.delete(this.#headers.keys().next().value!);
+    if (this.#headers.size > CACHED_HEADERS) this.#headers.delete((this.#oldestHeaders ??= this.#headers.keys()).next().value as string);
   }
 
   /**
