@@ -127,8 +127,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'write-quorum-short-by-one',
     breaks: 'an acknowledged write is on W replicas',
     file: 'libs/store/src/node/replication/quorum-write.ts',
-    find: 'new WriteQuorum([ports.self, ...placement.others], required, new Set(), placement.sets)',
-    replace: 'new WriteQuorum([ports.self, ...placement.others], Math.max(1, required - 1), new Set(), placement.sets)',
+    find: 'new WriteQuorum([ports.self, ...placement.others], required, NOBODY, placement.sets)',
+    replace: 'new WriteQuorum([ports.self, ...placement.others], Math.max(1, required - 1), NOBODY, placement.sets)',
     foundBy: COORDINATOR_SPEC,
   },
   {

@@ -126,7 +126,7 @@ export const PEER_MUTANTS: readonly Mutant[] = [
     name: 'silent-is-waited-for',
     breaks: 'D: a request whose quorum is unreachable fails at once',
     file: 'libs/store/src/node/replication/quorum-read.ts',
-    find: 'new Set(this.#others.filter((node) => detector.isSurelyDown(node)))',
+    find: 'down.length === 0 ? NOBODY : new Set(down)',
     replace: 'new Set()',
     foundBy: 'libs/store/src/node/membership/failure-detector.spec.ts',
   },

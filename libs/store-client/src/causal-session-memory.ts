@@ -5,7 +5,7 @@
  * at a quorum, rows that a quorum holds are dropped first, and others are shortened one by one before any of them is dropped.
  */
 import type { SeenRows, SessionMemory } from '@app/list-store';
-import { CausalContext, decodeSeen, encodeSeen, mergeSeen, NOTHING_SEEN, type SeenRow, tokenOf } from '@app/store';
+import { CausalContext, decodeSeen, encodeSeen, mergeSeen, namesOf, NOTHING_SEEN, type SeenRow } from '@app/store';
 
 type Forgotten = SeenRow['forgotten'];
 
@@ -13,7 +13,7 @@ type Forgotten = SeenRow['forgotten'];
 const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 
 export const causalSessionMemory: SessionMemory = {
-  rowId: ({ table, row }) => tokenOf(table, row),
+  rowId: (key) => namesOf(key).token,
   merge: (one, other) => encodeSeen(mergeSeen(decodeSeen(one), decodeSeen(other))),
   recall: (forgotten) => encodeSeen({ ...NOTHING_SEEN, forgotten: FORGOTTEN[forgotten]! }),
   /** Read at a quorum, which then holds what is shown. */

@@ -2,8 +2,8 @@
  * The ring as the nodes describe it, and which of them hold a row. Placement is the store's own code: a client with other rules would ask
  * the wrong nodes.
  */
-import { assert, type ConsistencyLevel, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
-import { replicaSets, type ReplicaSets, replicasRequired, ringOf, tokenOf, type TokenRing } from '@app/store';
+import { assert, type ConsistencyLevel, InvariantViolation, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
+import { namesOf, replicaSets, type ReplicaSets, replicasRequired, ringOf, type TokenRing } from '@app/store';
 
 export class PlacedRing {
   readonly #tokens: TokenRing;
@@ -19,12 +19,12 @@ export class PlacedRing {
   }
 
   replicasOf(key: RowKey): readonly RingMember[] {
-    return this.#tokens.replicas(tokenOf(key.table, key.row));
+    return this.#tokens.replicas(namesOf(key).token);
   }
 
   /** The other members, in preference order. At level ANY they may keep a write for the replicas. */
   sparesOf(key: RowKey): readonly RingMember[] {
-    const token = tokenOf(key.table, key.row);
+    const { token } = namesOf(key);
     return this.#tokens.preferenceList(token).slice(this.#tokens.replicas(token).length);
   }
 
@@ -35,7 +35,7 @@ export class PlacedRing {
   /** @throws InvariantViolation for a node that is no member */
   member(node: NodeId): RingMember {
     const member = this.find(node);
-    assert(member !== undefined, `${node} is no member of the ring`);
+    if (member === undefined) throw new InvariantViolation(`${node} is no member of the ring`);
     return member;
   }
 

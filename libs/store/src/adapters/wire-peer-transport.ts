@@ -1,8 +1,8 @@
 /** Calls to other replicas over the wire: one client per peer, connected as soon as the node starts. */
-import { Observable } from 'rxjs';
+import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Clock, Random } from '@app/time';
-import { sumOfAccounts, WireClient, type CallAccount, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
+import { sumOfAccounts, WireClient, type CallAccount, type CallSink, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
@@ -43,26 +43,12 @@ export class WirePeerTransport implements PeerTransport {
 
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply> {
     return new Observable((subscriber) => {
-      const peer = this.#clients.get(to);
-      // A client known to be down refuses within the call, but the port promises that nothing settles that early.
-      let isWithin = true;
-      const fail = (error: unknown): void => {
-        if (isWithin) subscriber.add(this.options.clock.after(0, () => subscriber.error(error)));
-        else subscriber.error(error);
-      };
-      if (peer === undefined) fail(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
-      else {
-        const next = (payload: unknown): void => {
-          try {
-            subscriber.next(decodePeerReply(payload));
-          } catch (error) {
-            subscriber.error(error);
-          }
-        };
-        const { client } = peer;
-        subscriber.add(client.begin(PATTERNS.peer, encodePeerRequest(request, client.version), context, { next, error: fail, complete: () => subscriber.complete() }));
-      }
-      isWithin = false;
+      const client = this.#clients.get(to)?.client;
+      const sink = new ReplySink(subscriber, this.options.clock);
+      if (client === undefined) sink.error(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
+      const call = client?.begin(PATTERNS.peer, encodePeerRequest(request, client.version), context, sink);
+      sink.isStarting = false;
+      return call;
     });
   }
 
@@ -76,6 +62,35 @@ export class WirePeerTransport implements PeerTransport {
 
   close(): void {
     for (const { client } of this.#clients.values()) client.close();
+  }
+}
+
+class ReplySink implements CallSink {
+  /** A client known to be down refuses within the call, but the port promises that nothing settles that early. */
+  isStarting = true;
+
+  constructor(
+    private readonly subscriber: Subscriber<PeerReply>,
+    private readonly clock: Clock,
+  ) {}
+
+  next(payload: unknown): void {
+    let reply: PeerReply;
+    try {
+      reply = decodePeerReply(payload);
+    } catch (error) {
+      return this.error(error);
+    }
+    this.subscriber.next(reply);
+  }
+
+  error(error: unknown): void {
+    if (this.isStarting) this.subscriber.add(this.clock.after(0, () => this.subscriber.error(error)));
+    else this.subscriber.error(error);
+  }
+
+  complete(): void {
+    this.subscriber.complete();
   }
 }
 

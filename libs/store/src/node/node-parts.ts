@@ -11,9 +11,8 @@ import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@a
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, isTableInUse } from '../core/membership/features.js';
 import { allMembers, type Membership } from '../core/membership/membership.js';
-import { leafOf } from '../core/merkle/merkle-tree.js';
-import { tokenOf } from '../core/ring/token.js';
 import { RowHasher } from '../core/row/row-header.js';
+import { namesOf } from '../core/row/row-names.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall } from './ask-peer.js';
@@ -174,7 +173,7 @@ export class NodeParts {
     const minter = new DotMinter(random);
     const hasher = new RowHasher(options.digestKey);
     this.rows = new RowStore(engine, hasher, siblingRuleOf, onDamage, (key, before, after, gains) => {
-      const leaf = leafOf(tokenOf(key.table, key.row));
+      const { leaf } = namesOf(key);
       minter.rowDurable(key, after.context);
       this.#tree.changed(key, before, after, leaf);
       this.counts.rowChanged(key, leaf, gains);
@@ -271,7 +270,7 @@ export class NodeParts {
         rows: this.rows,
         clock,
         refusal: (key) => watchRefusal(key, { view, rows: this.rows, engine, tables, waitingTables, isDown, hasVote: (row) => this.slotSync.hasVote(row) }),
-        readAtQuorum: (key, seen) => list({ ...key, limit: 1, level: 'QUORUM', seen }, backgroundCall(clock, view.self, OWN_READ_TIMEOUT_MS)),
+        readAtQuorum: (key, seen) => list({ table: key.table, row: key.row, limit: 1, level: 'QUORUM', seen }, backgroundCall(clock, view.self, OWN_READ_TIMEOUT_MS)),
       },
       options.watches,
     );

@@ -11,33 +11,38 @@ import type { ActorId, Dot } from './dot.js';
 type Intervals = readonly number[];
 
 export class CausalContext {
-  static readonly EMPTY = new CausalContext(new Map());
-  /** Cached because every reply contains the row's context, which has many actors after many restarts. */
+  static readonly EMPTY = new CausalContext([], []);
+  /** Cached from the second use on: every reply contains the row's context, which has many actors after many restarts. */
   #bytes: Uint8Array | null = null;
+  #wasEncoded = false;
 
-  /** @param intervalsByActor sorted by actor */
-  private constructor(private readonly intervalsByActor: ReadonlyMap<ActorId, Intervals>) {}
+  /** @param actors sorted; shared with the contexts that this one was made from   @param ranges the intervals of each, never none */
+  private constructor(
+    private readonly actors: readonly ActorId[],
+    private readonly ranges: readonly Intervals[],
+  ) {}
 
   static of(dots: Iterable<Dot>): CausalContext {
-    const intervalsByActor = new Map<ActorId, Intervals>();
-    for (const [actor, own] of Map.groupBy(dots, (dot) => dot.actor)) {
+    const byActor = Map.groupBy(dots, (dot) => dot.actor);
+    const actors = [...byActor.keys()].sort();
+    const ranges = actors.map((actor) => {
       const intervals: number[] = [];
-      for (const { counter } of own.sort((a, b) => a.counter - b.counter)) {
+      for (const { counter } of byActor.get(actor)!.sort((a, b) => a.counter - b.counter)) {
         const end = intervals.length - 1;
         if (end > 0 && counter <= intervals[end]! + 1) intervals[end] = counter;
         else intervals.push(counter, counter);
       }
-      intervalsByActor.set(actor, intervals);
-    }
-    return new CausalContext(inOrder(intervalsByActor));
+      return intervals;
+    });
+    return new CausalContext(actors, ranges);
   }
 
   get isEmpty(): boolean {
-    return this.intervalsByActor.size === 0;
+    return this.actors.length === 0;
   }
 
   get actorCount(): number {
-    return this.intervalsByActor.size;
+    return this.actors.length;
   }
 
   get dotCount(): number {
@@ -47,58 +52,60 @@ export class CausalContext {
   }
 
   has(dot: Dot): boolean {
-    const intervals = this.intervalsByActor.get(dot.actor);
-    return intervals !== undefined && contains(intervals, dot.counter);
+    const index = indexOf(this.actors, dot.actor);
+    return index >= 0 && contains(this.ranges[index]!, dot.counter);
   }
 
   /** 0 if the actor has no dots. */
   highest(actor: ActorId): number {
-    return this.intervalsByActor.get(actor)?.at(-1) ?? 0;
+    const index = indexOf(this.actors, actor);
+    return index < 0 ? 0 : this.ranges[index]!.at(-1)!;
   }
 
-  with(dot: Dot): CausalContext {
-    const intervals = this.intervalsByActor.get(dot.actor) ?? [];
-    if (contains(intervals, dot.counter)) return this;
-    return this.replaced(dot.actor, unite(intervals, [dot.counter, dot.counter]));
+  with({ actor, counter }: Dot): CausalContext {
+    const { actors, ranges } = this;
+    const index = indexOf(actors, actor);
+    if (index < 0) return new CausalContext(inserted(actors, ~index, actor), inserted(ranges, ~index, [counter, counter]));
+    const intervals = ranges[index]!;
+    const last = intervals.length - 1;
+    if (counter === intervals[last]! + 1) return new CausalContext(actors, replaced(ranges, index, replaced(intervals, last, counter)));
+    return contains(intervals, counter) ? this : new CausalContext(actors, replaced(ranges, index, unite(intervals, [counter, counter])));
   }
 
   without(dot: Dot): CausalContext {
-    const intervals = this.intervalsByActor.get(dot.actor);
-    if (intervals === undefined || !contains(intervals, dot.counter)) return this;
-    return this.replaced(dot.actor, subtract(intervals, [dot.counter, dot.counter]));
+    return this.has(dot) ? this.minus(CausalContext.EMPTY.with(dot)) : this;
   }
 
   union(other: CausalContext): CausalContext {
     if (other === this || other.isEmpty) return this;
     if (this.isEmpty) return other;
-    const united = new Map(this.intervalsByActor);
-    for (const [actor, theirs] of other.intervalsByActor) {
-      const ours = united.get(actor);
-      united.set(actor, ours === undefined ? theirs : unite(ours, theirs));
-    }
-    return new CausalContext(inOrder(united));
+    const actors = [...new Set([...this.actors, ...other.actors])].sort();
+    return new CausalContext(actors, actors.map((actor) => unite(this.intervalsOf(actor), other.intervalsOf(actor))));
   }
 
   minus(other: CausalContext): CausalContext {
     if (other.isEmpty || this.isEmpty) return this;
-    const left = new Map<ActorId, Intervals>();
-    for (const [actor, ours] of this.intervalsByActor) {
-      const theirs = other.intervalsByActor.get(actor);
-      const rest = theirs === undefined ? ours : subtract(ours, theirs);
-      if (rest.length > 0) left.set(actor, rest);
-    }
-    return new CausalContext(left);
+    const actors: ActorId[] = [];
+    const ranges: Intervals[] = [];
+    this.actors.forEach((actor, index) => {
+      const rest = subtract(this.ranges[index]!, other.intervalsOf(actor));
+      if (rest.length === 0) return;
+      actors.push(actor);
+      ranges.push(rest);
+    });
+    return new CausalContext(actors, ranges);
   }
 
   covers(other: CausalContext): boolean {
-    return other.minus(this).isEmpty;
+    return other.isEmpty || other.minus(this).isEmpty;
   }
 
   equals(other: CausalContext): boolean {
-    if (this.intervalsByActor.size !== other.intervalsByActor.size) return false;
-    for (const [actor, ours] of this.intervalsByActor) {
-      const theirs = other.intervalsByActor.get(actor);
-      if (theirs === undefined || theirs.length !== ours.length) return false;
+    if (this.actors.length !== other.actors.length) return false;
+    for (let index = 0; index < this.actors.length; index++) {
+      const ours = this.ranges[index]!;
+      const theirs = other.ranges[index]!;
+      if (this.actors[index] !== other.actors[index] || theirs.length !== ours.length) return false;
       for (let i = 0; i < ours.length; i++) if (ours[i] !== theirs[i]) return false;
     }
     return true;
@@ -112,14 +119,18 @@ export class CausalContext {
 
   /** Sorted by actor, then counter; both ends are inclusive. */
   *intervals(): Generator<{ readonly actor: ActorId; readonly from: number; readonly to: number }> {
-    for (const [actor, intervals] of this.intervalsByActor) {
+    for (const [index, actor] of this.actors.entries()) {
+      const intervals = this.ranges[index]!;
       for (let i = 0; i < intervals.length; i += 2) yield { actor, from: intervals[i]!, to: intervals[i + 1]! };
     }
   }
 
   /** Layout: actor count; per actor, sorted: 8 bytes and the interval count; per interval: the gap since the last one and its length. */
   encode(writer: ByteWriter): void {
-    if (this.intervalsByActor.size < 2) return this.encodeActors(writer);
+    if (this.actors.length < 2 || !this.#wasEncoded) {
+      this.#wasEncoded = true;
+      return this.encodeActors(writer);
+    }
     if (this.#bytes === null) {
       const own = new ByteWriter();
       this.encodeActors(own);
@@ -129,9 +140,10 @@ export class CausalContext {
   }
 
   private encodeActors(writer: ByteWriter): void {
-    writer.varint(this.intervalsByActor.size);
-    for (const [actor, intervals] of this.intervalsByActor) {
-      writer.hex(actor);
+    writer.varint(this.actors.length);
+    for (let index = 0; index < this.actors.length; index++) {
+      const intervals = this.ranges[index]!;
+      writer.hex(this.actors[index]!);
       writer.varint(intervals.length / 2);
       let end = 0;
       for (let i = 0; i < intervals.length; i += 2) {
@@ -145,7 +157,9 @@ export class CausalContext {
   /** @throws TriptychError STORE_RECORD_CORRUPT on bytes that `encode` cannot have written */
   static decode(reader: ByteReader): CausalContext {
     const actorCount = reader.varint();
-    const decoded = new Map<ActorId, Intervals>();
+    if (actorCount === 0) return CausalContext.EMPTY;
+    const actors: ActorId[] = [];
+    const ranges: Intervals[] = [];
     let previous = '';
     for (let a = 0; a < actorCount; a++) {
       const actor = reader.hex(8) as ActorId;
@@ -161,27 +175,40 @@ export class CausalContext {
         intervals.push(first, last);
         end = last + 1;
       }
-      decoded.set(actor, intervals);
+      actors.push(actor);
+      ranges.push(intervals.slice()); // `push` leaves room for 17 numbers, and headers are cached
     }
-    return new CausalContext(decoded);
+    return new CausalContext(actors, ranges);
   }
 
-  private replaced(actor: ActorId, intervals: Intervals): CausalContext {
-    const changed = new Map(this.intervalsByActor);
-    if (intervals.length === 0) changed.delete(actor);
-    else changed.set(actor, intervals);
-    // An actor that was in the map keeps its position.
-    return new CausalContext(changed.size > this.intervalsByActor.size ? inOrder(changed) : changed);
+  private intervalsOf(actor: ActorId): Intervals {
+    const index = indexOf(this.actors, actor);
+    return index < 0 ? NO_INTERVALS : this.ranges[index]!;
   }
 }
 
-function inOrder(intervalsByActor: Map<ActorId, Intervals>): Map<ActorId, Intervals> {
-  let previous = '';
-  for (const actor of intervalsByActor.keys()) {
-    if (actor < previous) return new Map([...intervalsByActor].sort(([a], [b]) => (a < b ? -1 : 1)));
-    previous = actor;
+const NO_INTERVALS: Intervals = [];
+
+/** The index of the actor; if it is absent, the bitwise complement of the index where it belongs. */
+function indexOf(actors: readonly ActorId[], actor: ActorId): number {
+  let low = 0;
+  let high = actors.length - 1;
+  while (low <= high) {
+    const middle = (low + high) >> 1;
+    const found = actors[middle]!;
+    if (found === actor) return middle;
+    if (found < actor) low = middle + 1;
+    else high = middle - 1;
   }
-  return intervalsByActor;
+  return ~low;
+}
+
+const inserted = <T>(values: readonly T[], index: number, value: T): readonly T[] => (values.length === 0 ? [value] : values.toSpliced(index, 0, value));
+
+function replaced<T>(values: readonly T[], index: number, value: T): readonly T[] {
+  const copy = values.slice();
+  copy[index] = value;
+  return copy;
 }
 
 function contains(intervals: Intervals, counter: number): boolean {

@@ -42,14 +42,15 @@ export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: bool
 }
 
 export function seenAfterWrite(seen: SeenRow, { item, dot, supersedes }: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
-  const isSettled = (other: PendingDot): boolean => other.item === item && [dot, ...supersedes].some((named) => sameDot(named, other.dot));
+  const isSettled = (other: PendingDot): boolean => other.item === item && (sameDot(dot, other.dot) || supersedes.some((named) => sameDot(named, other.dot)));
   const pending = seen.pending.filter((other) => !isSettled(other));
-  return { ...seen, context: seen.context.with(dot), isOnQuorum: seen.isOnQuorum && isOnQuorum, hlc, pending };
+  return { context: seen.context.with(dot), isOnQuorum: seen.isOnQuorum && isOnQuorum, hlc, pending, forgotten: seen.forgotten };
 }
 
 export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc }: Delta): SeenRow {
   const pending = seen.pending.filter((other) => !sameDot(other.dot, dot));
-  return { ...seen, hlc: Math.max(seen.hlc, hlc), pending: [...pending, { item, dot }] };
+  pending.push({ item, dot });
+  return { context: seen.context, isOnQuorum: seen.isOnQuorum, hlc: Math.max(seen.hlc, hlc), pending, forgotten: seen.forgotten };
 }
 
 export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {

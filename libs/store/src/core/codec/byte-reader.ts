@@ -3,23 +3,26 @@
  * varints, no malformed UTF-8, no trailing bytes), so whatever it accepts encodes to the same bytes again. Every method throws
  * TriptychError STORE_RECORD_CORRUPT, with the offset, on anything else.
  */
-// Imported, because the global is a getter.
-import { Buffer, isUtf8 } from 'node:buffer';
+import { isUtf8 } from 'node:buffer';
 import { TriptychError } from '@app/contracts';
+import { bufferViewOf, latin1Of } from './byte-views.js';
 
 /** A power of two. */
 const NAMES_KEPT = 64;
 /** Recently read names, hashed by length, first and last character. */
 const names: (string | undefined)[] = new Array<string | undefined>(NAMES_KEPT).fill(undefined);
 
+/** Recently read ids of eight bytes, by their first byte. A row has few actors, and every operation names them. */
+const ids = Array.from({ length: 256 }, () => ({ high: 0, low: 0, hex: '0000000000000000' }));
+
 export class ByteReader {
-  readonly #buffer: Buffer;
+  readonly #buffer: Uint8Array;
   readonly #end: number;
   #offset: number;
 
   /** Reads bytes[start, end). */
   constructor(bytes: Uint8Array, start = 0, end = bytes.length) {
-    this.#buffer = bytes instanceof Buffer ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    this.#buffer = bytes;
     this.#offset = start;
     this.#end = end;
   }
@@ -46,15 +49,16 @@ export class ByteReader {
   }
 
   u32(): number {
-    return this.#buffer.readUInt32BE(this.#take(4));
+    return this.#int32At(this.#take(4)) >>> 0;
   }
 
   u64(): bigint {
-    return this.#buffer.readBigUInt64BE(this.#take(8));
+    return (BigInt(this.u32()) << 32n) | BigInt(this.u32());
   }
 
   varint(): number {
     const buffer = this.#buffer;
+    if (this.#offset < this.#end && buffer[this.#offset]! < 0x80) return buffer[this.#offset++]!;
     let low = 0;
     let high = 0;
     // Bitwise operators are limited to 32 bits, so the value is read in two halves of four 7-bit groups each.
@@ -74,14 +78,12 @@ export class ByteReader {
 
   /** A view of the input. */
   fixed(byteCount: number): Uint8Array {
-    const start = this.#take(byteCount);
-    return this.#buffer.subarray(start, start + byteCount);
+    return bufferViewOf(this.#buffer, this.#take(byteCount), byteCount);
   }
 
   /** A copy, which does not keep the input in memory. */
   copied(byteCount: number): Uint8Array {
-    const start = this.#take(byteCount);
-    return new Uint8Array(new Uint8Array(this.#buffer.buffer, this.#buffer.byteOffset + start, byteCount));
+    return new Uint8Array(this.fixed(byteCount));
   }
 
   skip(byteCount: number): void {
@@ -97,8 +99,13 @@ export class ByteReader {
   }
 
   hex(byteCount: number): string {
+    if (byteCount !== 8) return bufferViewOf(this.#buffer, this.#take(byteCount), byteCount).toString('hex');
     const start = this.#take(byteCount);
-    return this.#buffer.toString('hex', start, start + byteCount);
+    const id = ids[this.#buffer[start]!]!;
+    const high = this.#int32At(start);
+    const low = this.#int32At(start + 4);
+    if (id.high !== high || id.low !== low) Object.assign(id, { high, low, hex: bufferViewOf(this.#buffer, start, byteCount).toString('hex') });
+    return id.hex;
   }
 
   /** Reads the byte that a format begins with. @param what names the format in the error   @param newest the one that is written */
@@ -130,15 +137,21 @@ export class ByteReader {
   string(): string {
     const byteCount = this.varint();
     const start = this.#take(byteCount);
-    if (byteCount < 0x80 && this.#isAscii(start, byteCount)) return this.#buffer.toString('latin1', start, start + byteCount);
-    if (!isUtf8(this.#buffer.subarray(start, start + byteCount))) throw this.corrupt('text is not UTF-8');
-    return this.#buffer.toString('utf8', start, start + byteCount);
+    if (byteCount < 0x80 && this.#isAscii(start, byteCount)) return latin1Of(this.#buffer, start, start + byteCount);
+    const text = bufferViewOf(this.#buffer, start, byteCount);
+    if (!isUtf8(text)) throw this.corrupt('text is not UTF-8');
+    return text.toString();
   }
 
   /** Like `string`, for the few names that recur in every message (tables, levels, nodes): returns a cached string. */
   name(): string {
-    const byteCount = this.remaining === 0 ? 0 : this.#buffer[this.#offset]!;
-    if (byteCount === 0 || byteCount >= 0x80 || byteCount >= this.remaining) return this.string();
+    const left = this.#end - this.#offset;
+    const byteCount = left === 0 ? 0 : this.#buffer[this.#offset]!;
+    if (byteCount >= 0x80 || byteCount >= left) return this.string();
+    if (byteCount === 0) {
+      this.#offset++;
+      return '';
+    }
     const start = this.#offset + 1;
     const slot = (byteCount * 31 + this.#buffer[start]! * 7 + this.#buffer[start + byteCount - 1]!) & (NAMES_KEPT - 1);
     const known = names[slot];
@@ -156,11 +169,16 @@ export class ByteReader {
     if (end < 0 || end >= this.#end) throw this.corrupt('a key is unfinished');
     const start = this.#take(end + 1 - this.#offset);
     for (let i = start; i < end; i++) if (this.#buffer[i]! > 0x7f) throw this.corrupt('a key is not ASCII');
-    return this.#buffer.toString('latin1', start, end);
+    return latin1Of(this.#buffer, start, end);
   }
 
   end(): void {
     if (this.#offset < this.#end) throw this.corrupt(`${this.remaining} bytes too many`);
+  }
+
+  #int32At(at: number): number {
+    const buffer = this.#buffer;
+    return (buffer[at]! << 24) | (buffer[at + 1]! << 16) | (buffer[at + 2]! << 8) | buffer[at + 3]!;
   }
 
   #isText(text: string, start: number): boolean {

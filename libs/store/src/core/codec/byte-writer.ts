@@ -12,10 +12,13 @@ for (let digit = 0; digit < 16; digit++) HEX_VALUES[digit.toString(16).charCodeA
  */
 const BLOCK_BYTES = 64 * 1024;
 let block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
+/** Kept beside it, because the getter `buffer` is a native call. */
+let blockMemory = block.buffer;
 let blockUsed = 0;
 
 export class ByteWriter {
   #buffer = block;
+  #memory = blockMemory;
   #start = 0;
   #end = 0;
   /** Where the next byte goes. */
@@ -76,8 +79,14 @@ export class ByteWriter {
     this.#at += bytes.length;
   }
 
+  /** Like `fixed`. @returns a view of the copy, valid until `clear` */
+  kept(bytes: Uint8Array): Uint8Array {
+    this.fixed(bytes);
+    return new Uint8Array(this.#memory, this.#buffer.byteOffset + this.#at - bytes.length, bytes.length);
+  }
+
   /** Writes from[start, end), without a count. */
-  copy(from: Buffer, start: number, end: number): void {
+  copy(from: Uint8Array, start: number, end: number): void {
     if (this.#end - this.#at < end - start) this.#grow(end - start);
     this.#buffer.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), this.#at);
     this.#at += end - start;
@@ -120,6 +129,16 @@ export class ByteWriter {
     }
   }
 
+  /** The low byte of each character, without a count. */
+  latin1(text: string): void {
+    const { length } = text;
+    if (this.#end - this.#at < length) this.#grow(length);
+    const buffer = this.#buffer;
+    const start = this.#at;
+    for (let i = 0; i < length; i++) buffer[start + i] = text.charCodeAt(i);
+    this.#at = start + length;
+  }
+
   /** ASCII, then a byte 0, so that keys sort like the tuple of their strings. @throws TriptychError REQUEST_INVALID on other characters */
   ordered(text: string): void {
     this.#reserve(text.length + 1);
@@ -134,7 +153,7 @@ export class ByteWriter {
 
   /** What was written, as a view. Do not write again until you are done with it; then call `clear`. */
   finish(): Uint8Array {
-    return new Uint8Array(this.#buffer.buffer, this.#buffer.byteOffset + this.#start, this.#at - this.#start);
+    return new Uint8Array(this.#memory, this.#buffer.byteOffset + this.#start, this.#at - this.#start);
   }
 
   clear(): void {
@@ -191,13 +210,16 @@ export class ByteWriter {
   #take(capacityBytes: number): void {
     if (capacityBytes >= BLOCK_BYTES / 4) {
       this.#buffer = Buffer.allocUnsafeSlow(capacityBytes);
+      this.#memory = this.#buffer.buffer;
       this.#start = 0;
     } else {
       if (blockUsed + capacityBytes > BLOCK_BYTES) {
         block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
+        blockMemory = block.buffer;
         blockUsed = 0;
       }
       this.#buffer = block;
+      this.#memory = blockMemory;
       this.#start = blockUsed;
       blockUsed += capacityBytes;
     }

@@ -67,7 +67,10 @@ export const PREPARE: MessageCodec<PrepareRequest, PrepareReply> = {
   decodeRequest: (payload) =>
     readMessage(payload, 'REQUEST_INVALID', (reader) =>
       LATER_FIELDS.prepareRequest.read(reader, {
-        ...readRowRequest(reader),
+        table: reader.name(),
+        row: reader.string(),
+        level: readLevel(reader),
+        seen: readOptionalBytes(reader),
         item: reader.string(),
         operation: readOperation(reader),
         pending: readOptionalBytes(reader),
@@ -102,7 +105,9 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
     return writer.finish();
   },
   decodeRequest: (payload) =>
-    readMessage(payload, 'REQUEST_INVALID', (reader) => LATER_FIELDS.commitRequest.read(reader, { ...readRowRequest(reader), delta: reader.bytes() })),
+    readMessage(payload, 'REQUEST_INVALID', (reader) =>
+      LATER_FIELDS.commitRequest.read(reader, { table: reader.name(), row: reader.string(), level: readLevel(reader), seen: readOptionalBytes(reader), delta: reader.bytes() }),
+    ),
   encodeReply: (reply, version = null) => {
     const writer = new ByteWriter();
     writeRowReply(writer, reply);
@@ -132,7 +137,10 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
   decodeRequest: (payload) =>
     readMessage(payload, 'REQUEST_INVALID', (reader) =>
       LATER_FIELDS.listRequest.read(reader, {
-        ...readRowRequest(reader),
+        table: reader.name(),
+        row: reader.string(),
+        level: readLevel(reader),
+        seen: readOptionalBytes(reader),
         limit: reader.varint(),
         after: readPlace(reader),
         where: readWhere(reader),
@@ -196,13 +204,8 @@ function writeRowRequest(writer: ByteWriter, { table, row, level, seen }: RowReq
   writeOptionalBytes(writer, seen);
 }
 
-const readRowRequest = (reader: ByteReader): AllFields<RowRequest> => ({
-  table: reader.name(),
-  row: reader.string(),
-  // Any text: the coordinator checks whether it names a level.
-  level: (reader.name() || undefined) as ConsistencyLevel | undefined,
-  seen: readOptionalBytes(reader),
-});
+/** Any text: the coordinator checks whether it names a level. */
+const readLevel = (reader: ByteReader): ConsistencyLevel | undefined => (reader.name() || undefined) as ConsistencyLevel | undefined;
 
 const REPAIRED = 1;
 const HEDGED = 2;
@@ -215,8 +218,8 @@ function writeRowReply(writer: ByteWriter, { achieved, seen }: RowReply): void {
   writer.string(level);
   writer.string(node);
   writer.string(zone);
-  writer.list(replicas, (replica) => writer.string(replica));
-  writer.list(zones, (each) => writer.string(each));
+  writeNames(writer, replicas);
+  writeNames(writer, zones);
   writer.varint(replicationFactor);
   writer.varint(versions);
   writer.u8((repaired ? REPAIRED : 0) | (hedged ? HEDGED : 0) | (fallback ? FALLBACK : 0) | (tokenAhead ? TOKEN_AHEAD : 0) | (sloppy ? SLOPPY : 0));
@@ -227,14 +230,36 @@ function readAchieved(reader: ByteReader): Achieved {
   const level = reader.name() as ConsistencyLevel;
   const node = reader.name() as NodeId;
   const zone = reader.name() as ZoneId;
-  const replicas = reader.list(() => reader.name() as NodeId);
-  const zones = reader.list(() => reader.name() as ZoneId);
+  const replicas = readNames(reader) as NodeId[];
+  const zones = readNames(reader) as ZoneId[];
   const replicationFactor = reader.varint();
   const versions = reader.varint();
   const flags = reader.u8();
-  const [repaired, hedged] = [(flags & REPAIRED) !== 0, (flags & HEDGED) !== 0];
-  const [fallback, tokenAhead, sloppy] = [(flags & FALLBACK) !== 0, (flags & TOKEN_AHEAD) !== 0, (flags & SLOPPY) !== 0];
-  return { level, node, zone, replicas, zones, replicationFactor, repaired, hedged, versions, fallback, tokenAhead, sloppy } satisfies AllFields<Achieved>;
+  return {
+    level,
+    node,
+    zone,
+    replicas,
+    zones,
+    replicationFactor,
+    repaired: (flags & REPAIRED) !== 0,
+    hedged: (flags & HEDGED) !== 0,
+    versions,
+    fallback: (flags & FALLBACK) !== 0,
+    tokenAhead: (flags & TOKEN_AHEAD) !== 0,
+    sloppy: (flags & SLOPPY) !== 0,
+  } satisfies AllFields<Achieved>;
+}
+
+function writeNames(writer: ByteWriter, names: readonly string[]): void {
+  writer.varint(names.length);
+  for (const name of names) writer.string(name);
+}
+
+function readNames(reader: ByteReader): string[] {
+  const names: string[] = [];
+  for (let left = reader.varint(); left > 0; left--) names.push(reader.name());
+  return names;
 }
 
 const ADD = 0;

@@ -136,7 +136,7 @@ export interface Group {
 export function decodeGroup(bytes: Uint8Array, offset: number): Group | null {
   const end = endOf(GROUP_MARK, bytes, offset);
   if (end === null) return null;
-  const reader = new ByteReader(bytes.subarray(offset + MARKED_HEADER_BYTES, end));
+  const reader = new ByteReader(bytes, offset + MARKED_HEADER_BYTES, end);
   const firstLsn = reader.varint();
   const wallMs = reader.varint();
   const mutations: Mutation[] = [];

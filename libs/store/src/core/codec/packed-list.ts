@@ -11,6 +11,7 @@
  */
 import type { Item } from '@app/contracts';
 import { TriptychError } from '@app/contracts';
+import { bufferViewOf, latin1Of } from './byte-views.js';
 
 const HEAD_BYTES = 12;
 const ITEM_BYTES = 16;
@@ -24,47 +25,49 @@ export function packItems(items: readonly Item[]): Uint8Array {
 }
 
 function bytesOf(items: readonly Item[]): Uint8Array {
-  const values = new Map<string, { readonly index: number; readonly value: Buffer }>();
+  const values = new Map<string, { readonly index: number; readonly value: Uint8Array }>();
   let nameBytes = 0;
   let positionBytes = 0;
   let valueBytes = 0;
   const whichValue = items.map(({ item, position, value }) => {
     nameBytes += item.length;
     positionBytes += position.length;
-    const bytes = bufferOf(value);
-    const text = bytes.toString('latin1');
+    const text = latin1Of(value);
     let known = values.get(text);
     if (known === undefined) {
-      values.set(text, (known = { index: values.size, value: bytes }));
-      valueBytes += 4 + bytes.length;
+      values.set(text, (known = { index: values.size, value }));
+      valueBytes += 4 + value.length;
     }
     return known.index;
   });
   const bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + items.length * ITEM_BYTES + nameBytes + positionBytes + valueBytes);
-  bytes.writeUInt32LE(items.length, 0);
-  bytes.writeUInt32LE(nameBytes, 4);
-  let at = bytes.writeUInt32LE(positionBytes, 8);
-  let nameAt = HEAD_BYTES + items.length * ITEM_BYTES;
-  let positionAt = nameAt + nameBytes;
-  for (const [index, { item, position, writtenAtMs }] of items.entries()) {
-    at = bytes.writeDoubleLE(writtenAtMs, at);
-    at = bytes.writeUInt16LE(item.length, at);
-    at = bytes.writeUInt16LE(position.length, at);
-    at = bytes.writeUInt32LE(whichValue[index]!, at);
-    nameAt += bytes.write(item, nameAt, 'latin1');
-    positionAt += bytes.write(position, positionAt, 'latin1');
-  }
-  let valueAt = positionAt;
+  const numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+  numbers.setUint32(0, items.length, true);
+  numbers.setUint32(4, nameBytes, true);
+  numbers.setUint32(8, positionBytes, true);
+  let names = '';
+  let positions = '';
+  let at = HEAD_BYTES;
+  items.forEach(({ item, position, writtenAtMs }, index) => {
+    numbers.setFloat64(at, writtenAtMs, true);
+    numbers.setUint16(at + 8, item.length, true);
+    numbers.setUint16(at + 10, position.length, true);
+    numbers.setUint32(at + 12, whichValue[index]!, true);
+    at += ITEM_BYTES;
+    names += item;
+    positions += position;
+  });
+  at += bytes.write(names + positions, at, 'latin1');
   for (const { value } of values.values()) {
-    valueAt = bytes.writeUInt32LE(value.length, valueAt);
-    valueAt += value.copy(bytes, valueAt);
+    numbers.setUint32(at, value.length, true);
+    bytes.set(value, at + 4);
+    at += 4 + value.length;
   }
   return bytes;
 }
 
 /** @throws TriptychError WIRE_PROTOCOL on bytes that `packItems` did not make */
-export function unpackItems(packedItems: Uint8Array): Item[] {
-  const bytes = bufferOf(packedItems);
+export function unpackItems(bytes: Uint8Array): Item[] {
   const numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {
     const count = numbers.getUint32(0, true);
@@ -73,13 +76,13 @@ export function unpackItems(packedItems: Uint8Array): Item[] {
     const valuesAt = positionsAt + numbers.getUint32(8, true);
     if (valuesAt > bytes.length) throw new RangeError('the names are cut short');
     // A substring keeps the whole string in memory. Names end up in caches, so they get strings of their own; positions do not.
-    const positions = bytes.toString('latin1', positionsAt, valuesAt);
+    const positions = latin1Of(bytes, positionsAt, valuesAt);
     const values: Uint8Array[] = [];
     for (let at = valuesAt; at < bytes.length; ) {
       const start = at + 4;
       at = start + numbers.getUint32(at, true);
       if (at > bytes.length) throw new RangeError('a value is cut short');
-      values.push(bytes.subarray(start, at));
+      values.push(bufferViewOf(bytes, start, at - start));
     }
     const items: Item[] = [];
     let nameAt = namesAt;
@@ -89,7 +92,7 @@ export function unpackItems(packedItems: Uint8Array): Item[] {
       const positionEnd = positionAt + numbers.getUint16(at + 10, true);
       const value = values[numbers.getUint32(at + 12, true)];
       if (value === undefined || nameEnd > positionsAt || positionEnd > positions.length) throw new RangeError('an item is cut short');
-      items.push({ item: bytes.toString('latin1', nameAt, nameEnd), position: positions.slice(positionAt, positionEnd), value, writtenAtMs: numbers.getFloat64(at, true) });
+      items.push({ item: latin1Of(bytes, nameAt, nameEnd), position: positions.slice(positionAt, positionEnd), value, writtenAtMs: numbers.getFloat64(at, true) });
       nameAt = nameEnd;
       positionAt = positionEnd;
     }
@@ -98,5 +101,3 @@ export function unpackItems(packedItems: Uint8Array): Item[] {
     throw new TriptychError('WIRE_PROTOCOL', 'a node sent a malformed page of items', {}, { cause });
   }
 }
-
-const bufferOf = (bytes: Uint8Array): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

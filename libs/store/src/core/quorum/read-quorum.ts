@@ -13,12 +13,14 @@ export class ReadQuorum extends VoteCount {
   toAsk(): NodeId[] {
     const asking: NodeId[] = [];
     if (this.outcome !== 'waiting') return asking;
+    const { replicas, states } = this;
     for (const set of this.sets) {
-      let enough = set.filter((isIn, i) => isIn && (this.states[i] === 'voted' || this.states[i] === 'pending')).length;
-      for (let i = 0; i < set.length && enough < this.required; i++) {
-        if (!set[i] || this.states[i] !== 'unasked') continue;
-        this.states[i] = 'pending';
-        asking.push(this.replicas[i]!);
+      let enough = 0;
+      for (let i = 0; i < replicas.length; i++) if ((states[i] === 'voted' || states[i] === 'pending') && set.includes(replicas[i]!)) enough++;
+      for (let i = 0; i < replicas.length && enough < this.required; i++) {
+        if (states[i] !== 'unasked' || !set.includes(replicas[i]!)) continue;
+        states[i] = 'pending';
+        asking.push(replicas[i]!);
         enough++;
       }
     }

@@ -12,32 +12,38 @@ import { VoteCount, type QuorumOutcome } from './vote-count.js';
 export type WriteAnswer = 'stored' | 'failed';
 
 export class WriteQuorum extends VoteCount {
-  readonly #stoodInFor = new Set<NodeId>();
+  /** Null until there is a stand-in. */
+  #stoodInFor: Set<NodeId> | null = null;
 
   /** All replicas not known to be down. Empty if the quorum is out of reach from the start, so a refused write has no effect. */
   toSend(): NodeId[] {
     if (this.outcome === 'unreachable') return [];
-    const sending = this.replicas.filter((_, i) => this.states[i] === 'unasked');
-    for (let i = 0; i < this.states.length; i++) if (this.states[i] === 'unasked') this.states[i] = 'pending';
+    const sending: NodeId[] = [];
+    for (let i = 0; i < this.states.length; i++) {
+      if (this.states[i] !== 'unasked') continue;
+      this.states[i] = 'pending';
+      sending.push(this.replicas[i]!);
+    }
     return sending;
   }
 
   answer(replica: NodeId, answer: WriteAnswer): QuorumOutcome {
-    if (answer === 'stored') this.#stoodInFor.delete(replica);
+    if (answer === 'stored') this.#stoodInFor?.delete(replica);
     return this.settle(replica, answer === 'stored' ? 'voted' : 'out');
   }
 
   standIn(replica: NodeId): QuorumOutcome {
-    if (!this.voters.includes(replica)) this.#stoodInFor.add(replica);
+    if (!this.voters.includes(replica)) (this.#stoodInFor ??= new Set()).add(replica);
     return this.settle(replica, 'voted');
   }
 
   get isSloppy(): boolean {
-    return this.#stoodInFor.size > 0;
+    return this.#stoodInFor !== null && this.#stoodInFor.size > 0;
   }
 
   get stored(): NodeId[] {
-    return this.voters.filter((replica) => !this.#stoodInFor.has(replica));
+    const stoodInFor = this.#stoodInFor;
+    return stoodInFor === null ? this.voters : this.voters.filter((replica) => !stoodInFor.has(replica));
   }
 
   get missing(): NodeId[] {

@@ -48,12 +48,29 @@ const REMOVAL = 0;
 const CELL = 1;
 const PLACE = 2;
 
-/** The bytes that a delta was decoded from: each has only one encoding. They are views, so copy a delta that is kept for long. */
-const decodedFrom = new WeakMap<Delta, Uint8Array>();
+/** Remembers the bytes that it was decoded from: each delta has only one encoding. They are views, so copy a delta that is kept for long. */
+class DecodedDelta implements Delta {
+  readonly #bytes: Uint8Array;
+
+  constructor(
+    readonly item: string,
+    readonly dot: Dot,
+    readonly hlc: number,
+    readonly supersedes: readonly Dot[],
+    readonly version: Version | null,
+    bytes: Uint8Array,
+  ) {
+    this.#bytes = bytes;
+  }
+
+  static bytesOf(delta: Delta): Uint8Array | undefined {
+    return #bytes in delta ? delta.#bytes : undefined;
+  }
+}
 
 /** Layout: format, kind, item, dot, hlc, superseded dots; then position and value (cell) or position and bases (place). */
 export function encodeDelta(delta: Delta, into?: ByteWriter): Uint8Array {
-  const known = decodedFrom.get(delta);
+  const known = DecodedDelta.bytesOf(delta);
   if (known !== undefined && into === undefined) return known;
   const writer = into ?? new ByteWriter();
   if (known !== undefined) {
@@ -91,9 +108,7 @@ export function decodeDelta(bytes: Uint8Array): Delta {
       kind === CELL ? { facet: 'cell', position, value: reader.bytes() } : { facet: 'place', position, bases: decodeDots(reader) };
   }
   reader.end();
-  const delta: Delta = { item, dot, hlc, supersedes, version };
-  decodedFrom.set(delta, bytes);
-  return delta;
+  return new DecodedDelta(item, dot, hlc, supersedes, version, bytes);
 }
 
 export function encodeDot(dot: Dot, writer: ByteWriter): void {

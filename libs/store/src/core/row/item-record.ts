@@ -8,7 +8,7 @@ import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ShownItem } from './causal-map.js';
 import { decodeDelta, decodeDot, decodeDots, encodeDot, encodeDots, type LiveDelta } from './delta.js';
-import { lastPosition } from './position.js';
+import { isLastPosition, lastPosition } from './position.js';
 
 const ITEM_FORMAT = 2;
 const WHOLE_DELTAS = 1;
@@ -28,7 +28,7 @@ export function encodeItem(versions: readonly LiveDelta[]): Uint8Array {
 export function encodeVersions(versions: readonly LiveDelta[], writer: ByteWriter, writeValue: (value: Uint8Array) => void): void {
   writer.varint(versions.length);
   for (const { dot, hlc, supersedes, version } of versions) {
-    const isPutLast = version.position === lastPosition(hlc, dot);
+    const isPutLast = isLastPosition(version.position, hlc, dot);
     writer.u8((version.facet === 'place' ? IS_PLACE : 0) | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0));
     encodeDot(dot, writer);
     writer.varint(hlc);
@@ -65,10 +65,9 @@ function decodeVersion(reader: ByteReader, item: string, readValue: () => Uint8A
   const hlc = reader.varint();
   const supersedes = (flags & HAS_SUPERSEDED) === 0 ? [] : decodeDots(reader);
   const position = (flags & IS_PUT_LAST) === 0 ? reader.string() : lastPosition(hlc, dot);
-  const common = { item, dot, hlc, supersedes };
   return (flags & IS_PLACE) === 0
-    ? { ...common, version: { facet: 'cell', position, value: readValue() } }
-    : { ...common, version: { facet: 'place', position, bases: decodeDots(reader) } };
+    ? { item, dot, hlc, supersedes, version: { facet: 'cell', position, value: readValue() } }
+    : { item, dot, hlc, supersedes, version: { facet: 'place', position, bases: decodeDots(reader) } };
 }
 
 const ENTRY_FORMAT = 1;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ActorId, Dot } from '../causality/dot.js';
-import { dotDigits, firstPosition, lastPosition, MAX_POSITION_LENGTH, positionBetween } from './position.js';
+import { dotDigits, firstPosition, isLastPosition, lastPosition, MAX_POSITION_LENGTH, positionBetween } from './position.js';
 
 const NOW = 1_700_000_000_000 * 256;
 const ACTORS = ['00000000a1b2c3d4', 'ffffffff00000001', '3c91d07e55aa55aa'] as ActorId[];
@@ -14,6 +14,23 @@ const anyDot = fc.record({
 });
 
 describe('positions', () => {
+  it('at the end of a list are the clock and the dot in base 62, for numbers of any size', () => {
+    const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
+    const spell = (value: bigint): string => (value < 62n ? '' : spell(value / 62n)) + DIGITS[Number(value % 62n)]!;
+    const nearPower = fc.tuple(fc.integer({ min: 1, max: 8 }), fc.integer({ min: -1, max: 1 })).map(([power, off]) => 62 ** power + off);
+    const anyNumber = fc.oneof(fc.maxSafeNat(), nearPower, fc.nat(200).map((below) => Number.MAX_SAFE_INTEGER - below));
+    fc.assert(
+      fc.property(anyNumber, anyNumber, anyDot, (hlc, counter, { actor }) => {
+        const count = spell(BigInt(counter));
+        const expected = `T${spell(BigInt(hlc)).padStart(9, '0')}${count}${spell(BigInt(`0x${actor.slice(0, 8)}`)).padStart(6, '0')}${count.length}`;
+        expect(lastPosition(hlc, { actor, counter })).toBe(expected);
+        const others = [expected, `${expected}1`, `H${expected.slice(1)}`, `${expected.slice(0, -1)}z`];
+        expect(others.map((position) => isLastPosition(position, hlc, { actor, counter }))).toEqual([true, false, false, false]);
+      }),
+      { seed: 1, numRuns: 2_000 },
+    );
+  });
+
   it('are always in place and never equal, over random and partly concurrent insertions', () => {
     let inserted = 0;
     let longest = 0;

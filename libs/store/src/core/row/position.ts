@@ -16,24 +16,36 @@
  */
 import { assert, InvariantViolation } from '@app/contracts';
 import type { Dot } from '../causality/dot.js';
+import { latin1Of } from '../codec/byte-views.js';
 
 /** If a position would be longer, the insert is refused: too many items were put at that place. */
 export const MAX_POSITION_LENGTH = 256;
 
 const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const BASE = DIGITS.length;
-/** Converts two digits at once, because reading a small row computes the position of every item. */
-const PAIRS = Array.from({ length: BASE * BASE }, (_, number) => DIGITS[Math.floor(number / BASE)]! + DIGITS[number % BASE]!);
+const CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0));
 const HEAD = 'H';
 const TAIL = 'T';
 const CLOCK_DIGITS = 9;
 const ACTOR_DIGITS = 6;
+/** Positions are spelled here first: every write and every read of a small row computes some, and joining strings costs five times as much. */
+const spelled = new Uint8Array(32);
 
 /** 18 to 26 characters. */
-export const firstPosition = (hlc: number, dot: Dot): string => HEAD + clockDigits(Number.MAX_SAFE_INTEGER - hlc) + dotDigits(dot);
+export const firstPosition = (hlc: number, dot: Dot): string => HEAD + lastPosition(Number.MAX_SAFE_INTEGER - hlc, dot).slice(1);
 
 /** 18 to 26 characters. Part of the record format: item-record.ts leaves out positions that this function can compute. */
-export const lastPosition = (hlc: number, dot: Dot): string => TAIL + clockDigits(hlc) + dotDigits(dot);
+export function lastPosition(hlc: number, dot: Dot): string {
+  return latin1Of(spelled, 0, spellLast(hlc, dot));
+}
+
+/** Whether `position` equals `lastPosition(hlc, dot)`, without making that string. */
+export function isLastPosition(position: string, hlc: number, dot: Dot): boolean {
+  const length = spellLast(hlc, dot);
+  if (position.length !== length) return false;
+  for (let i = 0; i < length; i++) if (position.charCodeAt(i) !== spelled[i]) return false;
+  return true;
+}
 
 /**
  * @param a '' at the start of the list   @param b null at the end of the list
@@ -58,12 +70,40 @@ export function positionBetween(a: string, b: string | null, hlc: number, dot: D
 
 /** The dot's counter, 6 digits of its actor, and the counter's length: read from the end, they identify the dot whatever precedes them. */
 export function dotDigits(dot: Dot): string {
-  const counter = inBase62(dot.counter);
-  return counter + inBase62(parseInt(dot.actor.slice(0, 8), 16)).padStart(ACTOR_DIGITS, '0') + DIGITS[counter.length];
+  return latin1Of(spelled, 0, spellDot(dot, 0));
 }
 
-const clockDigits = (reading: number): string =>
-  inBase62(Math.min(Math.max(reading, 0), Number.MAX_SAFE_INTEGER)).padStart(CLOCK_DIGITS, '0');
+/** @returns the length */
+function spellLast(hlc: number, dot: Dot): number {
+  spelled[0] = TAIL.charCodeAt(0);
+  return spellDot(dot, spellNumber(Math.min(Math.max(hlc, 0), Number.MAX_SAFE_INTEGER), 1, CLOCK_DIGITS));
+}
+
+/** @returns where it ends */
+function spellDot({ actor, counter }: Dot, at: number): number {
+  let counterDigits = 1;
+  for (let limit = BASE; counter >= limit && counterDigits < CLOCK_DIGITS; limit *= BASE) counterDigits++;
+  let actorStart = 0;
+  for (let i = 0; i < 8; i++) {
+    const code = actor.charCodeAt(i);
+    actorStart = 16 * actorStart + (code <= 0x39 ? code - 0x30 : code - 0x57); // 0-9, a-f
+  }
+  const end = spellNumber(actorStart, spellNumber(counter, at, counterDigits), ACTOR_DIGITS);
+  spelled[end] = CODES[counterDigits]!;
+  return end + 1;
+}
+
+/** With leading zeros. @returns where it ends */
+function spellNumber(value: number, at: number, digitCount: number): number {
+  if (value < 0 || !Number.isSafeInteger(value)) throw new InvariantViolation('not a safe integer');
+  for (let i = at + digitCount - 1, rest = value; i >= at; i--) {
+    // Beyond 32 bits, `%` is a call into the C library.
+    const higher = Math.floor(rest / BASE);
+    spelled[i] = CODES[rest - higher * BASE]!;
+    rest = higher;
+  }
+  return at + digitCount;
+}
 
 function clockOf(position: string): number {
   let reading = 0;
@@ -85,11 +125,3 @@ function midpoint(low: string, high: string): string {
 
 const digitAt = (text: string, index: number, beyond: number): number =>
   index < text.length ? DIGITS.indexOf(text[index]!) : beyond;
-
-function inBase62(value: number): string {
-  if (value < 0 || !Number.isSafeInteger(value)) throw new InvariantViolation('not a safe integer');
-  let digits = '';
-  let rest = value;
-  for (; rest >= PAIRS.length; rest = Math.floor(rest / PAIRS.length)) digits = PAIRS[rest % PAIRS.length] + digits;
-  return (rest < BASE ? DIGITS[rest] : PAIRS[rest]) + digits;
-}

@@ -37,11 +37,13 @@ export const EMPTY_HEADER: RowHeader = {
 /** Hashes the rows of one cluster. All its nodes must have the same 16-byte key. */
 export class RowHasher {
   readonly #digests = new WeakMap<RowHeader, Uint8Array>();
+  readonly #writer = new ByteWriter(512);
 
   constructor(private readonly key: Uint8Array) {}
 
   hashVersion(table: string, row: string, version: LiveDelta): Uint8Array {
-    const writer = new ByteWriter();
+    const writer = this.#writer;
+    writer.clear();
     writer.string(table);
     writer.string(row);
     return sipHash128(this.key, encodeDelta(version, writer));
@@ -76,7 +78,13 @@ export function xorInto(target: Uint8Array, hash: Uint8Array): void {
   for (let i = 0; i < HASH_BYTES; i++) target[i]! ^= hash[i]!;
 }
 
-export const sameBytes = (a: Uint8Array, b: Uint8Array): boolean => a.length === b.length && Buffer.compare(a, b) === 0;
+/** Most are digests and short values, for which a loop is faster than a native call. */
+export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  if (a.length !== b.length) return false;
+  if (a.length > 64) return Buffer.compare(a, b) === 0;
+  for (let i = 0; i < a.length; i++) if (a[i] !== b[i]) return false;
+  return true;
+}
 
 const HEADER_FORMAT = 1;
 const WITH_ITEMS = 2;

@@ -8,6 +8,8 @@
  *     0 name                                 the node's own records: hints, the rows by token (token-index.ts) and others
  */
 import { assert, type RowKey } from '@app/contracts';
+import { ByteWriter } from '../codec/byte-writer.js';
+import { latin1Of } from '../codec/byte-views.js';
 
 const HEADER = 0x68;
 const ITEM = 0x69;
@@ -21,15 +23,23 @@ const KINDS: ReadonlyMap<number, 'header' | 'item' | 'order'> = new Map([
 export const ROWS_START = Uint8Array.of(1);
 
 export class RowKeys {
-  readonly #prefix: Buffer;
-  #header: Uint8Array | null = null;
+  /** The other keys begin like this one, up to its last byte. */
+  readonly #header: Uint8Array;
+  readonly #kindAt: number;
 
   constructor(table: string, row: string) {
-    this.#prefix = Buffer.from(`${table}\0${row}\0`, 'latin1');
+    const writer = new ByteWriter(table.length + row.length + 3);
+    writer.latin1(table);
+    writer.u8(0);
+    writer.latin1(row);
+    writer.u8(0);
+    this.#kindAt = writer.length;
+    writer.u8(HEADER);
+    this.#header = new Uint8Array(writer.finish()); // a copy, since it is cached
   }
 
   header(): Uint8Array {
-    return (this.#header ??= this.#key(HEADER, ''));
+    return this.#header;
   }
 
   item(item: string): Uint8Array {
@@ -37,7 +47,7 @@ export class RowKeys {
   }
 
   order(position: string, item: string): Uint8Array {
-    return this.#key(ORDER, `${position}\0${item}`);
+    return this.#key(ORDER, position, item);
   }
 
   all(): { start: Uint8Array; end: Uint8Array } {
@@ -49,7 +59,7 @@ export class RowKeys {
   }
 
   kindOf(key: Uint8Array): 'header' | 'item' | 'order' | null {
-    return KINDS.get(key[this.#prefix.length]!) ?? null;
+    return KINDS.get(key[this.#kindAt]!) ?? null;
   }
 
   /** The order index from its start, or from just after a place. */
@@ -64,20 +74,25 @@ export class RowKeys {
   }
 
   itemOf(key: Uint8Array): string {
-    return latin1(key, this.#prefix.length + 1);
+    return latin1(key, this.#kindAt + 1);
   }
 
   placeOf(key: Uint8Array): { position: string; item: string } {
-    const place = latin1(key, this.#prefix.length + 1);
+    const place = latin1(key, this.#kindAt + 1);
     const end = place.indexOf('\0');
     return end < 0 ? { position: place, item: '' } : { position: place.slice(0, end), item: place.slice(end + 1) };
   }
 
-  #key(kind: number, rest: string): Uint8Array {
-    const key = Buffer.allocUnsafe(this.#prefix.length + 1 + rest.length);
-    key.set(this.#prefix);
-    key[this.#prefix.length] = kind;
-    key.write(rest, this.#prefix.length + 1, 'latin1');
+  #key(kind: number, name: string, secondName?: string): Uint8Array {
+    const writer = new ByteWriter(this.#header.length + name.length + (secondName === undefined ? 0 : 1 + secondName.length));
+    writer.fixed(this.#header);
+    writer.latin1(name);
+    if (secondName !== undefined) {
+      writer.u8(0);
+      writer.latin1(secondName);
+    }
+    const key = writer.finish();
+    key[this.#kindAt] = kind;
     return key;
   }
 }
@@ -105,6 +120,7 @@ export const START_RECORDS = [
   { start: nodeKey('hint\x01'), end: nodeKey('t\0') },
 ] as const;
 
+/** Empty if the key is too short, as a damaged one may be. */
 function latin1(bytes: Uint8Array, start = 0): string {
-  return Buffer.from(bytes.buffer, bytes.byteOffset + start, bytes.byteLength - start).toString('latin1');
+  return latin1Of(bytes, Math.min(start, bytes.length));
 }

@@ -18,15 +18,28 @@ const BADNESS_FACTOR = 2;
 /** ... plus this margin, in ms: a smaller difference is no reason to leave the own zone. */
 const BADNESS_MARGIN_MS = 1.5;
 
-/** @param latencyOf in ms; Infinity if the replica does not answer, null if unknown */
-export function rankByLatency(nearestFirst: readonly NodeId[], latencyOf: (replica: NodeId) => number | null): NodeId[] {
-  const left = nearestFirst.map((replica) => ({ replica, latencyMs: latencyOf(replica) }));
-  const order: NodeId[] = [];
-  while (left.length > 0) {
-    const fastestMs = Math.min(...left.map(({ latencyMs }) => latencyMs ?? Infinity));
-    const limitMs = fastestMs * BADNESS_FACTOR + BADNESS_MARGIN_MS;
-    const next = left.findIndex(({ latencyMs }) => latencyMs !== Infinity && (latencyMs ?? 0) <= limitMs);
-    order.push(...left.splice(Math.max(0, next), 1).map(({ replica }) => replica));
+/**
+ * @param latencyOf in ms; Infinity if the replica does not answer, null if unknown
+ * @returns `nearestFirst` itself if no replica is passed over
+ */
+export function rankByLatency(nearestFirst: readonly NodeId[], latencyOf: (replica: NodeId) => number | null): readonly NodeId[] {
+  const latencies = nearestFirst.map((replica) => latencyOf(replica));
+  let order: NodeId[] | null = null;
+  for (let place = 0; place < latencies.length - 1; place++) {
+    const next = nextFrom(latencies, place);
+    if (next === place) continue;
+    order ??= [...nearestFirst];
+    order.splice(place, 0, ...order.splice(next, 1));
+    latencies.splice(place, 0, ...latencies.splice(next, 1));
   }
-  return order;
+  return order ?? nearestFirst;
+}
+
+/** Of the replicas from `start` on, the index of the one to ask first. */
+function nextFrom(latencies: readonly (number | null)[], start: number): number {
+  let fastestMs = Infinity;
+  for (let i = start; i < latencies.length; i++) fastestMs = Math.min(fastestMs, latencies[i] ?? Infinity);
+  const limitMs = fastestMs * BADNESS_FACTOR + BADNESS_MARGIN_MS;
+  for (let i = start; i < latencies.length; i++) if (latencies[i] !== Infinity && (latencies[i] ?? 0) <= limitMs) return i;
+  return start;
 }

@@ -6,7 +6,6 @@
  * the one behind first adopts the later epoch, durably. So no request is acknowledged in a later epoch than its own, and two successive
  * epochs are safe side by side (row model, F18).
  */
-import { Subscription } from 'rxjs';
 import { TriptychError, type NodeId } from '@app/contracts';
 import type { Clock, Random } from '@app/time';
 import type { VoteAnswer } from '../../core/membership/epoch-vote.js';
@@ -183,33 +182,15 @@ export class ClusterMembers {
   }
 
   /**
-   * Sends a request about rows. A peer that is behind is sent this epoch first, then asked again. If this node is behind, it adopts
-   * the peer's epoch before the request fails, so that the caller can start again.
+   * After a peer refused a request for its epoch. A peer that is behind is sent this epoch. If this node is behind, it adopts the peer's
+   * before the request fails, so that the caller can start again.
+   * @param mayTeach false if the peer was just sent this epoch   @param done learns whether the peer is worth asking again
    */
-  send: SendToPeer = (to, message, context, settle) => {
-    const { send } = this.ports;
-    const all = new Subscription();
-    const attempt = (isAgain: boolean): void => {
-      all.add(
-        send(to, message, context, (reply, error) => {
-          const theirs = error?.code === 'STORE_EPOCH_OLD' ? Number(error.details['epoch']) : null;
-          if (theirs === null) return settle(reply, error);
-          const fail = (): void => {
-            if (!all.closed) settle(null, error);
-          };
-          if (theirs > this.#keeper.epoch) return this.#fetchEpoch(to, fail);
-          if (isAgain || theirs === this.#keeper.epoch) return fail();
-          this.#sendEpoch(to, (isTaught) => {
-            if (all.closed) return;
-            if (isTaught) attempt(true);
-            else fail();
-          });
-        }),
-      );
-    };
-    attempt(false);
-    return all;
-  };
+  reconcile(peer: NodeId, theirEpoch: number, mayTeach: boolean, done: (isTaught: boolean) => void): void {
+    if (theirEpoch > this.#keeper.epoch) this.#fetchEpoch(peer, () => done(false));
+    else if (mayTeach && theirEpoch !== this.#keeper.epoch) this.#sendEpoch(peer, done);
+    else done(false);
+  }
 
   stop(): void {
     this.#gossip.stop();

@@ -2,12 +2,13 @@
  * The cluster as one node sees it in its epoch. During a membership change a row has two sets of replicas, and every operation needs a
  * quorum of both (F18).
  */
-import { assert, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
+import { assert, InvariantViolation, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
 import { allMembers, rowHolders, type Membership } from '../../core/membership/membership.js';
 import { WITNESSES, witnessesOf } from '../../core/membership/witnesses.js';
 import { nearestFirst } from '../../core/snitch/snitch.js';
-import { firstTokenOfSlot, SLOT_COUNT, slotOf } from '../../core/ring/token-allocator.js';
+import { firstTokenOfSlot, SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { tokenOf, type Token } from '../../core/ring/token.js';
+import { namesOf } from '../../core/row/row-names.js';
 import { TokenRing } from '../../core/ring/token-ring.js';
 
 export interface RowPlacement {
@@ -86,15 +87,15 @@ export class ClusterView {
 
   zoneOf(node: NodeId): ZoneId {
     const zone = this.#zones.get(node);
-    assert(zone !== undefined, `${node} is no member of the cluster`);
+    if (zone === undefined) throw new InvariantViolation(`${node} is no member of the cluster`);
     return zone;
   }
 
   placementOf(key: RowKey): RowPlacement | null {
-    const token = tokenOf(key.table, key.row);
-    const slot = slotOf(token);
+    const names = namesOf(key);
+    const { slot } = names;
     let placement = this.#placements.get(slot);
-    if (placement === undefined) this.#placements.set(slot, (placement = this.#findPlacement(token)));
+    if (placement === undefined) this.#placements.set(slot, (placement = this.#findPlacement(names.token)));
     return placement;
   }
 

@@ -32,12 +32,14 @@ import {
   type PrepareRequest,
   type RowKey,
   type RowReply,
+  type ZoneId,
 } from '@app/contracts';
 import { InFlightMap } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
 import { encodeDelta, type Delta } from '../../core/row/delta.js';
+import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
@@ -92,10 +94,12 @@ export class Coordinator {
     const wanted = filterOf(request, terms.schema);
     check(request.fromEnd === undefined || (!isNextPage && wanted === undefined), 'a page from the end is the only one, and has no filter');
     const { rows } = this.ports;
-    const readValue = (): Page => (request.fromEnd ? rows.lastPage(request, request.limit) : rows.page(request, request.limit, request.after, wanted));
-    this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => {
+    const key = namesOf(request);
+    const readValue = (): Page => (request.fromEnd ? rows.lastPage(key, request.limit) : rows.page(key, request.limit, request.after, wanted));
+    this.#read(call, key, terms, this.#readLevel(key, terms), context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
-      call.answer({ ...answer.value, achieved, seen });
+      const { items, more, lookedTo, fromEnd } = answer.value;
+      call.answer(lookedTo === undefined && fromEnd === undefined ? { items, more, achieved, seen } : { ...answer.value, achieved, seen });
     });
   }
 
@@ -126,7 +130,7 @@ export class Coordinator {
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis): void => {
       const { delta, item } = this.#preparation.prepare(request, terms, pending, found);
       const after = delta === null ? before : seenAfterPrepare(before, delta);
-      call.answer({ ...replyOf({ achieved, seen: after }), delta: delta === null ? null : encodeDelta(delta), item });
+      call.answer({ achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item });
     };
     // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
     // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
@@ -173,7 +177,7 @@ export class Coordinator {
     this.ports.checkWritable(request);
     // At ANY, one durable copy anywhere is enough: if this node is not a replica, it stores the write as hints for those that are.
     if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
-    this.#replicate(call, request, [delta], level, mayBeSloppy(schema, level) ? this.#sparesOf(request) : null, context, (achieved, isOnQuorum) =>
+    this.#replicate(call, namesOf(request), [delta], level, mayBeSloppy(schema, level) ? this.#sparesOf(request) : null, context, (achieved, isOnQuorum) =>
       replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
     );
   }
@@ -241,7 +245,8 @@ export class Coordinator {
   #read<T>(call: ClientCall<unknown>, key: RowKey, { seen }: Terms, level: ConsistencyLevel, context: CallContext, readValue: () => T, use: (answer: QuorumAnswer<T>) => void): void {
     const { view: { replicationFactor: copies }, inReadOrder } = this.ports;
     const placement = this.#placementOf(key);
-    const asked = { ...placement, others: inReadOrder(key, placement.others) };
+    const others = inReadOrder(key, placement.others);
+    const asked = others === placement.others ? placement : { ...placement, others };
     const demand = { votes: votesToRead(level, copies, seen), copies, seen: seen.context, isLinearizable: level === 'LINEARIZABLE' };
     const read = new QuorumRead<T>(this.ports, key, asked, demand, context, readValue, (settled) => {
       if ('error' in settled) return call.fail(settled.error);
@@ -276,7 +281,12 @@ export class Coordinator {
   #seemsReachable(key: RowKey, { schema, level }: Terms): boolean {
     const { self, detector } = this.ports;
     const { sets, others } = this.#placementOf(key);
-    const alive = Math.min(...sets.map((set) => set.filter((node) => node === self || !(detector.isDown(node) || detector.isSilent(node, others))).length));
+    let alive = Infinity;
+    for (const set of sets) {
+      let count = 0;
+      for (const node of set) if (node === self || !(detector.isDown(node) || detector.isSilent(node, others))) count++;
+      alive = Math.min(alive, count);
+    }
     const spares = mayBeSloppy(schema, level) ? this.#sparesOf(key).length : 0;
     return alive + spares >= replicasRequired(level, this.ports.view.replicationFactor);
   }
@@ -284,7 +294,11 @@ export class Coordinator {
   #achieved(level: ConsistencyLevel, replicas: readonly NodeId[], more: Partial<Achieved> = {}): Achieved {
     const { self, view } = this.ports;
     const { zone, replicationFactor } = view;
-    const zones = [...new Set(replicas.map((replica) => view.zoneOf(replica)))];
+    const zones: ZoneId[] = [];
+    for (const replica of replicas) {
+      const its = view.zoneOf(replica);
+      if (!zones.includes(its)) zones.push(its);
+    }
     const { repaired = false, hedged = false, versions = 0, fallback = false, tokenAhead = false, sloppy = false } = more;
     return { level, node: self, zone, replicas, zones, replicationFactor, repaired, hedged, versions, fallback, tokenAhead, sloppy };
   }

@@ -9,6 +9,7 @@ import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causa
 import { asItem, showItem, type ShownItem } from '../../core/row/causal-map.js';
 import { isCell, type Delta, type Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
+import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { DotMinter } from '../rows/dot-minter.js';
 import { PromisedAdds } from '../rows/promised-adds.js';
@@ -60,18 +61,19 @@ export class DeltaPreparation {
     // An add leaves an existing item as it is, except in tables whose adds set a value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     const removed = atQuorum?.dots ?? [];
-    const versions = rows.latestVersions(request, item);
-    const header = rows.latestHeader(request);
+    const key = namesOf(request);
+    const versions = rows.latestVersions(key, item);
+    const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
     if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && pending.length === 0) return { delta: null, item: null };
     if (operation.kind === 'move' && shown === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
     if (operation.kind === 'add') {
       if (found !== null && operation.placement === undefined && pending.length === 0) return { delta: null, item: found };
-      if (shown === null) this.requireRoom(request, schema, [item]);
+      if (shown === null) this.requireRoom(key, schema, [item]);
     }
-    const dot = minter.mint(request, header.context);
-    if (operation.kind === 'add' && shown === null) this.#promised.add(request, item, dot, schema.maxItemsPerRow - header.itemCount);
+    const dot = minter.mint(key, header.context);
+    if (operation.kind === 'add' && shown === null) this.#promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
     const reading = hlc.next(clock.wallMs());
     let version: Version | null = null;
     let superseded = versions;

@@ -26,10 +26,11 @@ export class DynamicSnitch {
 
   constructor(private readonly ports: DynamicSnitchPorts) {}
 
-  order(key: RowKey, nearestFirst: readonly NodeId[]): NodeId[] {
+  order(key: RowKey, nearestFirst: readonly NodeId[]): readonly NodeId[] {
     const { latencies, isDown, isSuspect } = this.ports;
     const up = nearestFirst.filter((node) => !isDown(node));
     const ordered = rankByLatency(up, (node) => (isSuspect(node) ? Infinity : latencies.latencyMs(node)));
+    if (ordered === up && up.length === nearestFirst.length) return nearestFirst;
     up.forEach((node, place) => {
       if (ordered.indexOf(node) > place) this.#passedOver.set(node, { table: key.table, row: key.row });
     });

@@ -6,7 +6,7 @@ import { Observable } from 'rxjs';
 import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
-import type { MemberRequestBody, PeerReply, PeerRequest } from '../../ports/transport.js';
+import type { MemberRequestBody, PeerReply, PeerReplyBody, PeerRequest } from '../../ports/transport.js';
 import { MEMBER_REQUESTS, type ClusterMembers } from '../membership/cluster-members.js';
 import { isFenced } from './peer-calls.js';
 import type { Answer, Replica } from './replica.js';
@@ -22,21 +22,28 @@ export class PeerAnswers {
   /** Unsubscribing drops the reply; a write is carried out all the same. */
   answer(request: PeerRequest): Observable<PeerReply> {
     return new Observable((subscriber) => {
-      const refusal = (): TriptychError | null => (isFenced(request) ? this.members.epochMismatch(request.epoch) : null);
+      const isInEpoch = isFenced(request);
+      const refusal = (): TriptychError | null => (isInEpoch ? this.members.epochMismatch(request.epoch) : null);
       const answer: Answer = (body, error) => {
         if (subscriber.closed) return;
         const late = body === null ? error : refusal();
         if (body === null || late !== null) return subscriber.error(late);
-        subscriber.next({ ...body, hlc: this.hlc.last });
+        subscriber.next(stamped(body, this.hlc.last));
         subscriber.complete();
       };
       const refused = refusal();
       if (refused !== null) return subscriber.error(refused);
-      if (!isAboutMembers(request)) return this.replica.handle(request, answer);
+      if (isInEpoch || !isAboutMembers(request)) return this.replica.handle(request, answer);
       this.hlc.observe(request.hlc, this.clock.wallMs());
       this.members.answer(request, answer);
     });
   }
+}
+
+/** The replies of every add and list are spelled out, so that each has one shape. */
+function stamped(body: PeerReplyBody, hlc: number): PeerReply {
+  if (body.kind === 'applied') return { hlc, kind: 'applied' };
+  return body.kind === 'digest' ? { hlc, kind: 'digest', vote: body.vote, digest: body.digest } : { ...body, hlc };
 }
 
 const isAboutMembers = (request: PeerRequest): request is PeerRequest & MemberRequestBody => MEMBER_REQUESTS.has(request.kind);

@@ -2,16 +2,16 @@
  * Sends all of this node's requests to its peers, so that each carries its clock and epoch, and the latency tracker and the failure
  * detector learn of each reply. Requests about rows are answered in the sender's epoch or not at all (cluster-members.ts).
  */
-import type { Subscription } from 'rxjs';
-import type { CallContext, ErrorCode, NodeId, RowKey } from '@app/contracts';
+import { Subscriber, type Subscription } from 'rxjs';
+import type { CallContext, ErrorCode, NodeId, RowKey, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
-import type { PeerMessage, PeerRequest, PeerRequestBody, PeerTransport, RowRequestBody } from '../../ports/transport.js';
-import type { SettleReply } from '../ask-peer.js';
+import type { PeerMessage, PeerReply, PeerRequest, PeerRequestBody, PeerTransport, RowRequestBody } from '../../ports/transport.js';
+import type { SendToPeer, SettleReply } from '../ask-peer.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
-import type { LatencyTracker } from './latency-tracker.js';
+import type { LatencyTracker, TimedRequest } from './latency-tracker.js';
 import { asStoreError } from '../store-error.js';
 
 export interface PeerCallsPorts {
@@ -22,7 +22,7 @@ export interface PeerCallsPorts {
   readonly latencies: Pick<LatencyTracker, 'requestSent'>;
   /** Functions, because both are constructed with this object's methods. */
   readonly detector: () => Pick<FailureDetector, 'requestSent' | 'replyReceived' | 'connectionFailed'>;
-  readonly fence: () => Pick<ClusterMembers, 'send' | 'mark'>;
+  readonly fence: () => Pick<ClusterMembers, 'reconcile' | 'mark'>;
 }
 
 type Kind = PeerRequestBody['kind'];
@@ -42,38 +42,97 @@ export class PeerCalls {
   }
 
   readonly ask = (to: NodeId, key: RowKey, body: RowRequestBody, context: CallContext, settle: SettleReply): Subscription =>
-    this.send(to, { ...body, table: key.table, row: key.row }, context, settle);
+    this.#start(to, requestAbout(key, body, this.ports.hlc.last, this.ports.fence().mark), context, settle, 'first');
 
+  /** A peer that is behind is sent this node's epoch first, then asked again. */
   readonly send = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription =>
-    isFenced(message) ? this.ports.fence().send(to, message, context, settle) : this.sendUnfenced(to, message, context, settle);
+    this.#start(to, this.#stamped(message), context, settle, isFenced(message) ? 'first' : null);
 
   /** Sends a request whatever the peer's epoch is: for the fence itself, and for requests that do not need it. */
-  readonly sendUnfenced = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription => {
-    const { view, transport, clock, hlc, latencies, detector, fence } = this.ports;
-    this.#counts[message.kind]++;
-    const request: PeerRequest = { ...message, hlc: hlc.last, epoch: fence().mark };
-    const timing = message.kind === 'digest' ? latencies.requestSent(to) : null;
+  readonly sendUnfenced = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription => this.#start(to, this.#stamped(message), context, settle, null);
+
+  readonly #sendAgain: SendToPeer = (to, message, context, settle) => this.#start(to, this.#stamped(message), context, settle, 'again');
+
+  #stamped(message: PeerMessage): PeerRequest {
+    return { ...message, hlc: this.ports.hlc.last, epoch: this.ports.fence().mark };
+  }
+
+  #start(to: NodeId, request: PeerRequest, context: CallContext, settle: SettleReply, fenced: FencedAttempt | null): Subscription {
+    const { transport, latencies, detector } = this.ports;
+    this.#counts[request.kind]++;
+    const timing = request.kind === 'digest' ? latencies.requestSent(to) : null;
     detector().requestSent(to);
-    const call = transport.call(to, request, context).subscribe({
-      next: (reply) => {
-        hlc.observePeer(to, view.peers, reply.hlc, clock.wallMs());
-        timing?.answered();
-        detector().replyReceived(to);
-        settle(reply);
-      },
-      error: (thrown: unknown) => {
-        const error = asStoreError(thrown);
-        if (CONNECTION_FAILURES.has(error.code)) {
-          timing?.dropped();
-          detector().connectionFailed(to);
-        } else if (!error.code.startsWith('WIRE_')) {
-          timing?.answered();
-          detector().replyReceived(to);
-        }
-        settle(null, error);
-      },
+    return transport.call(to, request, context).subscribe(new PeerCall(this.ports, to, request, context, settle, timing, fenced, this.#sendAgain));
+  }
+}
+
+/** The two requests of every add and list are spelled out, so that each has one shape. */
+function requestAbout({ table, row }: RowKey, body: RowRequestBody, hlc: number, epoch: number): PeerRequest {
+  if (body.kind === 'apply') return { hlc, epoch, table, row, kind: 'apply', delta: body.delta };
+  return body.kind === 'digest' ? { hlc, epoch, table, row, kind: 'digest' } : { ...body, table, row, hlc, epoch };
+}
+
+type FencedAttempt = 'first' | 'again';
+
+/** One request. If the peer is in another epoch, it stays open until the two agree and the request is over. */
+class PeerCall extends Subscriber<PeerReply> {
+  constructor(
+    private readonly ports: PeerCallsPorts,
+    private readonly to: NodeId,
+    private readonly request: PeerRequest,
+    private readonly context: CallContext,
+    private readonly settle: SettleReply,
+    private readonly timing: TimedRequest | null,
+    private readonly fenced: FencedAttempt | null,
+    private readonly sendAgain: SendToPeer,
+  ) {
+    super();
+  }
+
+  override unsubscribe(): void {
+    if (this.closed) return;
+    super.unsubscribe();
+    this.timing?.unanswered();
+  }
+
+  protected override _next(reply: PeerReply): void {
+    const { view, clock, hlc, detector } = this.ports;
+    hlc.observePeer(this.to, view.peers, reply.hlc, clock.wallMs());
+    this.timing?.answered();
+    detector().replyReceived(this.to);
+    this.#report(reply);
+  }
+
+  protected override _error(thrown: unknown): void {
+    const { ports: { detector, fence }, to, timing } = this;
+    const error = asStoreError(thrown);
+    if (CONNECTION_FAILURES.has(error.code)) {
+      timing?.dropped();
+      detector().connectionFailed(to);
+    } else if (!error.code.startsWith('WIRE_')) {
+      timing?.answered();
+      detector().replyReceived(to);
+    }
+    const end: SettleReply = (reply, failure) => {
+      this.#report(reply, failure);
+      this.unsubscribe();
+    };
+    if (this.fenced === null || error.code !== 'STORE_EPOCH_OLD') return end(null, error);
+    fence().reconcile(to, Number(error.details['epoch']), this.fenced === 'first', (isTaught) => {
+      if (this.closed) return;
+      if (isTaught) this.add(this.sendAgain(to, this.request, this.context, end));
+      else end(null, error);
     });
-    if (timing !== null) call.add(() => timing.unanswered());
-    return call;
-  };
+  }
+
+  /** What `settle` throws is a bug in this node. It must end the process, and not pass for a fault of the connection. */
+  #report(reply: PeerReply | null, error?: TriptychError): void {
+    try {
+      this.settle(reply, error);
+    } catch (thrown) {
+      this.ports.clock.after(0, () => {
+        throw thrown;
+      });
+    }
+  }
 }

@@ -22,6 +22,7 @@ import type { Cancel, TokenBucket } from '@app/time';
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { escalatedVotes } from '../../core/quorum/consistency-level.js';
 import { ReadQuorum } from '../../core/quorum/read-quorum.js';
+import { NOBODY } from '../../core/quorum/vote-count.js';
 import type { RowKnowledge } from '../../core/row/causal-map.js';
 import { sameBytes, type RowHeader } from '../../core/row/row-header.js';
 import type { RowPlacement } from '../membership/cluster-view.js';
@@ -120,7 +121,7 @@ export class QuorumRead<T> {
     this.#isDone = true;
     this.#repair?.cancel();
     for (const subscription of this.#asked.values()) subscription.unsubscribe();
-    this.#asked.clear();
+    if (this.#asked.size > 0) this.#asked.clear();
     for (const cancel of this.#timers) cancel();
   }
 
@@ -136,10 +137,11 @@ export class QuorumRead<T> {
       return this.#end({ error: asStoreError(error) });
     }
     const { self, detector } = this.ports;
-    this.#digests.clear();
+    if (this.#digests.size > 0) this.#digests.clear();
     // This replica's own vote is enough for any set.
     const sets = this.#votes === 1 ? [[self]] : this.placement.sets;
-    this.#quorum = new ReadQuorum([self, ...this.#others], this.#votes, new Set(this.#others.filter((node) => detector.isSurelyDown(node))), sets);
+    const down = this.#others.filter((node) => detector.isSurelyDown(node));
+    this.#quorum = new ReadQuorum([self, ...this.#others], this.#votes, down.length === 0 ? NOBODY : new Set(down), sets);
     this.#quorum.answer(self, 'value');
     this.#judge();
   }
@@ -245,8 +247,8 @@ export class QuorumRead<T> {
       this.#votes = votes;
       return this.#begin();
     }
-    const [replicas, versions] = [[this.ports.self, ...voters], this.#versions];
-    this.#end({ answer: { value, row, replicas, votes: this.#votes, versions, isSessionAhead, repaired: this.#repaired, hedged: this.#hedged } });
+    const replicas = [this.ports.self, ...voters];
+    this.#end({ answer: { value, row, replicas, votes: this.#votes, versions: this.#versions, isSessionAhead, repaired: this.#repaired, hedged: this.#hedged } });
   }
 
   #end(settled: Settled<T>): void {

@@ -9,7 +9,7 @@
  */
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
-import type { QuorumOutcome } from '../../core/quorum/vote-count.js';
+import { NOBODY, type QuorumOutcome } from '../../core/quorum/vote-count.js';
 import { WriteQuorum } from '../../core/quorum/write-quorum.js';
 import { encodeDelta, type Delta } from '../../core/row/delta.js';
 import { encodeDifference } from '../../core/row/row-difference.js';
@@ -40,11 +40,11 @@ export class QuorumWrite {
   readonly #quorum: WriteQuorum;
   #isOwnCopyLost = false;
   #isDone = false;
-  readonly #failed = new Set<NodeId>();
+  readonly #failed: NodeId[] = [];
   #sloppy: SloppyQuorum | null = null;
-  #cancelDeadline: Cancel = () => {};
-  #cancelStandIns: Cancel = () => {};
-  #cancelWatch: Cancel = () => {};
+  #cancelDeadline: Cancel | null = null;
+  #cancelStandIns: Cancel | null = null;
+  #cancelWatch: Cancel | null = null;
 
   /**
    * @param deltas at least one; exactly one when there are spares   @param required acknowledgements needed from each set of replicas
@@ -60,13 +60,14 @@ export class QuorumWrite {
     private readonly context: CallContext,
     private readonly settle: (settled: Settled) => void,
   ) {
-    this.#quorum = new WriteQuorum([ports.self, ...placement.others], required, new Set(), placement.sets);
+    this.#quorum = new WriteQuorum([ports.self, ...placement.others], required, NOBODY, placement.sets);
   }
 
   start(): void {
     const { self, clock, ask, storeHint, rows } = this.ports;
-    const timeoutMs = Math.min(this.context.deadlineMs - clock.monotonicMs(), LONGEST_WRITE_MS);
-    const context = { ...this.context, deadlineMs: clock.monotonicMs() + timeoutMs };
+    const nowMs = clock.monotonicMs();
+    const timeoutMs = Math.min(this.context.deadlineMs - nowMs, LONGEST_WRITE_MS);
+    const context = timeoutMs < LONGEST_WRITE_MS ? this.context : { ...this.context, deadlineMs: nowMs + timeoutMs };
     this.#cancelDeadline = clock.after(timeoutMs, () => this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) }));
     const bytes = this.deltas.map((delta) => encodeDelta(delta));
     const message: RowRequestBody =
@@ -99,7 +100,7 @@ export class QuorumWrite {
 
   #answered(node: NodeId, isStored: boolean): void {
     if (isStored) return this.#judge(this.#quorum.answer(node, 'stored'));
-    this.#failed.add(node);
+    if (!this.#failed.includes(node)) this.#failed.push(node);
     if (this.#sloppy === null || this.#sloppy.hasNoneFor(node)) return this.#judge(this.#quorum.answer(node, 'failed'));
     this.#standIn(node);
   }
@@ -107,7 +108,7 @@ export class QuorumWrite {
   #standIn(node: NodeId): void {
     this.#sloppy!.standInFor(node, (spare) => {
       if (spare !== null) this.#judge(this.#quorum.standIn(node));
-      else if (this.#failed.has(node)) this.#judge(this.#quorum.answer(node, 'failed'));
+      else if (this.#failed.includes(node)) this.#judge(this.#quorum.answer(node, 'failed'));
     });
   }
 
@@ -119,9 +120,9 @@ export class QuorumWrite {
   #end(settled: Settled): void {
     if (this.#isDone) return;
     this.#isDone = true;
-    this.#cancelDeadline();
-    this.#cancelStandIns();
-    this.#cancelWatch();
+    this.#cancelDeadline?.();
+    this.#cancelStandIns?.();
+    this.#cancelWatch?.();
     this.settle(settled);
   }
 

@@ -7,6 +7,7 @@ import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clo
 import { decodeHint } from '../../core/hints/hint-record.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import { decodeDifference, decodeKnowledge, encodeDifference, encodeKnowledge } from '../../core/row/row-difference.js';
+import { namesOf } from '../../core/row/row-names.js';
 import type { PeerReplyBody, PeerRequest } from '../../ports/transport.js';
 import type { Clock } from '@app/time';
 import type { AntiEntropy } from '../repair/anti-entropy.js';
@@ -19,6 +20,8 @@ import type { SlotSync } from '../repair/slot-sync.js';
 import type { Witness } from '../membership/witness.js';
 
 export type Answer = (body: PeerReplyBody | null, error?: unknown) => void;
+
+const APPLIED: PeerReplyBody = { kind: 'applied' };
 
 export class Replica {
   constructor(
@@ -38,19 +41,13 @@ export class Replica {
    */
   handle(request: PeerRequest, answer: Answer): void {
     this.hlc.observe(request.hlc, this.clock.wallMs());
-    const whenDurable =
-      (body: () => PeerReplyBody): Settle =>
-      (error) => {
-        if (error !== undefined) answer(null, error);
-        else answer(body());
-      };
     if ('table' in request && !this.hasTable(request.table)) return answer(null, tableUnknown(request.table));
     switch (request.kind) {
       case 'apply': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
         const delta = decodeDelta(request.delta);
         this.hlc.observe(delta.hlc, this.clock.wallMs());
-        return this.rows.apply(request, delta, whenDurable(() => ({ kind: 'applied' })));
+        return this.rows.apply(namesOf(request), delta, (error) => answer(error === undefined ? APPLIED : null, error));
       }
       case 'keep': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
@@ -83,10 +80,11 @@ export class Replica {
       }
       case 'push': {
         if (!this.witness.mayAcknowledge) return answer(null, notSynced(request));
-        const pushed = whenDurable(() => {
+        const pushed: Settle = (error) => {
+          if (error !== undefined) return answer(null, error);
           const header = this.rows.header(request);
-          return { kind: 'pushed', vote: !header.isDamaged && this.slotSync.hasVote(request), knowledge: encodeKnowledge(header) };
-        });
+          answer({ kind: 'pushed', vote: !header.isDamaged && this.slotSync.hasVote(request), knowledge: encodeKnowledge(header) });
+        };
         return this.rows.applyDifference(request, decodeDifference(request.difference), pushed);
       }
       case 'ping':

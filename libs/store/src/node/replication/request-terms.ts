@@ -34,19 +34,19 @@ export function readTermsOf(request: RowRequest, ports: TermsPorts): Terms {
 
 export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
   const terms = termsOf(request, ports);
-  refuseLevel(terms.level === 'ANY' && terms.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
+  if (terms.level === 'ANY') refuseLevel(terms.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
   return terms;
 }
 
 /** The session's clock is observed, so that whatever it does next is dated after what it has seen (F16). */
 function termsOf(request: RowRequest, { tables, waitingTables, hlc, clock }: TermsPorts): Terms {
   const schema = tables.get(request.table);
-  check(schema !== undefined, `unknown table ${String(request.table)}`);
+  if (schema === undefined) throw new TriptychError('REQUEST_INVALID', `unknown table ${String(request.table)}`);
   if (waitingTables.has(request.table)) throw tableWaiting(request.table);
-  const level = request.level === undefined ? (schema!.level ?? 'QUORUM') : parseLevel(String(request.level));
+  const level = request.level === undefined ? (schema.level ?? 'QUORUM') : parseLevel(String(request.level));
   const seen = request.seen === undefined ? NOTHING_SEEN : decodeRequestSeen(request.seen);
-  hlc.observe(seen.hlc, clock.wallMs());
-  return { schema: schema!, level, seen };
+  if (seen.hlc > hlc.last) hlc.observe(seen.hlc, clock.wallMs());
+  return { schema, level, seen };
 }
 
 export function refuseLevel(isRefused: boolean, message: string): void {

@@ -124,7 +124,9 @@ export class ItemCounts {
 
 class ReplicaSetCounts {
   countedTo = 0;
-  readonly #counts = new Map<string, Uint32Array>();
+  /** By table and item. */
+  readonly #counts = new Map<string, Map<string, Uint32Array>>();
+  #itemCount = 0;
   readonly #ownSets: readonly { readonly nodes: readonly NodeId[]; readonly slots: number; readonly isIn: Uint8Array }[];
   readonly #ownIndexOf: Int16Array;
   /** The limit was reached: an item without a count here may be one of those left out. */
@@ -149,20 +151,25 @@ class ReplicaSetCounts {
   add(table: string, item: string, leaf: number, gain: number): void {
     const index = this.#ownIndexOf[this.division.setOfSlot[slotOfLeaf(leaf)]!]!;
     if (index < 0) return;
-    const name = `${table}\0${item}`;
-    let counts = this.#counts.get(name);
+    let ofTable = this.#counts.get(table);
+    if (ofTable === undefined) this.#counts.set(table, (ofTable = new Map()));
+    let counts = ofTable.get(item);
     if (counts === undefined) {
       if (gain < 0) return;
-      this.#isFull ||= this.#counts.size >= ITEMS_MAX;
+      this.#isFull ||= this.#itemCount >= ITEMS_MAX;
       if (this.#isFull) return;
-      this.#counts.set(name, (counts = new Uint32Array(this.#ownSets.length)));
+      ofTable.set(item, (counts = new Uint32Array(this.#ownSets.length)));
+      this.#itemCount++;
     }
     counts[index] = Math.max(0, counts[index]! + gain);
-    if (counts[index] === 0 && counts.every((count) => count === 0)) this.#counts.delete(name);
+    if (counts[index] === 0 && counts.every((count) => count === 0)) {
+      ofTable.delete(item);
+      this.#itemCount--;
+    }
   }
 
   answer(table: string, item: string, hasVoteForAll: (slots: Uint8Array) => boolean): CountReply {
-    const counts = this.#counts.get(`${table}\0${item}`);
+    const counts = this.#counts.get(table)?.get(item);
     const isKnown = counts !== undefined || !this.#isFull;
     const sets = this.#ownSets.map(({ nodes, slots, isIn }, index) => ({ nodes, slots, isIn, count: counts?.[index] ?? 0 }));
     const sure = isKnown ? sets.filter(({ isIn }) => hasVoteForAll(isIn)) : [];

@@ -10,7 +10,8 @@ import type { LiveDelta } from '../../core/row/delta.js';
 import { InlineItems } from '../../core/row/inline-items.js';
 import { decodeItem, decodeOrderEntry } from '../../core/row/item-record.js';
 import { decodeHeader, EMPTY_HEADER, seekItems, type RowHeader } from '../../core/row/row-header.js';
-import { RowKeys } from '../../core/row/row-keys.js';
+import type { RowKeys } from '../../core/row/row-keys.js';
+import { namesOf } from '../../core/row/row-names.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { KeyRange, StorageEngine } from '../../ports/storage-engine.js';
 
@@ -239,21 +240,9 @@ function comparePlaces(a: Place, b: Place): number {
 const EXAMINED_MAX = 2_000;
 const EXAMINED_AT_ONCE = 128;
 
-export function rowId(key: RowKey): string {
-  return last !== null && last.row === key.row && last.table === key.table ? last.id : namesOf(key).id;
-}
+export const rowId = (key: RowKey): string => namesOf(key).id;
 
 export const keysOf = (key: RowKey): RowKeys => namesOf(key).keys;
-
-type RowNames = RowKey & { readonly id: string; readonly keys: RowKeys };
-
-/** One operation asks for its row's names about ten times, so the last row's names are cached. */
-let last: RowNames | null = null;
-
-function namesOf({ table, row }: RowKey): RowNames {
-  if (last === null || last.row !== row || last.table !== table) last = { table, row, id: `${table}\0${row}`, keys: new RowKeys(table, row) };
-  return last;
-}
 
 export const isCorruption = (error: unknown): boolean => error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT';
 
