@@ -3,6 +3,22 @@ import { COORDINATOR_SPEC, ENGINE_SPEC, LOG, LOG_SPEC, ROW_BATCH, ROW_DRAFTS, RO
 
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
+    name: 'buffer-left-behind-at-a-stop',
+    breaks: 'S7: after a clean stop the table has every write',
+    file: 'libs/store/src/node/storage/buffered-table.ts',
+    find: '      if (lsn !== null && this.#count > 0) this.#flushWith([]);\n',
+    replace: '',
+    foundBy: 'libs/store/src/node/storage/buffered-table.spec.ts',
+  },
+  {
+    name: 'scan-shows-what-the-buffer-replaced',
+    breaks: 'S: a read shows the last durable write of each record',
+    file: 'libs/store/src/node/storage/buffered-table.ts',
+    find: '        if (order === 0) return goesOn;\n',
+    replace: '',
+    foundBy: 'libs/store/src/node/storage/buffered-table.spec.ts',
+  },
+  {
     name: 'stale-snapshot-taken',
     breaks: 'F6: a replica adopts a context only with all the versions that belong to it',
     file: ROWS,

@@ -37,6 +37,8 @@ describeStorageEngine('LMDB on a real disk', (): EngineBench => {
         clock: systemClock,
         ...owner,
         settings,
+        // `rot` damages the file, so the values that it is given must not stay in the buffer. Shorter ones do.
+        tableBuffer: { mutations: 4, bytes: 12 },
         wrapDisk: (inner) => (disk = new FaultDisk(inner)),
       });
       opened.push(found.engine);

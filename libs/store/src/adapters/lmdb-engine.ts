@@ -1,5 +1,6 @@
 /** The storage engine in production: a commit log and an LMDB table in one directory. */
 import type { Clock } from '@app/time';
+import { bufferedTables, type BufferLimits } from '../node/storage/buffered-table.js';
 import type { DirectoryOwner } from '../node/storage/data-directory.js';
 import { openLogEngine, type EngineSettings, type OpenedEngine } from '../node/storage/log-engine.js';
 import type { Disk } from '../ports/disk.js';
@@ -11,6 +12,8 @@ export interface LmdbEngineOptions extends DirectoryOwner {
   readonly directory: string;
   readonly clock: Clock;
   readonly settings?: Partial<EngineSettings>;
+  /** How much is collected in memory before LMDB gets it. */
+  readonly tableBuffer?: BufferLimits;
   readonly wrapDisk?: (disk: Disk) => Disk;
 }
 
@@ -19,10 +22,10 @@ export interface LmdbEngineOptions extends DirectoryOwner {
  * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-node, other-format or not-a-data-directory;
  * STORE_RECORD_CORRUPT if acknowledged writes may be missing; the system's error if the directory cannot be used
  */
-export function openLmdbEngine({ directory, wrapDisk = (disk) => disk, ...options }: LmdbEngineOptions): OpenedEngine {
+export function openLmdbEngine({ directory, tableBuffer, wrapDisk = (disk) => disk, ...options }: LmdbEngineOptions): OpenedEngine {
   const disk = new NodeDisk(directory);
   try {
-    const tables = new LmdbTables(directory);
+    const tables = bufferedTables(new LmdbTables(directory), tableBuffer);
     return openLogEngine({ ...options, disk: wrapDisk(disk), tables, compressor: zstdCompressor, atTurnEnd: (task) => void setImmediate(task) });
   } catch (error) {
     disk.close();

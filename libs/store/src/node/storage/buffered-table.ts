@@ -1,0 +1,121 @@
+/**
+ * Collects the mutations of several groups in memory, and hands them to the table together. A transaction of LMDB writes every page on the
+ * way to its records, and two more of its own, however few records it has. At moderate load a group is a single add.
+ *
+ * Nothing is at risk meanwhile: the log has all of it, and the table is not synced anyway. Reads see the buffer and the table as one. If the
+ * table refuses, as on a full disk, the buffer stays, so what was acknowledged can still be read.
+ */
+import { ByteWriter } from '../../core/codec/byte-writer.js';
+import { crc32 } from '../../core/codec/checksum.js';
+import type { Mutation } from '../../core/codec/log-record.js';
+import { sameBytes } from '../../core/row/row-header.js';
+import type { Settled } from '../../ports/disk.js';
+import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
+import type { KeyRange } from '../../ports/storage-engine.js';
+
+export interface BufferLimits {
+  /** At least 1. */
+  readonly mutations: number;
+  /** Of keys and values. */
+  readonly bytes: number;
+}
+
+/** Some forty adds. More would save little, and stop the process for over a millisecond at a time. */
+const LIMITS: BufferLimits = { mutations: 128, bytes: 96 * 1024 };
+
+export const bufferedTables = (tables: TableFiles, limits?: BufferLimits): TableFiles => ({
+  create: () => new BufferedTable(tables.create(), limits),
+  openLive: (lsn) => new BufferedTable(tables.openLive(lsn), limits),
+});
+
+export class BufferedTable implements OrderedTable {
+  /** The last mutation of each key: a hash table that is at most half full. A Map would need each key as a string. */
+  readonly #slots: (Mutation | null)[];
+  #count = 0;
+  /** Their bytes. */
+  readonly #copies: ByteWriter;
+
+  constructor(
+    private readonly table: OrderedTable,
+    private readonly limits = LIMITS,
+  ) {
+    this.#slots = new Array<Mutation | null>(2 * limits.mutations).fill(null);
+    this.#copies = new ByteWriter(limits.bytes);
+  }
+
+  get(key: Uint8Array): Uint8Array | undefined {
+    const mutation = this.#slots[this.#slotOf(key)]!;
+    return mutation === null ? this.table.get(key) : (mutation.value ?? undefined);
+  }
+
+  scan(range: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {
+    const buffered = this.#bufferedIn(range);
+    if (buffered.length === 0) return this.table.scan(range, visit);
+    const direction = range.reverse === true ? -1 : 1;
+    let next = 0;
+    let goesOn = true;
+    const visitNext = (): void => {
+      const { key, value } = buffered[next++]!;
+      if (value !== null) goesOn = visit(key, value) !== false;
+    };
+    this.table.scan(range, (key, value) => {
+      while (goesOn && next < buffered.length) {
+        const order = direction * compareKeys(buffered[next]!.key, key);
+        if (order > 0) break;
+        visitNext();
+        if (order === 0) return goesOn;
+      }
+      return (goesOn &&= visit(key, value) !== false);
+    });
+    while (goesOn && next < buffered.length) visitNext();
+  }
+
+  apply(mutations: readonly Mutation[]): void {
+    let bytes = this.#copies.length;
+    for (const { key, value } of mutations) bytes += key.length + (value?.length ?? 0);
+    if (bytes > this.limits.bytes || this.#count + mutations.length > this.limits.mutations) return this.#flushWith(mutations);
+    for (const { key, value } of mutations) {
+      const slot = this.#slotOf(key);
+      if (this.#slots[slot] === null) this.#count++;
+      this.#slots[slot] = { key: this.#copies.kept(key), value: value === null ? null : this.#copies.kept(value) };
+    }
+  }
+
+  close(lsn: number | null, settled: Settled): void {
+    try {
+      if (lsn !== null && this.#count > 0) this.#flushWith([]);
+    } catch (error) {
+      return this.table.close(null, () => settled(error as Error));
+    }
+    this.table.close(lsn, settled);
+  }
+
+  #flushWith(mutations: readonly Mutation[]): void {
+    this.table.apply([...this.#slots.filter((mutation) => mutation !== null), ...mutations]);
+    this.#slots.fill(null);
+    this.#count = 0;
+    this.#copies.clear();
+  }
+
+  /** The slot that has the key, or the free one where it belongs. */
+  #slotOf(key: Uint8Array): number {
+    const slots = this.#slots;
+    let slot = (crc32(key) >>> 1) % slots.length;
+    while (slots[slot] !== null && !sameBytes(slots[slot]!.key, key)) slot = (slot + 1) % slots.length;
+    return slot;
+  }
+
+  /** In the order of the scan. */
+  #bufferedIn({ start, end, reverse }: KeyRange): Mutation[] {
+    const found: Mutation[] = [];
+    for (const mutation of this.#slots) if (mutation !== null && compareKeys(mutation.key, start) >= 0 && compareKeys(mutation.key, end) < 0) found.push(mutation);
+    return found.sort((a, b) => (reverse === true ? compareKeys(b.key, a.key) : compareKeys(a.key, b.key)));
+  }
+}
+
+/** Keys differ early, so a loop is faster than the native call of `Buffer.compare`. */
+function compareKeys(a: Uint8Array, b: Uint8Array): number {
+  const length = Math.min(a.length, b.length);
+  for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;
+  return a.length - b.length;
+}
