@@ -27,6 +27,7 @@ type Hmac = ReturnType<typeof hmac.create>;
 /** For each key the state of an HMAC that has hashed only the key. */
 const keyedStates = new WeakMap<Uint8Array, Hmac>();
 const hash = new Uint8Array(sha256.outputLen);
+const mac = hash.subarray(0, MAC_BYTES);
 let state: Hmac | undefined;
 
 /** The longest body, in bytes, whose text has at most this many characters. */
@@ -75,5 +76,5 @@ function macOf(key: Uint8Array, message: Uint8Array): Uint8Array {
   if (keyed === undefined) keyedStates.set(key, (keyed = hmac.create(sha256, key)));
   state = keyed._cloneInto(state);
   state.update(message).digestInto(hash);
-  return hash.subarray(0, MAC_BYTES);
+  return mac;
 }

@@ -156,6 +156,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   /** Members sorted by distance, by their array: a ring has one array for all rows of a slot. */
   readonly #nearest = new WeakMap<readonly RingMember[], readonly RingMember[]>();
   readonly #read: Omit<Phase, 'pattern'>;
+  readonly #list: Phase;
+  readonly #get: Phase;
   readonly #prepare: Phase;
   readonly #commit: Phase;
   readonly #prepareMany: Phase;
@@ -183,6 +185,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
     });
     const ofMany = { policy: { ...policy.commit, hedgeAfterMs: MANY_HEDGE_AFTER_MS }, firstLooks: new TimeoutQueue(clock) };
     this.#read = { dependency: 'store-read', needed: ['store-read'], policy: policy.read, firstLooks: new TimeoutQueue(clock) };
+    this.#list = { ...this.#read, pattern: PATTERNS.list };
+    this.#get = { ...this.#read, pattern: PATTERNS.get };
     this.#prepare = { ...this.#read, pattern: PATTERNS.prepare, needed: ['store-read', 'store-write'] };
     this.#commit = { pattern: PATTERNS.commit, dependency: 'store-write', needed: ['store-write'], policy: policy.commit, firstLooks: new TimeoutQueue(clock) };
     this.#prepareMany = { ...this.#prepare, ...ofMany, pattern: PATTERNS.prepareAll };
@@ -244,12 +248,12 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return this.#atLevels<WriteReply>(asked, fallback, context, (level, until) => {
       const terms: RowRequest = { table, row, level, seen };
       const begin = (): Observable<WriteReply> => {
-        const payload: PrepareRequest = { ...terms, item, operation, pending: pending?.delta, writtenAtMs };
+        const payload: PrepareRequest = { table, row, level, seen, item, operation, pending: pending?.delta, writtenAtMs };
         const prepare = () => this.#ask(this.#prepare, payload, until, (value: PrepareReply, node) => ({ value, node }));
-        return deferThen(prepare, ({ value: { delta, item: result, ...reply }, node }) => {
-          if (delta === null) return of({ item: result, ...reply });
-          const basis = reply.achieved.versions > 0 ? { basis: reply.seen } : {};
-          known = { pending: { table, row, item, operation, delta, result, ...basis }, seen: reply.seen, first: node, effect: 'write' };
+        return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
+          if (delta === null) return of({ item: result, achieved, seen: seenThen });
+          const prepared: PendingWrite = { table, row, item, operation, delta, result };
+          known = { pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared, seen: seenThen, first: node, effect: 'write' };
           return this.#commitDelta(known, terms, until);
         });
       };
@@ -273,7 +277,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis };
     const answer = ({ achieved }: GetReply): boolean => achieved.tokenAhead;
     const failure = (failed: AttemptsFailed): TriptychError => uncertainFailure(failed, pending, seen);
-    return this.#run({ ...this.#read, pattern: PATTERNS.get }, payload, context, { effect: 'none', answer, failure });
+    return this.#run(this.#get, payload, context, { effect: 'none', answer, failure });
   }
 
   addAll(request: AddAllRequest, context: CallContext): Observable<CommitAllReply> {
@@ -292,11 +296,11 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
-    return this.#readAtLevels({ ...this.#read, pattern: PATTERNS.list }, request, context);
+    return this.#readAtLevels(this.#list, request, context);
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
-    return this.#readAtLevels({ ...this.#read, pattern: PATTERNS.get }, request, context);
+    return this.#readAtLevels(this.#get, request, context);
   }
 
   count(request: CountRequest, context: CallContext): Observable<ItemCount> {
@@ -372,8 +376,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   #commitDelta(known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {
     const { pending, seen, first, effect } = known;
-    const payload: CommitRequest = { ...terms, delta: pending.delta, seen: seen ?? terms.seen };
-    const answer = (reply: CommitReply): WriteReply => ({ item: pending.result, ...reply });
+    const payload: CommitRequest = { table: terms.table, row: terms.row, level: terms.level, seen: seen ?? terms.seen, delta: pending.delta };
+    const answer = (reply: CommitReply): WriteReply => ({ item: pending.result, achieved: reply.achieved, seen: reply.seen });
     const failure = (failed: AttemptsFailed): TriptychError => {
       if (!failed.uncertain) return this.#plain(failed, terms);
       known.effect = 'sent-write';
@@ -397,7 +401,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
       attempt: (node, nowMs) => {
         const circuit = this.standings.circuit(dependency, node);
         // The coordinator gets no more time than the circuit waits, so that its answer, or what it has found by then, still arrives.
-        const until = { ...context, deadlineMs: Math.min(context.deadlineMs, nowMs + circuit.policy.timeoutMs) };
+        const deadlineMs = nowMs + circuit.policy.timeoutMs;
+        const until = deadlineMs < context.deadlineMs ? { ...context, deadlineMs } : context;
         return circuit.protect(transport.call(this.ring.ring!.member(node), pattern, payload, until) as Observable<T>);
       },
       answer,

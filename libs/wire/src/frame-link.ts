@@ -315,7 +315,8 @@ export class FrameLink implements ChannelEvents {
 
   #writePayload(out: Outbox, at: number, payload: EncodedPayload): number {
     out.block[at] = payload.format;
-    Buffer.prototype.copy.call(payload.bytes, out.block, at + 1, payload.start, payload.end);
+    if (payload.start === 0 && payload.end === payload.bytes.length) out.block.set(payload.bytes, at + 1);
+    else Buffer.prototype.copy.call(payload.bytes, out.block, at + 1, payload.start, payload.end);
     return at + 1 + payload.end - payload.start;
   }
 
@@ -343,7 +344,8 @@ export class FrameLink implements ChannelEvents {
   };
 
   #flush(): void {
-    const channel = this.#channel;
-    if (channel !== null) this.#outbox.take((bytes) => channel.send(bytes));
+    if (this.#channel !== null) this.#outbox.take(this.#send);
   }
+
+  readonly #send = (bytes: Uint8Array): void => this.#channel!.send(bytes);
 }

@@ -66,16 +66,17 @@ export function writeFrameHeader(into: Buffer, at: number, frameBytes: number, k
 
 /** Writes the checksums of all frames between `start` and `end`. */
 export function sealFrames(bytes: Buffer, start: number, end: number): void {
+  const memory = bytes.buffer;
   for (let at = start; at < end; ) {
     const frameEnd = at + 4 + readUint32(bytes, at);
-    writeUint32(bytes, at + CHECKSUM_AT, checksumOf(bytes, at + CHECKED_FROM, frameEnd));
+    writeUint32(bytes, at + CHECKSUM_AT, checksumOf(memory, bytes, at + CHECKED_FROM, frameEnd));
     at = frameEnd;
   }
 }
 
-/** The view is not made by Buffer.subarray, which takes several calls. */
-const checksumOf = (bytes: Buffer, start: number, end: number): number =>
-  crc32(new Uint8Array(bytes.buffer, bytes.byteOffset + start, end - start));
+/** The view is not made by Buffer.subarray, which takes several calls. @param memory `bytes.buffer`, a native call, read once for many frames */
+const checksumOf = (memory: ArrayBufferLike, bytes: Buffer, start: number, end: number): number =>
+  crc32(new Uint8Array(memory, bytes.byteOffset + start, end - start));
 
 export function writeUint32(into: Buffer, at: number, value: number): void {
   into[at] = value >>> 24;
@@ -111,10 +112,11 @@ export class FrameDecoder {
   push(bytes: Uint8Array): void {
     const chunk = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     let at = this.#partial === null ? 0 : this.#completePartial(chunk);
+    const memory = chunk.buffer;
     while (!this.#stopped && chunk.length - at >= 4) {
       const frameBytes = this.#frameBytes(chunk, at);
       if (chunk.length - at < frameBytes) break;
-      this.#emit(chunk, at, frameBytes);
+      this.#emit(memory, chunk, at, frameBytes);
       at += frameBytes;
     }
     if (!this.#stopped && at < chunk.length) this.#keep(chunk, at);
@@ -129,8 +131,8 @@ export class FrameDecoder {
     this.#partial = null;
   }
 
-  #emit(bytes: Buffer, at: number, frameBytes: number): void {
-    if (checksumOf(bytes, at + CHECKED_FROM, at + frameBytes) !== readUint32(bytes, at + CHECKSUM_AT)) {
+  #emit(memory: ArrayBufferLike, bytes: Buffer, at: number, frameBytes: number): void {
+    if (checksumOf(memory, bytes, at + CHECKED_FROM, at + frameBytes) !== readUint32(bytes, at + CHECKSUM_AT)) {
       this.stop();
       throw new TriptychError('WIRE_PROTOCOL', 'A frame was damaged in transit.', { frameBytes });
     }
@@ -169,7 +171,7 @@ export class FrameDecoder {
     this.#partialBytes += copied;
     if (this.#partialBytes === partial.length) {
       this.#partial = null;
-      this.#emit(partial, 0, partial.length);
+      this.#emit(partial.buffer, partial, 0, partial.length);
     }
     return at + copied;
   }

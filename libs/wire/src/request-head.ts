@@ -119,7 +119,8 @@ export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs
   const timeLeftMs = readUint32(bytes, start);
   const context: CallContext = {
     deadlineMs: timeLeftMs === NO_DEADLINE ? Infinity : nowMs + timeLeftMs,
-    traceId: bytes.toString('utf8', traceStart, nameStart),
+    // UTF-8. Naming the encoding would cost a lookup.
+    traceId: bytes.toString(undefined, traceStart, nameStart),
     priority,
     principal: { kind, name: nameIn(bytes, nameStart, payloadStart) },
   };

@@ -39,6 +39,8 @@ export class WireClient implements ClientSessionOwner {
   readonly #ports: LinkPorts;
   readonly #state = new BehaviorSubject<WireState>({ kind: 'idle' });
   readonly #waiting = new Set<WaitingCall>();
+  /** As in #state, whose getter takes three calls: every request asks this of several peers. */
+  #current: WireState = this.#state.value;
   /** The connection that is up or being made. */
   #session: ClientSession | null = null;
   /** Draining connections, which close after their last call. */
@@ -56,11 +58,11 @@ export class WireClient implements ClientSessionOwner {
   readonly state$: Observable<WireState> = this.#state.asObservable();
 
   get state(): WireState {
-    return this.#state.value;
+    return this.#current;
   }
 
   get isConnected(): boolean {
-    return this.#state.value.kind === 'up';
+    return this.#current.kind === 'up';
   }
 
   /** The version that the open connection speaks; null while there is none, when calls must suit the oldest. */
@@ -118,14 +120,14 @@ export class WireClient implements ClientSessionOwner {
     this.#session?.link.close(closed);
     this.#failWaiting(closed);
     this.#ports.deadlines.close();
-    this.#state.next({ kind: 'idle' });
+    this.#enter({ kind: 'idle' });
   }
 
   // --- for the sessions ---
 
   up(session: ClientSession): void {
     this.#failures = 0;
-    this.#state.next({ kind: 'up' });
+    this.#enter({ kind: 'up' });
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const call of waiting) {
@@ -161,6 +163,11 @@ export class WireClient implements ClientSessionOwner {
     return this.options.peer ?? '?';
   }
 
+  #enter(state: WireState): void {
+    this.#current = state;
+    this.#state.next(state);
+  }
+
   #wait(call: WaitingCall): WaitingCall | undefined {
     if (this.#closed) call.fail(this.unreachable('This client was closed.'));
     else if (this.state.kind === 'down') call.fail(this.#unreachableNow(this.state.reason));
@@ -187,7 +194,7 @@ export class WireClient implements ClientSessionOwner {
     this.#session = session;
     session.link.attach(network.connect(address, session.link));
     // Last, because a subscriber may call or close at once.
-    this.#state.next({ kind: 'connecting' });
+    this.#enter({ kind: 'connecting' });
   }
 
   /** Schedules the next attempt before telling anybody, since a subscriber may call again at once. */
@@ -197,7 +204,7 @@ export class WireClient implements ClientSessionOwner {
     const { reconnectMinMs, reconnectMaxMs } = this.#ports.limits;
     const ceilingMs = Math.min(reconnectMaxMs, reconnectMinMs * 2 ** Math.min(this.#failures++, 30));
     this.#cancelReconnect = this.options.clock.after(this.options.random.fraction() * ceilingMs, () => this.#connect());
-    this.#state.next({ kind: 'down', reason });
+    this.#enter({ kind: 'down', reason });
     this.#failWaiting(reason);
   }
 

@@ -7,7 +7,7 @@ import { ANSWER_HEADERS, CONSISTENCY_HEADER, RETRY_TOKEN_HEADER, SESSION_TOKEN_H
 import { callOf } from '../http/request-context.js';
 import { defineRoute, type Route } from '../http/route.js';
 import { readPage } from '../http/row-page.js';
-import { answerWrite, type WrittenItem } from '../http/row-write.js';
+import { answerWrite, type WriteOptions, type WrittenItem } from '../http/row-write.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 import { AddBody, Favorite, FavoritePath, FavoritesPage, ListPath, ListQuery, MoveBody, pageJson, viewOf } from './favorite-view.js';
 
@@ -32,7 +32,7 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
         const call = callOf(request, 'read', ports);
         const { device, include } = query;
         const genre = query.genre === undefined ? undefined : layer.catalog.genreIdOf(query.genre);
-        const ask = (asked: PageRequest, context: CallContext) => favorites.page({ ...asked, user: userId, device, genre }, context);
+        const ask = ({ level, fallback, seen, limit, after }: PageRequest, context: CallContext) => favorites.page({ level, fallback, seen, limit, after, user: userId, device, genre }, context);
         const page$ = readPage(favoritesRow(userId), query, ask, viewOf, call, reply, ports);
         if (include !== undefined) return includeFilmsOfPage(page$, layer, call);
         void reply.type('application/json; charset=utf-8').serializer(pageJson);
@@ -48,7 +48,9 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       output: Favorite,
       refusals: [400, 403, 409, 413, 415, 503, 504],
       answer({ path, body: { position, device } }, request, reply) {
-        return answerWrite(request, reply, itemOf(path), (terms, context) => favorites.add({ ...terms, ...requestOf(path), position: position ?? undefined, device: device ?? undefined }, context), ({ favorite }) => viewOf(favorite), ports);
+        const add = ({ level, fallback, seen, pending }: WriteOptions, context: CallContext) =>
+          favorites.add({ level, fallback, seen, pending, user: path.userId, film: path.filmId, position: position ?? undefined, device: device ?? undefined }, context);
+        return answerWrite(request, reply, itemOf(path), add, ({ favorite }) => viewOf(favorite), ports);
       },
     }),
     defineRoute({
@@ -80,4 +82,7 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
 
 const requestOf = ({ userId, filmId }: FavoritePath) => ({ user: userId, film: filmId });
 
-const itemOf = ({ userId, filmId }: FavoritePath): WrittenItem => ({ ...favoritesRow(userId), item: filmId });
+function itemOf({ userId, filmId }: FavoritePath): WrittenItem {
+  const { table, row } = favoritesRow(userId);
+  return { table, row, item: filmId };
+}

@@ -45,16 +45,16 @@ export function consistencyFor(row: RowKey, call: Call, session = call.session):
 /** @param timeoutMs of the route, counted from the request's arrival   @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID */
 export function callOf(request: FastifyRequest, priority: Priority, { settings: { current: settings }, secrets, sessionMemory }: GatewayPorts, timeoutMs = settings.requestTimeoutMs): Call {
   const { principal } = request.caller;
+  const context: CallContext = {
+    deadlineMs: request.arrivedMs + timeoutMs,
+    traceId: request.id,
+    priority: priority === 'read' && isPrefetch(request) ? 'prefetch' : priority,
+    principal,
+  };
   return {
     settings,
     levels: levelsOf(request.headers['consistency']),
     session: sessionOf(request, secrets, sessionMemory),
-    context: {
-      deadlineMs: request.arrivedMs + timeoutMs,
-      traceId: request.id,
-      ...(request.span !== undefined && { span: request.span }),
-      priority: priority === 'read' && isPrefetch(request) ? 'prefetch' : priority,
-      principal,
-    },
+    context: request.span === undefined ? context : { ...context, span: request.span },
   };
 }

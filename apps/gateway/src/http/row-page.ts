@@ -33,7 +33,8 @@ export function readPage<T, V>(
     () => {
       requireAccess(accessPolicy, 'read', row, call.context);
       const after = cursor === undefined ? undefined : openFor(reply.request, (owner) => openCursor(cursor, row, owner, secrets));
-      return ask({ ...consistencyFor(row, call), limit, after }, call.context);
+      const { level, fallback, seen } = consistencyFor(row, call);
+      return ask({ level, fallback, seen, limit, after }, call.context);
     },
     (page) => {
       const nextCursor = page.next === null ? null : sealCursor(page.next, row, name, secrets);

@@ -43,7 +43,8 @@ export function answerWrite<R extends ReplyMetadata, V>(
   return deferMap(
     () => {
       requireAccess(accessPolicy, 'write', target, context);
-      return write({ ...consistencyFor(target, call), pending }, context);
+      const { level, fallback, seen } = consistencyFor(target, call);
+      return write({ level, fallback, seen, pending }, context);
     },
     (written) => {
       const view = viewOf(written);

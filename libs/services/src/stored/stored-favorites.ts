@@ -10,7 +10,7 @@ import { defer, isObservable, map, type Observable } from 'rxjs';
 import type { FavoriteChange, FavoriteReply, FavoritesEvent, FavoritesPageRequest, FavoritesService, FavoriteWrite, PlacedFavorite } from '../favorites-service.js';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
 import type { GenreOf } from './genre-lookup.js';
-import { consistencyOf, metadataOf, storedLookup, storedPage } from './stored-page.js';
+import { metadataOf, storedLookup, storedPage } from './stored-page.js';
 
 export interface StoredFavoritesOptions {
   /** The gateway's zone, stored with each film it adds. Null if unknown. */
@@ -25,11 +25,9 @@ export const favoritesRow = (user: string): RowKey => ({ table: TABLE, row: user
 /** Errors besides those of the store: REQUEST_INVALID if a film is placed next to itself, or if the text cannot be a genre. */
 export function storedFavorites(listStore: Pick<ListStore, 'write' | 'list' | 'get' | 'count' | 'watch'>, { zone, genreOf }: StoredFavoritesOptions): FavoritesService {
   const write = (request: FavoriteWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
-    const { user, film, pending } = request;
-    const common = { ...favoritesRow(user), ...consistencyOf(request), item: film };
-    return pending === undefined
-      ? listStore.write({ ...common, operation: asked }, context)
-      : listStore.write({ ...common, operation: operationToSend(asked, pending.operation), pending }, context);
+    const { user, film, pending, level, fallback, seen } = request;
+    const first = { table: TABLE, row: user, level, fallback, seen, item: film, operation: asked };
+    return listStore.write(pending === undefined ? first : { ...first, operation: operationToSend(asked, pending.operation), pending }, context);
   };
   return {
     page: (request, context) => storedPage(listStore, favoritesRow(request.user), request, favoriteOf, context, () => whereOf(request)),
@@ -63,7 +61,7 @@ function whereOf({ device, genre }: FavoritesPageRequest): ListRequest['where'] 
 
 function favoriteReply(reply: WriteReply): FavoriteReply {
   assert(reply.item !== null, 'the store replies to an add or a move with the item');
-  return { ...metadataOf(reply), favorite: favoriteOf(reply.item) };
+  return { achieved: reply.achieved, seen: reply.seen, favorite: favoriteOf(reply.item) };
 }
 
 function eventOf(event: RowEvent): FavoritesEvent {

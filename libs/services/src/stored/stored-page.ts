@@ -18,14 +18,17 @@ export function storedPage<T>(
   context: CallContext,
   where?: () => ListRequest['where'],
 ): Observable<PageReply<T>> {
-  const { limit, after, fromEnd } = request;
+  const { level, fallback, seen, limit, after, fromEnd } = request;
   return deferMap(
-    () => listStore.list({ ...row, ...consistencyOf(request), limit, after, where: where?.(), ...(fromEnd && { fromEnd }) }, context),
+    () => {
+      const asked = { table: row.table, row: row.row, level, fallback, seen, limit, after, where: where?.() };
+      return listStore.list(fromEnd ? { ...asked, fromEnd } : asked, context);
+    },
     (reply) => {
       if (reply.fromEnd) return { ...metadataOf(reply), items: allShown(reply.items, shown), next: null, hasEarlier: reply.more };
       const last = reply.lookedTo ?? reply.items.at(-1);
       const next = reply.more && last !== undefined ? { position: last.position, item: last.item } : null;
-      return { ...metadataOf(reply), items: allShown(reply.items, shown), next };
+      return { achieved: reply.achieved, seen: reply.seen, items: allShown(reply.items, shown), next };
     },
   );
 }

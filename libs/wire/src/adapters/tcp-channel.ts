@@ -5,6 +5,9 @@ import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork
 /** How long a closing connection may take to send what is queued, ms. A paused peer would never accept it. */
 const LINGER_MS = 1000;
 
+/** All outgoing connections read into it, one at a time. */
+const READ_MEMORY = new ArrayBuffer(64 * 1024);
+
 /** Creates sockets: the plain ones below, or node:tls with options of your own. */
 export interface SocketFactory {
   /** Calls `opened` once, when bytes may be sent (with TLS, when the peer is authenticated). */
@@ -13,7 +16,17 @@ export interface SocketFactory {
 }
 
 export const plainSockets: SocketFactory = {
-  connect: ({ host, port }, opened) => connectSocket({ host, port, noDelay: true }, opened),
+  connect({ host, port }, opened) {
+    // Without `onread`, Node allocates 64 KiB for each read, shrinks them, and passes them through a stream. Accepted sockets lack this option.
+    const callback = (byteCount: number): boolean => {
+      const bytes = Buffer.allocUnsafe(byteCount);
+      bytes.set(new Uint8Array(READ_MEMORY, 0, byteCount));
+      socket.emit('data', bytes);
+      return true;
+    };
+    const socket = connectSocket({ host, port, noDelay: true, onread: { buffer: new Uint8Array(READ_MEMORY), callback } }, opened);
+    return socket;
+  },
   listen: (accept) => createServer({ noDelay: true }, accept),
 };
 
