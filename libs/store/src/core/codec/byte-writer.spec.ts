@@ -119,3 +119,9 @@ describe('what a writer writes', () => {
     expect(hex(writer.finish())).toBe('01');
   });
 });
+
+it('ids that begin with the same byte are read as they were written', () => {
+  const ids = ['0000000000000000', '00000000000000ff', '00ff000000000000', '0000000000000000', 'ffffffffffffffff'];
+  const reader = new ByteReader(Buffer.from(ids.join(''), 'hex'));
+  expect(ids.map(() => reader.hex(8))).toEqual(ids);
+});
