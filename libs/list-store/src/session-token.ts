@@ -20,9 +20,6 @@ const MAX_BYTES = sealedMaxBytes(SESSION_TOKEN_MAX_LENGTH);
 const HEAD_BYTES = 2;
 const ROW_HEAD_BYTES = 10;
 const CROWDED_BYTES = MAX_BYTES / 2;
-/** Buffer's own method for 64 bits makes five BigInts on the way. */
-const rowHead = new DataView(new ArrayBuffer(ROW_HEAD_BYTES));
-const rowHeadBytes = new Uint8Array(rowHead.buffer);
 
 export class SessionToken {
   private constructor(
@@ -52,7 +49,6 @@ export class SessionToken {
   /** What a request about the row is to carry; undefined where the session has not met it. */
   seenOf(key: RowKey): Uint8Array | undefined {
     const { memory, seen: { rows, forgotten } } = this;
-    if (rows.length === 0 && forgotten === 0) return undefined;
     const id = memory.rowId(key);
     const row = rows.find((each) => each.id === id);
     if (row !== undefined) return byteCountOf(rows) < CROWDED_BYTES ? row.seen : memory.whenCrowded(row.seen);
@@ -76,15 +72,13 @@ export class SessionToken {
   seal(principalName: string, secrets: readonly SealSecret[]): string {
     const { rows, forgotten } = this.seen;
     const body = Buffer.allocUnsafe(byteCountOf(rows));
-    body[0] = VERSION;
-    body[1] = forgotten;
-    let at = HEAD_BYTES;
+    let at = body.writeUInt8(VERSION, 0);
+    at = body.writeUInt8(forgotten, at);
     for (const { id, seen } of rows) {
-      rowHead.setBigUint64(0, id);
-      rowHead.setUint16(8, seen.length);
-      body.set(rowHeadBytes, at);
-      body.set(seen, at + ROW_HEAD_BYTES);
-      at += ROW_HEAD_BYTES + seen.length;
+      at = body.writeBigUInt64BE(id, at);
+      at = body.writeUInt16BE(seen.length, at);
+      body.set(seen, at);
+      at += seen.length;
     }
     return seal(DOMAIN, principalName, body, secrets);
   }
