@@ -9,7 +9,7 @@ const SIZES = {
    * cost a fifth more until then; in production that happens once in months.
    */
   warmSeconds: [60, 0.3],
-  /** Load before each measurement that does not count, s: processes that have rested for a minute cost up to twice as much at first. */
+  /** Load before each measurement that does not count, s: the caches hold the data of the server before. */
   settleSeconds: [3, 0],
   inFlight: [64, 8],
   /** Number of lists that are read, and of those that are added to. */
@@ -27,8 +27,8 @@ const SIZES = {
   /** Users of the two clusters that are compared, with one favorite each. */
   fewUsers: [1_000, 20],
   manyUsers: [1_000_000, 200],
-  /** Wait before memory is measured, s: V8 returns unused memory after a minute and a half with little work. */
-  idleSeconds: [120, 0],
+  /** Wait before memory is measured, s: a process starts to return memory after five idle minutes, and takes half a minute for it. */
+  idleSeconds: [360, 0],
 } as const;
 type SizeName = keyof typeof SIZES;
 export type BenchSize = Readonly<Record<SizeName, number>>;

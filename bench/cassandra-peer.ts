@@ -25,7 +25,8 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
     servers.push(await startCassandraApp(programs, cassandra));
     const loads: Omit<Load, 'name'>[] = [];
     for (const server of servers) loads.push({ server, next: halfAndHalf(add(server, users), list(server, users, await fillShort(server, users))) });
-    for (const [index, { server, next }] of loads.entries()) {
+    // Triptych last: while Java warms up, it would be idle for long enough to drop its compiled code.
+    for (const [index, { server, next }] of [...loads.entries()].reverse()) {
       log(`warming up: ${server.name}`);
       await measureLoad({ server, next }, inFlight, warmSeconds * (index === 0 ? 1 : JAVA_WARMS_LONGER));
     }

@@ -22,7 +22,7 @@ export const RATIOS: readonly Goal[] = [
   { what: `CPU per list of ${LONG_LIST}, relative to a list of ${SHORT_LIST}`, of: `${LONG}, QUORUM`, to: `${SHORT}, QUORUM`, atMost: 6 },
 ];
 
-/** Servers take turns while they warm up: a cluster that was idle for a minute costs twice as much in its first seconds of load. */
+/** Servers take turns while they warm up: a cluster that is idle for five minutes drops its compiled code. */
 const WARM_TURN_SECONDS = 5;
 
 export async function sideBySide(bench: Bench): Promise<SideBySide> {

@@ -20,7 +20,7 @@ async function saidUntil(word: RegExp, beginning: string): Promise<string> {
   throw new Error(`it ended, and had said: ${said}`);
 }
 
-const beginning = `(await import(${JSON.stringify(new URL('./idle-memory.ts', import.meta.url))})).saveMemoryWhenIdle(20);`;
+const beginning = `(await import(${JSON.stringify(new URL('./idle-memory.ts', import.meta.url))})).saveMemoryWhenIdle(10);`;
 
 it('an idle process returns memory', async () => {
   expect(await saidUntil(/finished GC/, beginning)).toContain('background');

@@ -2,8 +2,11 @@
  * Returns memory to the system while a process is idle.
  *
  * V8 can compact the heap of an idle process, but since Node 24 it never considers a plain Node process idle. So we set its memory-saver
- * mode after a minute of idleness, and clear it when work resumes: under load the mode would cost up to a third more CPU. Forcing a
- * collection instead would stop the process for all of it. The price: V8 also drops compiled code, so the first requests cost more.
+ * mode after five idle minutes, and clear it when work resumes: under load the mode would cost up to a third more CPU. Forcing a
+ * collection instead would stop the process for all of it.
+ *
+ * The price is high, which is why it waits so long. With no request in flight, V8 frees the shapes of their objects, and all compiled code
+ * that knows them. Requests then cost three times as much CPU for some seconds, and a quarter more after ten.
  *
  * Buffers live outside V8's heap, in glibc's, which returns only free memory at its end. `malloc_trim` returns all of it, and can only be
  * called through `node:ffi`. Without that, or with another libc, everything else works as before.
@@ -14,8 +17,8 @@ import { setFlagsFromString } from 'node:v8';
 const LOOK_EVERY_MS = 5_000;
 /** A process is idle below this share of busy time. A store node's own background work takes a tenth of it. */
 const IDLE_SHARE = 0.1;
-/** Idle checks in a row, so that a pause of less than a minute changes nothing. */
-const IDLE_LOOKS = 12;
+/** Idle checks in a row, so that a pause of less than five minutes changes nothing. */
+const IDLE_LOOKS = 60;
 /** Repeated, since V8 frees buffers in steps. Each call takes a few milliseconds. */
 const TRIM_EVERY_LOOKS = 3;
 
