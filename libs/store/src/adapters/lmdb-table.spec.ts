@@ -1,8 +1,9 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as nextTimers } from 'node:timers/promises';
 import { SeededRandom } from '@app/time';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
 import { LmdbTables } from './lmdb-table.js';
@@ -54,6 +55,38 @@ describe('the LMDB table', () => {
         table = tables.openLive(lsn);
       }
     }
+    await close(table, null);
+  });
+
+  it('shows the last write to lookups and scans in any order, whenever lmdb ends its own read transaction', async () => {
+    const random = new SeededRandom(7);
+    const model = new Map<number, number>();
+    const table = tables.create();
+    for (let step = 0; step < Number(process.env.TRIPTYCH_STEPS ?? 10_000); step++) {
+      const [draw, key, value] = [random.fraction(), 1 + random.below(8), random.below(256)];
+      if (draw < 0.25) {
+        table.apply([{ key: Uint8Array.of(key), value: Buffer.alloc(1_000, value) }]);
+        model.set(key, value);
+      } else if (draw < 0.7) expect(table.get(Uint8Array.of(key))?.[0]).toBe(model.get(key));
+      else if (draw < 0.95) {
+        let found: number | undefined;
+        table.scan({ start: Uint8Array.of(key), end: Uint8Array.of(key + 1) }, (_, bytes) => (found = bytes[0]!) % 2 === 0);
+        expect(found).toBe(model.get(key));
+      } else await nextTimers(0);
+    }
+    await close(table, null);
+    // A read transaction that outlived a write would keep its pages from being used again.
+    expect(fs.statSync(join(directory, 'live.table')).size).toBeLessThan(200_000);
+  });
+
+  it('sets no timer for lookups between two writes', async () => {
+    const table = tables.create();
+    table.get(Buffer.from('a'));
+    await nextTimers(2);
+    const timers = vi.spyOn(globalThis, 'setTimeout');
+    table.get(Buffer.from('b'));
+    expect(timers).not.toHaveBeenCalled();
+    timers.mockRestore();
     await close(table, null);
   });
 

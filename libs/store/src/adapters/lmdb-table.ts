@@ -7,7 +7,7 @@
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
-import { open, type RootDatabase } from 'lmdb';
+import { open, type RootDatabase, type Transaction } from 'lmdb';
 import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
@@ -46,6 +46,11 @@ export class LmdbTables implements TableFiles {
 
 class LmdbTable implements OrderedTable {
   readonly #database: RootDatabase<Uint8Array, Uint8Array>;
+  /**
+   * Serves all lookups until the next write. Without it lmdb begins a transaction for the first lookup of each millisecond, and sets a
+   * timer that wakes the process to end it.
+   */
+  #reading: { readonly transaction: Transaction } | null = null;
 
   constructor(private readonly path: string) {
     this.#database = open<Uint8Array, Uint8Array>({
@@ -62,13 +67,12 @@ class LmdbTable implements OrderedTable {
         },
         readKey: (source: Uint8Array, start: number, end: number) => source.subarray(start, end),
       },
-      encoder: { encode: (value: Uint8Array) => value, decode: viewOf },
+      encoder: { encode: (value: Uint8Array) => value, decode },
     });
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    const bytes = this.#database.getBinaryFast(key);
-    return bytes === undefined ? undefined : viewOf(bytes, bytes.length);
+    return this.#database.get(key, (this.#reading ??= { transaction: this.#database.useReadTransaction() }));
   }
 
   scan({ start, end, reverse = false }: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {
@@ -85,6 +89,7 @@ class LmdbTable implements OrderedTable {
 
   apply(mutations: readonly Mutation[]): void {
     const database = this.#database;
+    this.#endReading();
     database.transactionSync(() => {
       // In a synchronous transaction both take effect at once, and return settled promises.
       for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
@@ -102,7 +107,13 @@ class LmdbTable implements OrderedTable {
     return Number(this.#database.getBinary(LSN_KEY)?.readBigUInt64BE() ?? 0);
   }
 
+  #endReading(): void {
+    this.#reading?.transaction.done();
+    this.#reading = null;
+  }
+
   async #shut(lsn: number | null): Promise<void> {
+    this.#endReading();
     if (lsn !== null) {
       const value = Buffer.alloc(8);
       value.writeBigUInt64BE(BigInt(lsn));
@@ -119,7 +130,7 @@ class LmdbTable implements OrderedTable {
   }
 }
 
-/** The bytes just read. LMDB reuses their buffer for the next read, and it may be longer. */
-function viewOf(bytes: Uint8Array, length: number): Uint8Array {
-  return new Uint8Array(bytes.buffer, bytes.byteOffset, length);
+/** The bytes just read. LMDB reuses their buffer for the next read. @param length from a scan; a lookup passes its options here instead */
+function decode(bytes: Uint8Array, length: unknown): Uint8Array {
+  return new Uint8Array(bytes.buffer, bytes.byteOffset, typeof length === 'number' ? length : bytes.length);
 }

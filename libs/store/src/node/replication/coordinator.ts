@@ -38,7 +38,7 @@ import { InFlightMap } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenRow } from '../../core/causality/seen-row.js';
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
-import { encodeDelta, type Delta } from '../../core/row/delta.js';
+import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
@@ -127,17 +127,18 @@ export class Coordinator {
     if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
     const pending = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
     if (request.pending !== undefined) pending.push(decodeRequestDelta(request.pending, request.item).dot);
-    const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis): void => {
-      const { delta, item } = this.#preparation.prepare(request, terms, pending, found);
+    const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
+      const { delta, item } = this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta);
       call.answer({ achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item });
     };
     // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
     // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
     // while it has had no effect.
-    const isNew = operation.kind === 'add' && !isRelative(operation.placement) && this.ports.rows.latestItem(request, request.item) === null;
+    const latest = operation.kind === 'add' && !isRelative(operation.placement) ? this.ports.rows.latestVersions(namesOf(request), request.item) : undefined;
+    const isNew = latest?.some(isCell) === false;
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
-      return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });
+      return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen }, latest);
     }
     const readValue = (): FoundItem => {
       const { rows } = this.ports;

@@ -7,7 +7,7 @@ import type { Clock } from '@app/time';
 import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { asItem, showItem, type ShownItem } from '../../core/row/causal-map.js';
-import { isCell, type Delta, type Version } from '../../core/row/delta.js';
+import { isCell, type Delta, type LiveDelta, type Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
 import { namesOf } from '../../core/row/row-names.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -53,8 +53,9 @@ export class DeltaPreparation {
    * @param atQuorum the item as a quorum holds it; null when none was asked. An add relies on this alone, because what only this replica
    * holds may still be lost. A remove names the dots that the quorum showed as well as those held here, because this replica may have
    * removed some of them but not yet durably (F4).
+   * @param latest the item's latest versions here, if the caller has just read them
    */
-  prepare(request: PrepareRequest, terms: Terms, pending: readonly Dot[], atQuorum: FoundItem | null): PreparedWrite {
+  prepare(request: PrepareRequest, terms: Terms, pending: readonly Dot[], atQuorum: FoundItem | null, latest?: readonly LiveDelta[]): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
@@ -62,7 +63,7 @@ export class DeltaPreparation {
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     const removed = atQuorum?.dots ?? [];
     const key = namesOf(request);
-    const versions = rows.latestVersions(key, item);
+    const versions = latest ?? rows.latestVersions(key, item);
     const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
