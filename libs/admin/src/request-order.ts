@@ -18,15 +18,17 @@ interface Latest {
 export function keepRequestOrder(server: Server): void {
   const listeners = server.listeners('request') as RequestListener[];
   const latestOf = new WeakMap<Socket, Latest>();
+  const start: RequestListener = (request, response) => {
+    for (const listen of listeners) listen.call(server, request, response);
+  };
   server.removeAllListeners('request');
   server.on('request', (request: IncomingMessage, response) => {
-    const start = (): void => listeners.forEach((listen) => listen.call(server, request, response));
     const { socket } = request;
     const isWrite = !SAFE.has(request.method!);
     const latest = latestOf.get(socket);
     latestOf.set(socket, { any: response, write: isWrite ? response : latest?.write });
     const before = isWrite ? latest?.any : latest?.write;
-    if (before === undefined || before.writableFinished) start();
-    else before.once('close', () => void (socket.destroyed || start()));
+    if (before === undefined || before.writableFinished) start(request, response);
+    else before.once('close', () => void (socket.destroyed || start(request, response)));
   });
 }

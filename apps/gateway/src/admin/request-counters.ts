@@ -62,7 +62,8 @@ export class RequestCounters {
     }
     const beganMs = this.clock.monotonicMs();
     this.#inFlight++;
-    response.once('close', () => {
+    // A response closes only once, and `once` costs several times as much as `on`.
+    response.on('close', () => {
       this.#inFlight--;
       const { route } = request;
       if (!response.writableFinished) {

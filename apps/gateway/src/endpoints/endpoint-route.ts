@@ -21,6 +21,7 @@ export function endpointRoute(endpoint: Endpoint, ports: GatewayPorts, layer: Se
   const clock = runningLast(ports.clock);
   return {
     ...endpoint,
+    isEndpoint: true,
     operationId: operationIdOf(method, path),
     headers: [CONSISTENCY_HEADER, SESSION_TOKEN_HEADER, DEADLINE_HEADER],
     success: { headers: PAGE_HEADERS },

@@ -103,7 +103,7 @@ export class Admission {
         if (!request.raw.socket.destroyed) done();
       });
       const { raw } = reply;
-      raw.once('close', () => visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs) : 'left'));
+      raw.on('close', () => visit.leave(raw.writableFinished ? visitEndOf(raw.statusCode, patienceMs < timeMs) : 'left'));
       if (isStream) this.#followStream(reply, visit);
     };
     route.preValidation = [...[route.preValidation ?? []].flat(), atBody];

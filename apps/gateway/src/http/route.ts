@@ -18,6 +18,8 @@ export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly summary: string;
   readonly description?: string;
   readonly inputs: I;
+  /** An endpoint's schemas may come from another release of zod, so they are not compiled. */
+  readonly isEndpoint?: true;
   /** Request headers that it knows. `answer` validates them. */
   readonly headers: readonly ParameterObject[];
   /** What it answers with status 200. Null: nothing, with status 204. */

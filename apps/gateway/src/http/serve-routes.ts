@@ -7,7 +7,7 @@
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
 import { EmptyError, Subscriber } from 'rxjs';
-import type { ZodType } from 'zod';
+import { z, type ZodType } from 'zod';
 import { requestInvalid } from '@app/admin';
 import { assert } from '@app/contracts';
 import { type InFlightEntry, InFlightList } from '@app/time';
@@ -24,6 +24,7 @@ export function serveRoutes(server: FastifyInstance, routes: readonly Route[], f
 
 function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
   const status = route.output === null ? 204 : 200;
+  let inputs: RouteInputs | undefined;
   return (request, reply) => {
     if (hasEmptySegment(request.params as Record<string, string>)) {
       reply.callNotFound();
@@ -31,7 +32,7 @@ function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
     }
     if (request.raw.socket.destroyed) return;
     try {
-      route.answer(inputsOf(route.inputs, request), request, reply).subscribe(new AnswerSubscriber(request, reply, status, filter));
+      route.answer(inputsOf((inputs ??= route.isEndpoint ? route.inputs : compiled(route.inputs)), request), request, reply).subscribe(new AnswerSubscriber(request, reply, status, filter));
     } catch (error) {
       filter.refuse(error, request, reply);
     }
@@ -42,6 +43,11 @@ function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
 function hasEmptySegment(params: Readonly<Record<string, string>>): boolean {
   for (const name in params) if (params[name] === '') return true;
   return false;
+}
+
+/** Compiled schemas accept valid inputs in a fraction of the time, and leave all others to the originals. */
+function compiled({ path, query, body }: RouteInputs): RouteInputs {
+  return { ...(path && { path: z.compile(path) }), ...(query && { query: z.compile(query) }), ...(body && { body: z.compile(body) }) };
 }
 
 /** @throws REQUEST_INVALID */

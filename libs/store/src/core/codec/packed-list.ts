@@ -15,6 +15,8 @@ import { bufferViewOf, latin1Of } from './byte-views.js';
 
 const HEAD_BYTES = 12;
 const ITEM_BYTES = 16;
+/** V8 copies a substring of up to this length. A longer one keeps the whole string in memory, and names end up in caches. */
+const COPIED_MAX_LENGTH = 12;
 
 const packed = new WeakMap<readonly Item[], Uint8Array>();
 
@@ -75,8 +77,7 @@ export function unpackItems(bytes: Uint8Array): Item[] {
     const positionsAt = namesAt + numbers.getUint32(4, true);
     const valuesAt = positionsAt + numbers.getUint32(8, true);
     if (valuesAt > bytes.length) throw new RangeError('the names are cut short');
-    // A substring keeps the whole string in memory. Names end up in caches, so they get strings of their own; positions do not.
-    const positions = latin1Of(bytes, positionsAt, valuesAt);
+    const texts = latin1Of(bytes, namesAt, valuesAt);
     const values: Uint8Array[] = [];
     for (let at = valuesAt; at < bytes.length; ) {
       const start = at + 4;
@@ -86,13 +87,14 @@ export function unpackItems(bytes: Uint8Array): Item[] {
     }
     const items: Item[] = [];
     let nameAt = namesAt;
-    let positionAt = 0;
+    let positionAt = positionsAt;
     for (let at = HEAD_BYTES; at < namesAt; at += ITEM_BYTES) {
       const nameEnd = nameAt + numbers.getUint16(at + 8, true);
       const positionEnd = positionAt + numbers.getUint16(at + 10, true);
       const value = values[numbers.getUint32(at + 12, true)];
-      if (value === undefined || nameEnd > positionsAt || positionEnd > positions.length) throw new RangeError('an item is cut short');
-      items.push({ item: latin1Of(bytes, nameAt, nameEnd), position: positions.slice(positionAt, positionEnd), value, writtenAtMs: numbers.getFloat64(at, true) });
+      if (value === undefined || nameEnd > positionsAt || positionEnd > valuesAt) throw new RangeError('an item is cut short');
+      const item = nameEnd - nameAt > COPIED_MAX_LENGTH ? latin1Of(bytes, nameAt, nameEnd) : texts.slice(nameAt - namesAt, nameEnd - namesAt);
+      items.push({ item, position: texts.slice(positionAt - namesAt, positionEnd - namesAt), value, writtenAtMs: numbers.getFloat64(at, true) });
       nameAt = nameEnd;
       positionAt = positionEnd;
     }
