@@ -14,6 +14,10 @@ export function servingMemory(serving: () => RememberingSide): SessionMemory {
       if (made(one) && made(other)) return memory().merge(one, other);
       return made(one) ? one : other;
     },
+    isSameState(one, other) {
+      const { made, sessionMemory } = serving();
+      return made(one) && made(other) && sessionMemory.isSameState?.(one, other) === true;
+    },
     recall: (forgotten) => memory().recall(forgotten),
     whenCrowded: (seen) => (serving().made(seen) ? memory().whenCrowded(seen) : seen),
     forgetSome(rows: SeenRows) {

@@ -15,6 +15,8 @@ const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 export const causalSessionMemory: SessionMemory = {
   rowId: (key) => namesOf(key).token,
   merge: (one, other) => encodeSeen(mergeSeen(decodeSeen(one), decodeSeen(other))),
+  /** The bytes also hold the coordinator's clock, which every write to any row moves. */
+  isSameState: (one, other) => decodeSeen(one).context.equals(decodeSeen(other).context),
   recall: (forgotten) => encodeSeen({ ...NOTHING_SEEN, forgotten: FORGOTTEN[forgotten]! }),
   /** Read at a quorum, which then holds what is shown. */
   whenCrowded(bytes) {

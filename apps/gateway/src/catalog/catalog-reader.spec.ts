@@ -1,9 +1,13 @@
 import { type Film, readFilms } from '@app/films';
-import { loadFilms, memoryServices, type MemoryServices } from '@app/services/testing';
+import { storedFilms } from '@app/services';
+import { catalogWrites, loadFilms, memoryServices, type MemoryServices } from '@app/services/testing';
+import { TestCluster } from '@app/store/testing';
+import { causalSessionMemory } from '@app/store-client';
+import { clientOf } from '@app/store-client/testing';
 import { SimClock } from '@app/time';
 import type { Subscription } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { TriptychError } from '@app/contracts';
+import { FILM_TABLES, TriptychError } from '@app/contracts';
 import { CatalogReader } from './catalog-reader.js';
 
 const FILMS = readFilms().slice(0, 250);
@@ -56,6 +60,28 @@ describe('the reader of the catalog', () => {
     loadFilms(services.store, [{ ...FILMS[0]!, id: 'new', title: 'Something New' } satisfies Film]);
     clock.advance(30_100);
     expect(reader.index.search('something new', 5)[0]).toBe('new');
+  });
+
+  it('asks as little of a replicated store whose other rows keep changing', () => {
+    const cluster = new TestCluster({ seed: 3, nodesPerZone: 1, settings: { tables: FILM_TABLES } });
+    const { store } = clientOf(cluster);
+    const load = (films: readonly Film[]) => catalogWrites(films).forEach((write) => cluster.run(store.write(write, cluster.context(2_000))));
+    load(FILMS.slice(0, 5));
+    const limits: number[] = [];
+    const page: MemoryServices['films']['page'] = (request, context) => {
+      limits.push(request.limit);
+      return storedFilms(store).page(request, context);
+    };
+    const overCluster = new CatalogReader({ page }, cluster.clock, causalSessionMemory);
+    following.add(overCluster.following$.subscribe());
+    for (let second = 0; second < 40; second++) {
+      cluster.add('ann', `film-${second}`);
+      cluster.advance(1_000);
+    }
+    expect(limits).toEqual([1, 100, 1, 1, 1, 1, 1]);
+    load([FILMS[5]!]);
+    cluster.advance(30_100);
+    expect(overCluster.index.size).toBe(6);
   });
 
   it('tries again when the catalog fails, and keeps what it knows', () => {

@@ -6,6 +6,7 @@ import { catchError, concatMap, defer, EMPTY, expand, ignoreElements, last, map,
 import { pause, withDeadline } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { type Film, genreSlug } from '@app/films';
+import type { SessionMemory } from '@app/list-store';
 import type { FilmsService, PageReply, PageRequest } from '@app/services';
 import type { Clock } from '@app/time';
 import { FilmIndex } from './film-index.js';
@@ -34,6 +35,7 @@ export class CatalogReader {
   constructor(
     private readonly films: Pick<FilmsService, 'page'>,
     private readonly clock: Clock,
+    private readonly memory?: Pick<SessionMemory, 'isSameState'>,
   ) {}
 
   /** Subscribe once, when the process starts. Never completes or fails. Unsubscribing stops it. */
@@ -63,7 +65,7 @@ export class CatalogReader {
     return this.#page({ limit: 1 }).pipe(
       concatMap(({ seen }) => {
         const isTold = seen.length > 0;
-        const isSame = isTold && before !== null && Buffer.compare(seen, before) === 0;
+        const isSame = isTold && before !== null && (Buffer.compare(seen, before) === 0 || this.memory?.isSameState?.(seen, before) === true);
         return (isSame ? of(false) : this.#readAll()).pipe(
           map((hasChanged) => ({ seen, nextCheckMs: hasChanged || this.index.size === 0 ? CHECK_MIN_MS : Math.min(2 * nextCheckMs, isTold ? CHECK_MAX_MS : REREAD_MAX_MS) })),
         );

@@ -10,6 +10,7 @@ import { type ErrorLog, refusalOf } from '@app/admin';
 import { type CircuitRegistry, Collapser, LastAnswers, protect } from '@app/circuit';
 import { type AccessPolicy, type CallContext, InvariantViolation, type ZoneId } from '@app/contracts';
 import type { Film } from '@app/films';
+import type { SessionMemory } from '@app/list-store';
 import type { Services } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { CatalogReader } from '../catalog/catalog-reader.js';
@@ -19,6 +20,7 @@ import type { FilmRows } from './request-services.js';
 
 export interface ServiceLayerPorts {
   readonly services: Services;
+  readonly sessionMemory?: SessionMemory;
   readonly zone: ZoneId;
   readonly accessPolicy: AccessPolicy;
   readonly clock: Clock;
@@ -41,7 +43,7 @@ export class ServiceLayer {
 
   constructor(readonly ports: ServiceLayerPorts, circuits: CircuitRegistry) {
     const { clock, random, services } = ports;
-    this.catalog = new CatalogReader(services.films, clock);
+    this.catalog = new CatalogReader(services.films, clock, ports.sessionMemory);
     this.protections = new ServiceProtections(circuits, clock, random);
     this.films = new Collapser<string, Film | null>(
       lookupCollapsing,
