@@ -22,6 +22,11 @@ const KINDS: ReadonlyMap<number, 'header' | 'item' | 'order'> = new Map([
 /** The node's own records come before it. */
 export const ROWS_START = Uint8Array.of(1);
 
+const ROW_NAME = /^[^\0\u0100-\uffff]+$/;
+
+/** Keys have one byte for each character. Any other name would share the records of another row. */
+export const isRowName = (row: unknown): boolean => typeof row === 'string' && ROW_NAME.test(row);
+
 export class RowKeys {
   /** The other keys begin like this one, up to its last byte. */
   readonly #header: Uint8Array;

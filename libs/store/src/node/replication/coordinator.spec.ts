@@ -664,6 +664,17 @@ describe('[T3] limits', () => {
     expect(cluster.list('ann')).toEqual([]);
   });
 
+  it('refuses names of rows that its keys cannot hold, and could mistake for others', () => {
+    const cluster = testCluster();
+    cluster.add('ann', 'x');
+    // The low byte of the first letter is that of an a.
+    for (const row of ['šnn', 'ann\0i', '']) {
+      expect([codeOf(() => cluster.list(row)), codeOf(() => cluster.add(row, 'y')), codeOf(() => cluster.remove(row, 'x'))]).toEqual(Array(3).fill('REQUEST_INVALID'));
+    }
+    cluster.add('zoë@example.org', 'z');
+    expect([cluster.list('ann'), cluster.list('zoë@example.org')]).toEqual([['x'], ['z']]);
+  });
+
   it('refuses only new items in a full list; replication accepts every delta', () => {
     const tables = [{ name: 'favorites', siblings: 'earliest' as const, maxItemsPerRow: 3 }];
     const cluster = testCluster({ settings: { tables } });

@@ -9,8 +9,9 @@ import { decodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/see
 import { parseLevel } from '../../core/quorum/consistency-level.js';
 import { matches } from '../../core/row/attributes.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
+import { isRowName } from '../../core/row/row-keys.js';
 import { VALUE_MAX_BYTES, type TableSchema } from '../../core/row/table-schema.js';
-import { tableWaiting } from '../rows/row-records.js';
+import { rowNameInvalid, tableWaiting } from '../rows/row-records.js';
 
 export interface Terms {
   readonly schema: TableSchema;
@@ -43,6 +44,7 @@ function termsOf(request: RowRequest, { tables, waitingTables, hlc, clock }: Ter
   const schema = tables.get(request.table);
   if (schema === undefined) throw new TriptychError('REQUEST_INVALID', `unknown table ${String(request.table)}`);
   if (waitingTables.has(request.table)) throw tableWaiting(request.table);
+  if (!isRowName(request.row)) throw rowNameInvalid();
   const level = request.level === undefined ? (schema.level ?? 'QUORUM') : parseLevel(String(request.level));
   const seen = request.seen === undefined ? NOTHING_SEEN : decodeRequestSeen(request.seen);
   if (seen.hlc > hlc.last) hlc.observe(seen.hlc, clock.wallMs());

@@ -1,10 +1,11 @@
 /** Decides whether this node can stream a row's changes. If not, the error sends its listeners to another replica. */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
+import { isRowName } from '../../core/row/row-keys.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import type { ClusterView } from '../membership/cluster-view.js';
-import { notSynced, rowDamaged, tableWaiting } from './row-records.js';
+import { notSynced, rowDamaged, rowNameInvalid, tableWaiting } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
 export interface WatchRefusalPorts {
@@ -20,6 +21,7 @@ export interface WatchRefusalPorts {
 export function watchRefusal(key: RowKey, { view, rows, engine, tables, waitingTables, isDown, hasVote }: WatchRefusalPorts): TriptychError | null {
   if (!tables.has(key.table)) return new TriptychError('REQUEST_INVALID', `unknown table ${String(key.table)}`);
   if (waitingTables.has(key.table)) return tableWaiting(key.table);
+  if (!isRowName(key.row)) return rowNameInvalid();
   const placement = view.placementOf(key);
   const { self } = view;
   if (placement === null) return new TriptychError('STORE_NOT_REPLICA', `${self} is no replica of row ${key.row}`, { node: self });
