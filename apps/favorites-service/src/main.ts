@@ -1,7 +1,7 @@
 /** A store node as a process: opens its data, serves, drains on a signal, and exits if it must not go on. */
 import 'reflect-metadata';
 import path from 'node:path';
-import { adminToken, limitInlining, saveMemoryWhenIdle } from '@app/admin';
+import { adminToken, saveMemoryWhenIdle, tuneV8 } from '@app/admin';
 import {
   answerHelp,
   ConfigurationRefused,
@@ -85,7 +85,7 @@ async function main(): Promise<void> {
   const store = await starting;
   if (isStopping) return;
 
-  limitInlining();
+  tuneV8();
   log.info({ host, ...store.ports, release }, 'listening');
   // If the supervisor went while the program was loading there was no event, but sending fails.
   process.send?.({ type: 'listening', ports: store.ports }, (error) => {

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, faultRoutes, limitInlining, loopDelayRoute, saveMemoryWhenIdle, serveMetrics } from '@app/admin';
+import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, tuneV8 } from '@app/admin';
 import { answerHelp, ConfigurationRefused, createLogger, gatewayConfiguration, PROCESS_VARIABLES, releaseIn, tracingOf, usageOfProcess } from '@app/config';
 import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { configuredEngine } from '@app/engines';
@@ -153,7 +153,7 @@ async function main(): Promise<void> {
   process.once('SIGINT', () => stop('SIGINT'));
   process.once('disconnect', () => stop('the supervisor is gone'));
 
-  limitInlining();
+  tuneV8();
   const listening = { http: (app.getHttpServer().address() as AddressInfo).port, admin: adminPort };
   log.info({ host, ...listening, release }, 'listening');
   process.send?.({ type: 'listening', ports: listening });

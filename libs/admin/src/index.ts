@@ -8,7 +8,7 @@ export { readRestBeforeClosing } from './early-answer.js';
 export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } from './event-stream.js';
 export { faultRoutes, type FaultLog, type InjectableFaults } from './fault-routes.js';
 export { saveMemoryWhenIdle } from './idle-memory.js';
-export { limitInlining } from './inlining.js';
+export { tuneV8 } from './v8-tuning.js';
 export { acceptJsonOnly } from './json-body.js';
 export { type LoopDelay, loopDelayRoute } from './loop-delay.js';
 export { metricsServer, type MetricsAddress, type MetricsLog, type MetricsPorts, serveMetrics } from './metrics-server.js';

@@ -1,0 +1,32 @@
+/** V8 may rename or ignore its flags in any release, so these tests look at what it does. */
+import { spawnSync } from 'node:child_process';
+import { expect, it } from 'vitest';
+
+const TUNED = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))})).tuneV8()`;
+
+function outputOf(program: string, flags: readonly string[]): string {
+  const { stdout, stderr } = spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], { encoding: 'utf8' });
+  expect(stderr).toBe('');
+  return stdout;
+}
+
+it('a function of medium size is not compiled into its caller', () => {
+  const program = `
+    function callee(x) { ${'x = (x * 31 + 7) | 0; '.repeat(25)} return x; }
+    function caller(x) { return callee(x) + 1; }
+    %PrepareFunctionForOptimization(callee); %PrepareFunctionForOptimization(caller);
+    caller(1); caller(2); %OptimizeFunctionOnNextCall(caller); caller(3);`;
+  const isInlined = (beginning: string) => /^Inlining .*callee.* into /m.test(outputOf(`${beginning}; ${program}`, ['--allow-natives-syntax', '--trace-turbo-inlining']));
+  expect([isInlined(''), isInlined(TUNED)]).toEqual([true, false]);
+});
+
+it('the heap has room to grow, even when V8 would keep it small', () => {
+  const program = 'globalThis.held = Array.from({ length: 1_000_000 }, (_, index) => ({ index })); gc(); gc();';
+  const growthOf = (beginning: string): number => {
+    const output = outputOf(`${beginning}; ${program}`, ['--expose-gc', '--trace-gc-verbose', '--optimize-for-size']);
+    const [, size, limit] = [...output.matchAll(/\[HeapController\] Limit: old size: (\d+) KB, new limit: (\d+) KB/g)].at(-1)!;
+    return Number(limit) / Number(size);
+  };
+  expect(growthOf('')).toBeLessThan(2);
+  expect(growthOf(TUNED)).toBeGreaterThanOrEqual(3);
+});
