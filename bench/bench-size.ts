@@ -9,7 +9,7 @@ const SIZES = {
    * cost a fifth more until then; in production that happens once in months.
    */
   warmSeconds: [60, 0.3],
-  /** Load before each measurement that does not count, s: the caches hold the data of the server before. */
+  /** Load before each measurement that does not count, s: at first the processor's caches still hold the previous server's data. */
   settleSeconds: [3, 0],
   inFlight: [64, 8],
   /** Number of lists that are read, and of those that are added to. */

@@ -10,7 +10,7 @@ export interface SessionMemory {
   rowId(key: RowKey): bigint;
   /** What a session has seen after two replies about one row, in either order. */
   merge(one: Uint8Array, other: Uint8Array): Uint8Array;
-  /** Whether two reads of one row found it in the same state, although their bytes differ. Absent: they never did. */
+  /** Whether two reads of one row found it in the same state, although their bytes differ. Without it, different bytes mean different states. */
   isSameState?(one: Uint8Array, other: Uint8Array): boolean;
   /** What to send with a request about a row that the token no longer has; undefined: nothing. @param forgotten see SeenRows, not 0 */
   recall(forgotten: number): Uint8Array | undefined;

@@ -27,24 +27,7 @@ export function levelsOf(header: string | readonly string[] | undefined): Reques
   return fallback === undefined ? { level: level! } : { level: level!, fallback };
 }
 
-/** Nearly all answers rest on the same as one just before. Making the text, and checking it as a header, takes longer than finding it here. */
-const recent: { readonly achieved: Achieved; readonly text: string }[] = [];
-const RECENT_MAX = 16;
-
 export function consistencyAchieved(achieved: Achieved): string {
-  for (const known of recent) if (readTheSame(known.achieved, achieved)) return known.text;
-  const text = textOf(achieved);
-  if (recent.unshift({ achieved, text }) > RECENT_MAX) recent.pop();
-  return text;
-}
-
-function readTheSame(a: Achieved, b: Achieved): boolean {
-  if (a.level !== b.level || a.versions !== b.versions || a.replicas?.length !== b.replicas?.length || a.replicationFactor !== b.replicationFactor) return false;
-  if (a.repaired !== b.repaired || a.hedged !== b.hedged || a.fallback !== b.fallback || a.tokenAhead !== b.tokenAhead || a.sloppy !== b.sloppy) return false;
-  return a.zones?.length === b.zones?.length && a.zones?.every((zone, at) => zone === b.zones![at]) !== false;
-}
-
-function textOf(achieved: Achieved): string {
   const { level, replicas, replicationFactor, zones, versions, repaired, hedged, fallback, tokenAhead, sloppy } = achieved;
   const counts =
     part('replicas', replicas && `${replicas.length}/${replicationFactor}`) + part('zones', zones?.join(',')) + part('versions', versions);
