@@ -8,8 +8,9 @@
  * The price is high, which is why it waits so long. With no request in flight, V8 frees the shapes of their objects, and all compiled code
  * that knows them. Requests then cost three times as much CPU for some seconds, and a quarter more after ten.
  *
- * Buffers live outside V8's heap, in glibc's, which returns only free memory at its end. `malloc_trim` returns all of it, and can only be
- * called through `node:ffi`. Without that, or with another libc, everything else works as before.
+ * Buffers live outside V8's heap, in glibc's, which returns only free memory at its end. `malloc_trim` returns all of it: 40 MB in a store
+ * node with many rows. That costs later requests next to nothing, so it waits only 15 s. It can only be called through `node:ffi`. Without
+ * that, or with another libc, everything else works as before.
  */
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
@@ -33,7 +34,7 @@ export function saveMemoryWhenIdle(lookEveryMs = LOOK_EVERY_MS): void {
     last = now;
     if (isIdle) {
       if (++idleLooks === IDLE_LOOKS) setFlagsFromString('--memory-saver-mode');
-      if (idleLooks > IDLE_LOOKS && idleLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
+      if (idleLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
     } else {
       if (idleLooks >= IDLE_LOOKS) setFlagsFromString('--no-memory-saver-mode');
       idleLooks = 0;
