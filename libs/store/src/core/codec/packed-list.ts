@@ -27,45 +27,66 @@ export function packItems(items: readonly Item[]): Uint8Array {
 }
 
 function bytesOf(items: readonly Item[]): Uint8Array {
-  const values = new Map<string, { readonly index: number; readonly value: Uint8Array }>();
+  const values = new DistinctValues();
+  const whichValue: number[] = [];
   let nameBytes = 0;
   let positionBytes = 0;
-  let valueBytes = 0;
-  const whichValue = items.map(({ item, position, value }) => {
+  for (const { item, position, value } of items) {
     nameBytes += item.length;
     positionBytes += position.length;
-    const text = latin1Of(value);
-    let known = values.get(text);
-    if (known === undefined) {
-      values.set(text, (known = { index: values.size, value }));
-      valueBytes += 4 + value.length;
-    }
-    return known.index;
-  });
-  const bytes = Buffer.allocUnsafeSlow(HEAD_BYTES + items.length * ITEM_BYTES + nameBytes + positionBytes + valueBytes);
+    whichValue.push(values.indexOf(value));
+  }
+  let nameAt = HEAD_BYTES + items.length * ITEM_BYTES;
+  let positionAt = nameAt + nameBytes;
+  let valueAt = positionAt + positionBytes;
+  const bytes = Buffer.allocUnsafeSlow(valueAt + 4 * values.all.length + values.byteCount);
   const numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   numbers.setUint32(0, items.length, true);
   numbers.setUint32(4, nameBytes, true);
   numbers.setUint32(8, positionBytes, true);
-  let names = '';
-  let positions = '';
-  let at = HEAD_BYTES;
-  items.forEach(({ item, position, writtenAtMs }, index) => {
+  for (let index = 0, at = HEAD_BYTES; index < items.length; index++, at += ITEM_BYTES) {
+    const { item, position, writtenAtMs } = items[index]!;
     numbers.setFloat64(at, writtenAtMs, true);
     numbers.setUint16(at + 8, item.length, true);
     numbers.setUint16(at + 10, position.length, true);
     numbers.setUint32(at + 12, whichValue[index]!, true);
-    at += ITEM_BYTES;
-    names += item;
-    positions += position;
-  });
-  at += bytes.write(names + positions, at, 'latin1');
-  for (const { value } of values.values()) {
-    numbers.setUint32(at, value.length, true);
-    bytes.set(value, at + 4);
-    at += 4 + value.length;
+    nameAt = writeAscii(bytes, nameAt, item);
+    positionAt = writeAscii(bytes, positionAt, position);
+  }
+  for (const value of values.all) {
+    numbers.setUint32(valueAt, value.length, true);
+    bytes.set(value, valueAt + 4);
+    valueAt += 4 + value.length;
   }
   return bytes;
+}
+
+/** @returns where it ends */
+function writeAscii(into: Uint8Array, at: number, text: string): number {
+  for (let i = 0; i < text.length; i++) into[at + i] = text.charCodeAt(i);
+  return at + text.length;
+}
+
+/** Numbers the values of a page in the order in which they first appear. */
+class DistinctValues {
+  readonly all: Uint8Array[] = [];
+  byteCount = 0;
+  readonly #indexes = new Map<string, number>();
+  /** The items of a small row share the bytes of equal values, and neighbours usually have the same. */
+  #last: Uint8Array | null = null;
+  #lastIndex = 0;
+
+  indexOf(value: Uint8Array): number {
+    if (value === this.#last) return this.#lastIndex;
+    const text = latin1Of(value);
+    let index = this.#indexes.get(text);
+    if (index === undefined) {
+      this.#indexes.set(text, (index = this.all.push(value) - 1));
+      this.byteCount += value.length;
+    }
+    this.#last = value;
+    return (this.#lastIndex = index);
+  }
 }
 
 /** @throws TriptychError WIRE_PROTOCOL on bytes that `packItems` did not make */

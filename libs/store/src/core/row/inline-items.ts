@@ -10,9 +10,10 @@
  * shrinks: a row at the limit would otherwise be rewritten again and again. Digests do not depend on the layout.
  */
 import { Buffer } from 'node:buffer';
-import { TriptychError } from '@app/contracts';
+import { type Item, TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
+import { asItem, showItem, type SiblingRule } from './causal-map.js';
 import { isCell, type LiveDelta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
 import { sameBytes } from './row-header.js';
@@ -86,6 +87,18 @@ export class InlineItems {
       all.set(item, decodeEntry(item, reader, values));
     }
     return all;
+  }
+
+  /** The items as readers see them, in the order of the record. */
+  shown(siblings: SiblingRule): Item[] {
+    const values = this.#readValues();
+    const reader = this.#readItems();
+    const items: Item[] = [];
+    while (reader.remaining > 0) {
+      const shown = showItem(decodeEntry(reader.string(), reader, values), siblings);
+      if (shown !== null) items.push(asItem(shown));
+    }
+    return items;
   }
 
   /** A copy with new versions for some items; an item without versions is removed. Null if the result exceeds `maxBytes`. */

@@ -28,6 +28,8 @@ const HEAD = 'H';
 const TAIL = 'T';
 const CLOCK_DIGITS = 9;
 const ACTOR_DIGITS = 6;
+const HALF_DIGITS = 5;
+const HALF = BASE ** HALF_DIGITS;
 /** Positions are spelled here first: every write and every read of a small row computes some, and joining strings costs five times as much. */
 const spelled = new Uint8Array(32);
 
@@ -96,11 +98,13 @@ function spellDot({ actor, counter }: Dot, at: number): number {
 /** With leading zeros. @returns where it ends */
 function spellNumber(value: number, at: number, digitCount: number): number {
   if (value < 0 || !Number.isSafeInteger(value)) throw new InvariantViolation('not a safe integer');
-  for (let i = at + digitCount - 1, rest = value; i >= at; i--) {
-    // Beyond 32 bits, `%` is a call into the C library.
-    const higher = Math.floor(rest / BASE);
-    spelled[i] = CODES[rest - higher * BASE]!;
-    rest = higher;
+  // In two halves of 32-bit integers, which divide several times as fast as larger numbers.
+  const high = Math.floor(value / HALF);
+  let rest = (value - high * HALF) | 0;
+  for (let done = 0; done < digitCount; done++) {
+    if (done === HALF_DIGITS) rest = high | 0;
+    spelled[at + digitCount - 1 - done] = CODES[rest % BASE]!;
+    rest = (rest / BASE) | 0;
   }
   return at + digitCount;
 }

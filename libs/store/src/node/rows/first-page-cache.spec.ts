@@ -54,18 +54,40 @@ describe('the cache of first pages', () => {
     for (let row = 0; row < 40; row++) counted.first(`row-${row}`, under, 500, 499);
     counted.first('row-0', under, 500, 499);
     expect(counted.taken).toBe(40);
+    counted.first('row-40', under, 500, 499);
     counted.first('row-40', under, 500, 499); // evicts row-1
+    counted.first('row-40', under, 500, 499);
     counted.first('row-0', under, 500, 499);
-    expect(counted.taken).toBe(41);
-    counted.first('row-1', under, 500, 499);
     expect(counted.taken).toBe(42);
+    counted.first('row-1', under, 500, 499);
+    expect(counted.taken).toBe(43);
+  });
+
+  it('keeps its pages while many other rows are read once each', () => {
+    const counted = new Counted();
+    const under = header();
+    const readAll = (name: string, rows: number) => {
+      for (let row = 0; row < rows; row++) counted.first(`${name}-${row}`, under, 20, 19);
+    };
+    readAll('often', 1_000);
+    readAll('once', 5_000);
+    readAll('often', 1_000);
+    expect(counted.taken).toBe(6_000);
+  });
+
+  it('replaces the page of a changed row at once, even when it is full', () => {
+    const counted = new Counted();
+    for (let row = 0; row < 40; row++) counted.first(`row-${row}`, header(), 500, 499);
+    const changed = header();
+    expect(counted.first('row-7', changed, 500, 499)).toBe(counted.first('row-7', changed, 500, 499));
   });
 
   it('is bounded for empty rows too', () => {
     const counted = new Counted();
     const under = header();
     for (let row = 0; row <= 20_000; row++) counted.first(`row-${row}`, under, 20, 0);
+    counted.first('row-20000', under, 20, 0);
     counted.first('row-0', under, 20, 0);
-    expect(counted.taken).toBe(20_002);
+    expect(counted.taken).toBe(20_003);
   });
 });

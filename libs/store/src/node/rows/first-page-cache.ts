@@ -3,6 +3,9 @@
  * header. So code that changes records under the same header must call `forget`. A rotten record behind a cached page is found by the
  * scrubber, or by the first read after the row changes.
  *
+ * Once it is full, a row gets in only with its second read. With many users most rows are read once in a long while. Their pages would push
+ * out those that are in use, and live just long enough for the garbage collector to copy them twice.
+ *
  * Refused: the row's digest as the key. It costs a hash to compare, and says no more.
  */
 import type { RowHeader } from '../../core/row/row-header.js';
@@ -10,6 +13,8 @@ import type { Page } from './row-records.js';
 
 /** In all cached pages, about 300 bytes each. Each page counts as one more item, so that pages of empty rows cost something too. */
 const ITEMS_MAX = 20_000;
+/** So many rows that were turned away are remembered at most: about as many as the cache holds of lists of 20. */
+const TURNED_AWAY_MAX = 1_000;
 
 interface CachedPage {
   readonly header: RowHeader;
@@ -22,6 +27,7 @@ interface CachedPage {
 export class FirstPageCache {
   readonly #pages = new Map<string, CachedPage>();
   #items = 0;
+  #turnedAway = new Set<string>();
 
   get(id: string, header: RowHeader, limit: number, take: () => Page): Page {
     const kept = this.#pages.get(id);
@@ -30,6 +36,8 @@ export class FirstPageCache {
       return kept.page;
     }
     const page = take();
+    const isFull = this.#items + page.items.length + 1 > ITEMS_MAX;
+    if (isFull && kept === undefined && !this.#isSecondRead(id)) return page;
     this.forget(id);
     this.#pages.set(id, { header, limit, page, isUsed: false });
     this.#items += page.items.length + 1;
@@ -42,6 +50,13 @@ export class FirstPageCache {
     if (kept === undefined) return;
     this.#pages.delete(id);
     this.#items -= kept.page.items.length + 1;
+  }
+
+  #isSecondRead(id: string): boolean {
+    if (this.#turnedAway.delete(id)) return true;
+    if (this.#turnedAway.size === TURNED_AWAY_MAX) this.#turnedAway = new Set();
+    this.#turnedAway.add(id);
+    return false;
   }
 
   /** Drops the oldest pages, but spares once those that were read again. So a read that finds its page changes no Map. */

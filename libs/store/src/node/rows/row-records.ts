@@ -211,14 +211,7 @@ export class RowRecords {
 
   /** As readers see them, in order; null if the row is not small. */
   #shownInlineItems(key: RowKey): Item[] | null {
-    const inline = this.inlineItems(key);
-    if (inline === null) return null;
-    const items: Item[] = [];
-    for (const versions of inline.all().values()) {
-      const shown = showItem(versions, this.siblingRuleOf(key.table));
-      if (shown !== null) items.push(asItem(shown));
-    }
-    return items.sort(comparePlaces);
+    return this.inlineItems(key)?.shown(this.siblingRuleOf(key.table)).sort(comparePlaces) ?? null;
   }
 }
 
