@@ -30,7 +30,7 @@ export interface BackupRequest {
 
 /**
  * Everything that was acknowledged before the time that it returns, ms since 1970, is then in the backup.
- * @throws ClusterRefused if the cluster could not be restored to this moment; then the backup is as it was
+ * @throws ClusterRefused if the cluster could not be restored to this moment; then nothing was added
  */
 export async function backUp(request: BackupRequest): Promise<number> {
   const backup = await openToWrite(request);
@@ -54,22 +54,40 @@ export async function openToWrite({ cluster, to, keyFile, print }: BackupRequest
 
 /** As backUp, into a backup that is open. */
 export async function addMoment(backup: Backup, request: BackupRequest): Promise<number> {
-  const { cluster: { open, secret, ...settings }, keepMs, print } = request;
-  const { replicationFactor } = settings;
+  const { cluster, keepMs, print, warn = print } = request;
   // A continuous backup may meet another one than at its beginning.
-  backup.requireCluster(settings.clusterId);
+  backup.requireCluster(cluster.clusterId);
+  if (keepMs === null) return markAndCopy(backup, request, null);
+  // Counted from the last moment, so that neither a wrong clock nor a series of failed runs removes the good ones.
+  const nowMs = Date.now();
+  const sinceMs = Math.min(nowMs, backup.moments.at(-1)?.mark.sentAtMs ?? nowMs) - keepMs;
+  // First, since the new moment may need the space.
+  const notRemoved = await prune(backup, sinceMs, print);
+  const markedMs = await markAndCopy(backup, request, sinceMs).catch(async (error: unknown) => {
+    // A shorter --keep also makes chains too old, and new ones may need more space than the pruning has freed.
+    if (!isDiskFull(error) || backup.moments.length === 0 || !(await orRefuse(backup.location, () => backup.removeNewFolders()))) throw error;
+    warn(`${backup.location} has no room for a new full copy, so this run tries to continue the old one: enlarge the disk, or --keep cannot remove that copy`);
+    return markAndCopy(backup, request, null);
+  });
+  if (notRemoved !== null) throw new ClusterRefused(`this moment was added, but older ones could not be removed: ${notRemoved.message}`, { cause: notRemoved });
+  return markedMs;
+}
+
+const isDiskFull = (error: unknown): boolean =>
+  error instanceof Error && (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause));
+
+/** @param sinceMs as in NodeToCopy   @returns when the mark was sent, ms since 1970 */
+async function markAndCopy(backup: Backup, request: BackupRequest, sinceMs: number | null): Promise<number> {
+  const { cluster: { open, secret, ...settings }, print } = request;
+  const { replicationFactor } = settings;
   const stores = await open(backup.cipher);
   try {
     const { mark, marked } = await markNodes(stores, replicationFactor, print);
-    // If this run has a wrong clock, it must not remove everything: the next one will know better.
-    const previousMs = backup.moments.at(-1)?.mark.sentAtMs ?? mark.sentAtMs;
-    const sinceMs = keepMs === null ? null : Math.min(mark.sentAtMs, previousMs) - keepMs;
     if (secret !== null) await orRefuse(backup.location, () => backup.keepSecret(secret));
     const nodes = await copyNodes(backup, request, { marked, mark, sinceMs });
     const { epoch, members } = marked[0]!;
     const moment: Moment = { format: 1, ...settings, ...(secret === null && { withoutKeys: true }), mark, epoch, members: [...members], nodes };
     await orRefuse(backup.location, () => backup.add(moment));
-    if (sinceMs !== null) await prune(backup, sinceMs, print);
     return mark.sentAtMs;
   } finally {
     await Promise.all(stores.map(async (store) => store.close()));
@@ -111,11 +129,18 @@ function gapBefore(part: ChainPart, moments: readonly Moment[]): string | null {
   return `${part.node} has removed a part of its log that was written since ${timeOf(last.mark.sentAtMs)}, so times between then and now may be lost to a restore: back up more often`;
 }
 
-async function prune(backup: Backup, sinceMs: number, print: (line: string) => void): Promise<void> {
+/**
+ * @returns why files could not be removed, which must not prevent a backup; null if they were
+ * @throws ClusterRefused if the backup cannot be written
+ */
+async function prune(backup: Backup, sinceMs: number, print: (line: string) => void): Promise<Error | null> {
+  await orRefuse(backup.location, () => backup.expire(sinceMs));
   try {
-    const count = await backup.prune(sinceMs);
+    const count = await backup.removeExpired();
     if (count > 0) print(`removed ${count} ${count === 1 ? 'moment' : 'moments'} from before ${new Date(sinceMs).toISOString()}`);
+    return null;
   } catch (error) {
-    throw new ClusterRefused(`this moment was added, but older ones could not be removed: ${(error as Error).message}`, { cause: error });
+    print(`older moments could not be removed: ${(error as Error).message}`);
+    return error as Error;
   }
 }

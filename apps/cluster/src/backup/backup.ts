@@ -15,7 +15,7 @@ import { ClusterRefused } from '../cluster-refused.js';
 import { readKey, readOrCreateKey } from './backup-key.js';
 import { orRefuse, type BackupReader, type BackupStorage } from './backup-storage.js';
 import { encodeMoment, type Moment } from './moment.js';
-import { foldersOf, planPruning, unusedFolders } from './pruning.js';
+import { foldersOf, planPruning, replacedFolders, unusedFolders } from './pruning.js';
 import { findMoments, momentFiles, runOf, type DamagedMoment, type FoundMoments, type NumberedMoment } from './read-moments.js';
 import { isBucket } from './s3-settings.js';
 import { storageAt } from './storage-at.js';
@@ -123,24 +123,37 @@ export class Backup {
   }
 
   /**
-   * Removes what is not needed to restore any time since then. The last moment always stays.
-   * Whatever interrupts it, the rest can be restored, and the next pruning goes on.
-   * @param sinceMs ms since 1970   @returns how many moments it removed
+   * The first step of a pruning: gives up the moments that are not needed to restore any time since then. The last moment always stays.
+   * Whatever interrupts it, the rest can be restored. After a failure the backup must be opened again, since the write may have had its effect.
+   * @param sinceMs ms since 1970
    */
-  async prune(sinceMs: number): Promise<number> {
+  async expire(sinceMs: number): Promise<void> {
     const plan = planPruning(this.moments, sinceMs);
-    if (plan !== null) {
-      const first = { number: this.#moments[plan.index]!.number, moment: plan.oldest };
+    if (plan === null) return;
+    const first = { number: this.#moments[plan.index]!.number, moment: plan.oldest };
+    const pruned = [...this.#pruned, ...this.#moments.slice(0, plan.index)];
+    const kept = [first, ...this.#moments.slice(plan.index + 1)];
+    try {
       // From here on, the earlier ones do not count.
       await this.#write(first);
-      this.#pruned = [...this.#pruned, ...this.#moments.slice(0, plan.index)];
-      this.#moments = [first, ...this.#moments.slice(plan.index + 1)];
+    } catch (error) {
+      // A full disk has no room even for this file. Until it is written, a restore to an earlier moment may be refused for missing files.
+      const folders = [...replacedFolders(pruned.map(({ moment }) => moment), kept.map(({ moment }) => moment)), ...(await this.#orphans())];
+      if (folders.length === 0) throw error;
+      await this.#removeFolders(folders);
+      await this.#write(first);
     }
+    this.#pruned = pruned;
+    this.#moments = kept;
+  }
+
+  /**
+   * The second step: removes the moments that were given up, and the files that no other needs. If it is interrupted, the next pruning goes on.
+   * @returns how many moments it removed
+   */
+  async removeExpired(): Promise<number> {
     const pruned = this.#pruned;
-    const unused = new Set([...unusedFolders(pruned.map(({ moment }) => moment), this.moments), ...(await this.#orphans())]);
-    for (const folder of unused) {
-      await this.storage.remove([...(await this.storage.list(`${folder}/`)).keys()]);
-    }
+    await this.#removeFolders([...unusedFolders(pruned.map(({ moment }) => moment), this.moments), ...(await this.#orphans())]);
     // Until the oldest moment lists all files, those of damaged ones before it are found by knowing of them.
     const [oldest] = this.#moments;
     const isPruned = (number: number): boolean => oldest?.moment.isOldest === true && number < oldest.number;
@@ -152,6 +165,22 @@ export class Backup {
     return pruned.length;
   }
 
+  /** Removes the chains that a failed run has begun. @returns whether it removed any */
+  async removeNewFolders(): Promise<boolean> {
+    // A bucket has no lock, so they may belong to another run.
+    if (isBucket(this.location)) return false;
+    const names = [...(await this.storage.list('')).keys()];
+    // The run may have failed after it had written its moment.
+    if (names.includes(fileOf(this.#nextNumber))) return false;
+    const folders = names.filter((name) => CHAIN_FOLDER.test(name) && runOf(name) === this.#nextNumber);
+    await this.#removeFolders(folders);
+    return folders.length > 0;
+  }
+
+  async #removeFolders(folders: readonly string[]): Promise<void> {
+    for (const folder of folders) await this.storage.remove([...(await this.storage.list(`${folder}/`)).keys()]);
+  }
+
   /** Folders that no moment names: of nodes that were lost while they were copied. */
   async #orphans(): Promise<string[]> {
     // What a damaged moment names is unknown.
@@ -159,7 +188,7 @@ export class Backup {
     const top = new Set([...(await this.storage.list('')).keys()].map((name) => name.split('/')[0]!));
     this.#mayHaveOrphans = false;
     const used = foldersOf([...this.#pruned, ...this.#moments].map(({ moment }) => moment));
-    // Those of later numbers belong to another run, which has just begun.
+    // Those of later numbers belong to an interrupted run that this one continues, or to another run, which has just begun.
     return [...top].filter((name) => CHAIN_FOLDER.test(name) && name !== KEY_ID_FILE && !used.has(name) && runOf(name) < this.#nextNumber);
   }
 

@@ -1,8 +1,9 @@
 import fs from 'node:fs';
+import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { chainsAt } from './choose-moment.js';
 import type { ChainPart, Moment } from './moment.js';
-import { planPruning, unusedFolders } from './pruning.js';
+import { planPruning, replacedFolders, unusedFolders } from './pruning.js';
 import { DirectoryStorage } from './directory-storage.js';
 import { OneNodeCluster } from './testing/one-node-cluster.js';
 
@@ -41,6 +42,13 @@ describe('pruning', () => {
     ];
     expect(planPruning(moments, 35)?.index).toBe(1);
     expect(planPruning(moments, 1_000)?.index).toBe(3);
+  });
+
+  it('does not count the last chain of an absent node as replaced, since a later run may continue it', () => {
+    const removed = [moment(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')), moment(20, part('a1-1', 'log-2'), part('b1-2', 'checkpoint-2'))];
+    const kept = [moment(30, part('a1-3', 'checkpoint-3'))];
+    expect(unusedFolders(removed, kept)).toEqual(['a1-1', 'b1-1', 'b1-2']);
+    expect(replacedFolders(removed, kept)).toEqual(['a1-1', 'b1-1']);
   });
 });
 
@@ -101,5 +109,81 @@ describe('a backup that is kept for a time', () => {
     clock.mockRestore();
     await run();
     expect(momentFiles()).toHaveLength(5);
+  });
+});
+
+describe('a backup whose disk is full', () => {
+  const DAY_MS = 24 * 3_600_000;
+  let cluster: OneNodeCluster;
+  let days: number;
+  afterEach(() => {
+    vi.restoreAllMocks();
+    return cluster.end();
+  });
+
+  const names = (): string[] => fs.readdirSync(cluster.in('backup')).filter((name) => /-\d{6}/.test(name));
+  const usedBytes = (): number =>
+    fs.readdirSync(cluster.in('backup'), { recursive: true, withFileTypes: true })
+      .reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0);
+
+  /** Moments on days 0, 10, 20, 30 and 40. The third begins a new chain, since the node has trimmed its log. */
+  async function fiveMoments(): Promise<void> {
+    cluster = await OneNodeCluster.start();
+    const now = Date.now;
+    days = 0;
+    vi.spyOn(Date, 'now').mockImplementation(() => now() + days * DAY_MS);
+    for (const film of ['alien', 'brazil', 'contact', 'dune', 'eraserhead']) {
+      if (film === 'contact') for (let i = 0; i < 3; i++) await cluster.addWithCheckpoint(`short-${i}`);
+      await cluster.add(film);
+      await cluster.backUp();
+      days += 10;
+    }
+    expect(names().filter((name) => name.startsWith('a1-'))).toEqual(['a1-000001', 'a1-000003']);
+  }
+
+  /** Refuses to write any file while `isFull` says so. @returns a function that ends it, since an export writes files too */
+  function refuseWrites(isFull: () => boolean): () => void {
+    const { writeFileSync } = fs;
+    const write = vi.spyOn(fs, 'writeFileSync').mockImplementation((...args) => {
+      if (isFull()) throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
+      writeFileSync(...args);
+    });
+    return () => write.mockRestore();
+  }
+
+  it('gets space back with a shorter --keep, although not a byte is free, and then adds the moment', async () => {
+    await fiveMoments();
+    const capacityBytes = usedBytes();
+    await cluster.add('fargo');
+    const allowWrites = refuseWrites(() => usedBytes() >= capacityBytes);
+    await expect(cluster.backUp({ keepMs: 60 * DAY_MS })).rejects.toThrow('ENOSPC');
+    expect(usedBytes()).toBe(capacityBytes);
+
+    await cluster.backUp({ keepMs: 5 * DAY_MS });
+    allowWrites();
+    expect(names().filter((name) => name !== 'a1-000006')).toEqual(['a1-000003', 'moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
+    expect(await cluster.films()).toEqual(expect.arrayContaining(['alien', 'eraserhead', 'fargo']));
+  });
+
+  it('continues the old chain and says so, if a new one does not fit', async () => {
+    await fiveMoments();
+    await cluster.add('fargo');
+    refuseWrites(() => names().includes('a1-000006'));
+    await cluster.backUp({ keepMs: 5 * DAY_MS });
+    expect(cluster.said).toContainEqual(expect.stringContaining('has no room for a new full copy'));
+    expect(names()).toEqual(['a1-000003', 'moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
+    expect(await cluster.films()).toEqual(expect.arrayContaining(['alien', 'eraserhead', 'fargo']));
+  });
+
+  it.each(['cannot be written', 'cannot reach the cluster'] as const)('keeps the time before its last moment, however long it %s', async (how) => {
+    await fiveMoments();
+    const dayThirtyMs = Date.now() - 20 * DAY_MS;
+    const before = [await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)];
+    const allowWrites = refuseWrites(() => how === 'cannot be written');
+    const backedUp = await cluster.backedUp(how === 'cannot be written' ? {} : { processes: [] });
+    for (; days < 500; days += 100) await expect(cluster.backUp({ cluster: backedUp, keepMs: 15 * DAY_MS })).rejects.toThrow(/ENOSPC|no store node took part/);
+    allowWrites();
+    expect(names()).toEqual(expect.arrayContaining(['a1-000003', 'moment-000003.json', 'moment-000004.json', 'moment-000005.json']));
+    expect([await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)]).toEqual(before);
   });
 });

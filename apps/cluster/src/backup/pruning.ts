@@ -29,6 +29,13 @@ export function unusedFolders(removed: readonly Moment[], kept: readonly Moment[
   return [...foldersOf(removed)].filter((folder) => !used.has(folder));
 }
 
+/** The unused folders that no later run can continue, because their node has begun a newer chain. @param removed and `kept`: oldest first */
+export function replacedFolders(removed: readonly Moment[], kept: readonly Moment[]): string[] {
+  const latest = new Map([...removed, ...kept].flatMap(({ nodes }) => nodes.map(({ node, folder }) => [node, folder] as const)));
+  const continuable = new Set(latest.values());
+  return unusedFolders(removed, kept).filter((folder) => !continuable.has(folder));
+}
+
 /** Whether a moment has a part of every chain that began before it and goes on after it. A node that was down may have missed it. */
 function hasAllContinued(moments: readonly Moment[], index: number): boolean {
   const [own, later] = [foldersOf([moments[index]!]), foldersOf(moments.slice(index + 1))];
