@@ -303,6 +303,7 @@ export class NodeParts {
       hlc: this.#hlc,
       minter,
       hasVote: (key) => this.slotSync.hasVote(key),
+      isReadOnly: () => engine.state !== 'open',
       checkWritable: (key) => {
         if (engine.state !== 'open') throw readOnly(view.self);
         if (!this.witness.mayAcknowledge) throw notSynced(key);

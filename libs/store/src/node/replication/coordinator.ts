@@ -53,9 +53,11 @@ import { check, checkItem, checkItems, checkNewItem, checkNewItems, decodeReques
 import { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { notSynced, rowId, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
+import { checkStaleCopy } from './stale-copy-check.js';
 
 export interface CoordinatorPorts extends QuorumReadPorts, QuorumWritePorts {
   readonly checkWritable: (key: RowKey) => void;
+  readonly isReadOnly: () => boolean;
   readonly view: Pick<ClusterView, 'zone' | 'zoneOf' | 'placementOf' | 'replicasOf' | 'sparesOf' | 'replicationFactor'>;
   readonly hlc: HybridLogicalClock;
   readonly minter: DotMinter;
@@ -255,8 +257,22 @@ export class Coordinator {
       if (this.#isQuorum(votes)) this.#unacknowledged.onQuorum(key, row.context);
       call.attempt(() => use(settled.answer));
     });
+    if (level === 'SESSION' && this.ports.isReadOnly() && demand.votes === 1) return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
+  }
+
+  /** For a node that cannot write: leaves a SESSION read to the other replicas if they have moved on. */
+  #readUnlessStale<T>(call: ClientCall<unknown>, key: RowKey, placement: RowPlacement, context: CallContext, read: QuorumRead<T>): void {
+    const { self, view } = this.ports;
+    const cancelCheck = checkStaleCopy(this.ports, key, placement, replicasRequired('QUORUM', view.replicationFactor), context, (isStale) => {
+      if (isStale) call.fail(new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, and the row has changed since`, { node: self }));
+      else read.start();
+    });
+    call.onCancel(() => {
+      cancelCheck();
+      read.cancel();
+    });
   }
 
   /** Checks that this node can mint dots for the row. @throws STORE_NOT_REPLICA, STORE_NOT_SYNCED, STORE_READ_ONLY */

@@ -1,0 +1,88 @@
+/** SESSION reads through a zone whose store node has a full disk, over the production nodes in virtual time. */
+import type { Observable } from 'rxjs';
+import { describe, expect, it } from 'vitest';
+import { type ListReply, TriptychError } from '@app/contracts';
+import { favorites } from '@app/store/testing';
+import { ZoneA } from './testing/zone-a.js';
+
+/** What a device is promised, less what its way to the gateway takes. */
+const WITHIN_MS = 230;
+
+/** A device in zone a has seen x. Then the disk of a1 is full, and another user's write is the first that it misses. */
+class Zone extends ZoneA {
+  #seen: Uint8Array | undefined;
+
+  constructor() {
+    super();
+    this.cluster.add('ann', 'x', { via: 'a1' });
+    this.cluster.advance(7_000);
+    expect(this.list()).toBe('a1: x');
+    this.cluster.fillDisk('a1');
+    this.cluster.add('bob', 'x', { via: 'b1' });
+    this.cluster.advance(100);
+    expect(this.cluster.engine('a1').state).toBe('failed');
+  }
+
+  /** Who answered the device and with which films, or the code of the error. */
+  list(): string {
+    const list$ = this.store.list({ ...favorites('ann'), level: 'SESSION', limit: 10, ...(this.#seen && { seen: this.#seen }) }, this.contextOf());
+    return this.#outcomeOf(list$, ({ achieved, items, seen }: ListReply) => {
+      this.#seen = seen;
+      return `${achieved.node}: ${items.map(({ item }) => item).join()}`;
+    });
+  }
+
+  has(item: string): string {
+    const get$ = this.store.get({ ...favorites('ann'), level: 'SESSION', items: [item], seen: this.#seen! }, this.contextOf());
+    return this.#outcomeOf(get$, ({ items }) => (items[0] === null ? 'no' : 'yes'));
+  }
+
+  #outcomeOf<T>(call$: Observable<T>, textOf: (reply: T) => string): string {
+    let outcome = 'pending';
+    call$.subscribe({ next: (reply) => (outcome = textOf(reply)), error: ({ code }: TriptychError) => (outcome = code) });
+    this.cluster.advance(WITHIN_MS);
+    return outcome;
+  }
+}
+
+describe('[W9] a SESSION read through a node whose disk is full', () => {
+  it('shows what another device has added since', () => {
+    const zone = new Zone();
+    zone.cluster.add('ann', 'y', { via: 'b1' });
+    zone.cluster.advance(100);
+    expect(zone.has('y')).toBe('yes');
+    expect(zone.list()).toMatch(/^[bc]1: x,y$/);
+  });
+
+  it('is answered by that node if the list has not changed', () => {
+    expect(new Zone().list()).toBe('a1: x');
+  });
+
+  it('is answered from its own copy while its zone is cut off', () => {
+    const zone = new Zone();
+    zone.cluster.add('ann', 'y', { via: 'b1' });
+    zone.cutOff();
+    for (let i = 0; i < 20; i++) expect(zone.list()).toBe('a1: x');
+    zone.heal();
+    zone.cluster.advance(5_000);
+    expect(zone.list()).toMatch(/^[bc]1: x,y$/);
+  });
+
+  it('never goes back to that copy once the device has seen more', () => {
+    const zone = new Zone();
+    zone.cluster.add('ann', 'y', { via: 'b1' });
+    zone.cluster.advance(100);
+    expect(zone.list()).toMatch(/x,y$/);
+    zone.cutOff();
+    expect(zone.list()).toBe('STORE_SESSION_AHEAD');
+  });
+
+  it.each(['down', 'full'] as const)('is answered from its own copy if c1 is %s too, and b1 has a write that failed', (how) => {
+    const zone = new Zone();
+    if (how === 'down') zone.transport.crash('c1');
+    else zone.cluster.fillDisk('c1');
+    expect(() => zone.cluster.add('ann', 'y', { via: 'b1' })).toThrow(TriptychError);
+    expect(zone.cluster.locally('b1', 'ann')).toEqual(['x', 'y']);
+    for (let i = 0; i < 20; i++) expect(zone.list()).toBe('a1: x');
+  });
+});
