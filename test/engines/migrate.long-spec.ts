@@ -177,4 +177,13 @@ describe.skipIf(!isTurn(0) || lacks('cassandra', NO_CASSANDRA))('migrate, betwee
     await eventually(async () => (await cluster.at('a').put('/v1/users/ann/favorites/heat')).status === 200, 60_000, 'a film is added');
     expect(await cluster.films('a', 'ann')).toContain('heat');
   }, 2 * SOON_MS);
+
+  it('refuses to start with the old store alone afterwards, and has the lists with the new one', async () => {
+    const { dataDirectory } = cluster;
+    await cluster.end({ keepData: true });
+    const old = { contactPoints: cassandra!.contactPoints, jars: null };
+    await expect(localCluster({ dataDirectory, nodesPerZone: 1, cassandra: old, startTimeoutMs: 20_000 })).rejects.toThrow('current lists are in triptych');
+    cluster = await localCluster({ dataDirectory, nodesPerZone: 1 });
+    expect(await cluster.films('a', 'ann')).toContain('heat');
+  }, 2 * SOON_MS);
 });

@@ -67,7 +67,7 @@ export interface ClusterRecord {
   readonly tls?: TlsMode;
   /** Absent if store nodes keep the lists. */
   readonly engine?: 'cassandra';
-  /** Lists were moved between the engines here, so either may have them; absent otherwise. */
+  /** Lists were moved between the engines here, and engines.json says which one has them; absent otherwise. */
   readonly hadBothEngines?: true;
   /** For `migrate`: lists are moving. Absent otherwise. */
   readonly migration?: MigrationOptions;

@@ -10,6 +10,7 @@
  *     auth.keys.json   its public half, which gateways check them with
  *     admin.sock       the supervisor's admin socket
  *     backups.json     how its backups are doing, for `status` (backup/backup-report.ts)
+ *     engines.json     during and after a migration: which engine gets the writes (current-engine.ts)
  *     certificates     for TLS between processes, with the key that signs them (libs/certificates)
  *     builds           the builds that processes run from (kept-builds.ts)
  *     <name>/log       the output of a process, appended; a large one becomes log.1 at the next start
@@ -20,11 +21,12 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import type { ClusterConfiguration } from '@app/config';
+import { type ClusterConfiguration, ENGINES_FILE, type EnginesRecord, readEnginesFile } from '@app/config';
 import { ID_PATTERN } from '@app/contracts';
 import { CLUSTER_FILE, readClusterFile, type ClusterRecord } from './cluster-file.js';
 import { NO_CHANGES, type ClusterLayout } from './cluster-plan.js';
 import { ClusterRefused } from './cluster-refused.js';
+import { type AskedEngines, engineProblem } from './current-engine.js';
 import { tryLock } from './directory-lock.js';
 import { PRIVATE_KEY_FILE, PUBLIC_KEYS_FILE } from './local-issuer.js';
 import { endLeftovers } from './leftover-processes.js';
@@ -40,7 +42,7 @@ const BUILDS = 'builds';
 /** There while a backup is being restored into the directory (backup/restore.ts). */
 export const RESTORING = 'restoring';
 /** In the order of removal: cluster.json last, so that an interrupted removal can be repeated. */
-const OWN_FILES = [SECRET_FILE, ADMIN_TOKEN_FILE, PRIVATE_KEY_FILE, PUBLIC_KEYS_FILE, ADMIN_SOCKET, BACKUPS_FILE, CERTIFICATES, BUILDS, RESTORING, METRICS_TARGETS, CLUSTER_FILE];
+const OWN_FILES = [SECRET_FILE, ADMIN_TOKEN_FILE, PRIVATE_KEY_FILE, PUBLIC_KEYS_FILE, ADMIN_SOCKET, BACKUPS_FILE, ENGINES_FILE, CERTIFICATES, BUILDS, RESTORING, METRICS_TARGETS, CLUSTER_FILE];
 
 export interface DataDirectory {
   /** Absolute. */
@@ -53,19 +55,17 @@ export interface DataDirectory {
   readonly builds: string;
   /** The record of the last supervisor; null if the directory is new or was emptied. */
   readonly previous: ClusterRecord | null;
+  /** Which engine gets the writes; null if no migration is recorded. */
+  readonly engines: EnginesRecord | null;
   /** Names of processes that the last supervisor had left running, and that have now been killed. */
   readonly ended: readonly string[];
   release(): void;
 }
 
-export interface DataDirectoryRequest {
+export interface DataDirectoryRequest extends AskedEngines {
   readonly path: string;
   readonly layout: ClusterLayout;
   readonly fresh: boolean;
-  /** Default: the own engine. */
-  readonly engine?: 'cassandra' | undefined;
-  /** Lists are about to move from one engine to the other. */
-  readonly usesBothEngines?: boolean;
 }
 
 export const adminSocketIn = (directory: string) => path.join(path.resolve(directory), ADMIN_SOCKET);
@@ -87,8 +87,9 @@ export function layoutFor({ dataDirectory, fresh, zones, nodesPerZone, isGiven }
 
 type AskedLayout = Pick<ClusterConfiguration, 'dataDirectory' | 'fresh' | 'zones' | 'nodesPerZone' | 'isGiven'>;
 
-/** @throws ClusterRefused if the directory is in use, of another layout or a newer version, not a cluster's, or not writable */
-export async function openDataDirectory({ path: asked, layout, fresh, engine, usesBothEngines = false }: DataDirectoryRequest): Promise<DataDirectory> {
+/** @throws ClusterRefused if the directory is in use, of another layout or engine, of a newer version, not a cluster's, or not writable */
+export async function openDataDirectory(request: DataDirectoryRequest): Promise<DataDirectory> {
+  const { path: asked, layout, fresh, cassandra, migration } = request;
   const directory = path.resolve(asked);
   const lock = orRefuse(directory, () => {
     makeDirectory(directory);
@@ -99,8 +100,11 @@ export async function openDataDirectory({ path: asked, layout, fresh, engine, us
   if (lock === null) throw inUse(directory);
   try {
     const found = orRefuse(directory, () => readClusterFile(directory));
+    const engines = found === null || fresh ? null : orRefuse(directory, () => readEnginesFile(directory, found.clusterId));
     if (found !== null && !fresh) {
-      if (!usesBothEngines && found.hadBothEngines !== true) requireEngine(directory, found, engine);
+      if (migration === undefined && found.hadBothEngines !== true) requireEngine(directory, found, cassandra && 'cassandra');
+      const problem = engineProblem(directory, engines, request);
+      if (problem !== null) throw new ClusterRefused(problem);
       requireLayout(directory, found, layout);
     }
     // Before emptying the directory, which removes the record of them.
@@ -117,6 +121,7 @@ export async function openDataDirectory({ path: asked, layout, fresh, engine, us
         certificates: certificatesIn(directory),
         builds: path.join(directory, BUILDS),
         previous,
+        engines,
         ended,
         release: () => lock.release(),
       };

@@ -4,7 +4,7 @@
  */
 import type { Server } from 'node:http';
 import path from 'node:path';
-import { commandTo, releaseIn, unlessAborted } from '@app/config';
+import { commandTo, readEnginesFile, releaseIn, unlessAborted, writeEnginesFile } from '@app/config';
 import { assert } from '@app/contracts';
 import { tcpNetwork, type WireNetwork } from '@app/wire';
 import { serveAdmin, type Action, type ActionOutcome, type AdminTarget, type TlsCommand } from './admin-socket.js';
@@ -23,6 +23,7 @@ import {
 } from './cluster-plan.js';
 import { ClusterRefused } from './cluster-refused.js';
 import { openConsole, type Console } from './console/console.js';
+import { enginesAfterStart, engineWarning, firstEngines } from './current-engine.js';
 import { openDataDirectory, type DataDirectory } from './data-directory.js';
 import { GrowingPlan } from './growing-plan.js';
 import { KeptBuilds } from './kept-builds.js';
@@ -146,7 +147,9 @@ export class Supervisor implements AdminTarget {
     if (weakness !== null && survive === 'zone') throw new ClusterRefused(weakness);
     if (weakness !== null) this.#say(`warning: ${weakness}`);
 
-    this.#directory = await openDataDirectory({ path: this.options.dataDirectory, layout, fresh, engine: cassandra && 'cassandra', usesBothEngines: migration !== undefined });
+    this.#directory = await openDataDirectory({ path: this.options.dataDirectory, layout, fresh, ...(cassandra && { cassandra }), ...(migration && { migration }) });
+    const doubt = engineWarning(this.#directory, this.options);
+    if (doubt !== null) this.#say(`warning: ${doubt}`);
     if (this.options.auth ?? LocalIssuer.isIn(this.dataDirectory)) this.#issuer = await LocalIssuer.open(this.dataDirectory, this.clusterId);
     this.#warnOfIdentityProvider();
     const { previous, ended } = this.#directory;
@@ -174,13 +177,22 @@ export class Supervisor implements AdminTarget {
     this.#admin = await serveAdmin(this.#opened.adminSocket, this);
     this.#metrics = await serveSupervisorMetrics({ host: HOST, clusterId: this.clusterId, release: this.#upgrades?.ownRelease ?? null, dataDirectory: this.#opened.path, say: this.#say });
     if (this.options.console !== undefined) this.#console = await this.#openConsole(this.options.console, plan);
+    const first = firstEngines(this.clusterId, this.#opened, this.options);
+    if (first !== null) writeEnginesFile(this.dataDirectory, first);
     this.#writeFiles();
     const { signal } = this.#interrupt;
     const { progressIntervalMs = 5_000 } = this.options;
     await startAll({ children: this.#children, nodes: this, timeoutMs: this.#startTimeoutMs, progressIntervalMs, say: this.#say, signal });
+    this.#recordEngines();
     await unlessAborted(this.options.load?.(this, signal) ?? Promise.resolve(), signal);
     this.#upgrades?.markServing();
     this.#ready = true;
+  }
+
+  #recordEngines(): void {
+    // Read again, since `migrate` may have recorded a step during the start.
+    const engines = readEnginesFile(this.dataDirectory, this.clusterId);
+    if (engines !== null) writeEnginesFile(this.dataDirectory, enginesAfterStart(engines, this.options));
   }
 
   #warnOfIdentityProvider(): void {

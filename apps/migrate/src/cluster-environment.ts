@@ -5,7 +5,7 @@ import { type Address, type Environment, textOfAddresses } from '@app/config';
 import { MigrateRefused } from './migrate-refused.js';
 
 /** What is used here of cluster.json. */
-interface ClusterRecord {
+export interface ClusterRecord {
   readonly clusterId: string;
   readonly replicationFactor: number;
   readonly supervisor: object | null;

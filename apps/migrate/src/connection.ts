@@ -5,7 +5,7 @@ import { type MigrateConfiguration, releaseIn } from '@app/config';
 import type { CallContext } from '@app/contracts';
 import { type ConfiguredEngine, configuredEngine, type ListEngine } from '@app/engines';
 import { type GatewayReport, type MigrationPlan, NOT_MIGRATING, otherSide, PlanChanges, readReports } from '@app/migration';
-import { followSettings, LiveSettings, readLatestSettings, readSettings } from '@app/settings';
+import { followSettings, LiveSettings, type MigrationSettings, readLatestSettings, readSettings } from '@app/settings';
 import { whenReady } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { tcpNetwork, tlsNetwork } from '@app/wire';
@@ -35,6 +35,8 @@ export const context = (timeoutMs = CALL_MS): CallContext => ({
 export interface Connection {
   readonly engine: ConfiguredEngine;
   readonly plan: () => MigrationPlan;
+  /** The plan as the settings have it, with the names of engines. */
+  readonly settings: () => MigrationSettings;
   /** Of the settings, as read last. */
   readonly version: () => number;
   readonly steps: PlanChanges;
@@ -99,6 +101,7 @@ export async function connect(configuration: MigrateConfiguration, by: string, w
   return {
     engine,
     plan,
+    settings: () => settings.current.migration,
     version: () => settings.version ?? 0,
     steps: new PlanChanges({ clock: systemClock, change, reports: () => reports().pipe(map((all) => [...all.filter(({ gateway }) => gateway !== COPYING), own()])) }),
     sides,

@@ -5,6 +5,7 @@ import { parseArgs } from 'node:util';
 import { commandTo, ConfigurationRefused, migrateConfiguration, onStopSignals } from '@app/config';
 import { TriptychError } from '@app/contracts';
 import { type CheckPorts, GatewaysBehind, otherSide, type Side } from '@app/migration';
+import type { MigrationSettings } from '@app/settings';
 import { systemClock } from '@app/time';
 import { firstValueFrom, lastValueFrom, type Observable } from 'rxjs';
 import { checkLists } from './check-lists.js';
@@ -16,6 +17,7 @@ import { importLists } from './import-lists.js';
 import { MigrateRefused } from './migrate-refused.js';
 import { paceOf } from './pace.js';
 import { ProgressFiles } from './progress-files.js';
+import { recordEngines } from './record-engines.js';
 import { SOURCE_OPTIONS, SOURCE_USAGE } from './sources/open-source.js';
 import { SourceRefused } from './sources/source-refused.js';
 import { storeId } from './store-id.js';
@@ -56,6 +58,8 @@ async function main(): Promise<number> {
   const connection = await connect(configuration, userInfo().username, verb === 'from' ? `import-${hostname()}-${process.pid}` : null);
   onStopSignals(() => ending.abort(), () => process.exit(1));
   const names = namesOf(configuration);
+  /** @param change a step that the settings, as read last, may not have yet */
+  const record = (change: Partial<MigrationSettings> = {}): void => recordEngines(directory, configuration.clusterId, { ...connection.settings(), ...change });
   const progressTo = async (side: Side): Promise<ProgressFiles> => {
     const sides = connection.sides();
     const [from, to] = await Promise.all([sides[otherSide(side)], sides[side]].map(({ store }) => storeId(store)));
@@ -84,6 +88,8 @@ async function main(): Promise<number> {
     return isComplete;
   };
   try {
+    // An older version, or a command that was killed, may have left a step unrecorded.
+    record();
     switch (verb) {
       case 'status': {
         connection.sides();
@@ -126,13 +132,16 @@ async function main(): Promise<number> {
             throw new MigrateRefused(`${names[other]} cannot be reached, so no write would be acknowledged: ${error.message}`);
           });
         }
+        // Whenever this command is killed, the record must not name an engine that misses writes.
+        if (word === 'off') record({ writesBoth: false });
         await follow(connection.steps.follow({ writesBoth: word === 'on' }));
+        record({ writesBoth: word === 'on' });
         say(word === 'on' ? 'from now on, a write is acknowledged once both stores have it' : 'from now on, only the store that serves gets the writes');
         return 0;
       }
       case 'serve':
         if (word !== 'new' && word !== 'old') throw new MigrateRefused(USAGE);
-        return await serve(word, connection, copy);
+        return await serve(word, connection, copy).finally(record);
       case 'from':
         if (word === undefined) throw new MigrateRefused(USAGE);
         return await importLists(word, values, { target: connection.engine.store, follows: values.follow ?? false, pace, workers, ending: ending.signal, print: say });

@@ -20,6 +20,7 @@ export {
 } from './tool-configuration.js';
 export { type Address, backupLocation, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';
 export type { CassandraSettings, Engine } from './engine-variables.js';
+export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';
 export { createLogger, type LoggerIdentity } from './logger.js';
 export { releaseIn } from './release.js';
