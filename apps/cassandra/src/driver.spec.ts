@@ -90,6 +90,64 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     expect(await failureOf('read')).toMatchObject(refusal);
   });
 
+  describe('after an outage of all nodes', { timeout: 60_000 }, () => {
+    const SOON = { timeout: 15_000 };
+    const sum = (counts: readonly number[]): number => counts.reduce((all, count) => all + count, 0);
+    const connections = (): number[] => cassandra.nodes.map(({ connectionCount }) => connectionCount);
+    const registrations = (): number => sum(cassandra.nodes.map(({ registrationCount }) => registrationCount));
+    const upCount = (): number => session.nodes().filter(({ isUp }) => isUp).length;
+    /**
+     * The nodes come back, but answer only once the driver's control connection has connected besides the three pools. It could otherwise
+     * borrow the connection of a pool. @returns a function that lets them answer, and settles when the control connection is in use
+     */
+    const outage = async (): Promise<() => Promise<void>> => {
+      // The node of the control connection ends last, so that there is no other to move to.
+      for (const node of cassandra.nodes) if (node.registrationCount === 0) node.close();
+      await vi.waitUntil(() => upCount() === 1, SOON);
+      cassandra.close();
+      await vi.waitUntil(() => upCount() === 0, SOON);
+      for (const node of cassandra.nodes) node.registrationCount = 0;
+      const { promise, resolve } = Promise.withResolvers<void>();
+      for (const node of cassandra.nodes) node.awake = promise;
+      await Promise.all(cassandra.nodes.map((node) => node.listen(cassandra.contactPoints[0]!.port)));
+      await vi.waitUntil(() => sum(connections()) > 3, SOON);
+      return async () => {
+        resolve();
+        await vi.waitUntil(() => registrations() > 0, SOON);
+      };
+    };
+
+    it('has one connection to each node, and leaves none when it is closed', async () => {
+      for (let round = 0; round < 3; round++) {
+        const answer = await outage();
+        await answer();
+        await vi.waitUntil(() => upCount() === 3, SOON);
+        await execute('SELECT');
+        await expect.poll(connections, SOON).toEqual([1, 1, 1]);
+        // The driver registers twice when it reconnects. More would mean that reconnections multiply.
+        expect(registrations()).toBeLessThanOrEqual(2);
+      }
+      await session.close();
+      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+    });
+
+    it('leaves no connection to a node that refused to describe the cluster', async () => {
+      const answer = await outage();
+      let refusalsLeft = 1;
+      for (const node of cassandra.nodes) node.describesCluster = () => refusalsLeft-- <= 0;
+      await answer();
+      await session.close();
+      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+    });
+
+    it('leaves no connection when it is closed while it reconnects', async () => {
+      const answer = await outage();
+      await session.close();
+      await answer();
+      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+    });
+  });
+
   it('is refused in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
     await session.close();
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));

@@ -5,6 +5,7 @@
  */
 import { Client, errors, type Host, policies, types } from 'cassandra-driver';
 import type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions } from '@app/cassandra-store';
+import { closeLostConnections } from './close-lost-connections.js';
 import { NearestReplicas } from './nearest-replicas.js';
 import { HedgeWithinBudget, RetryInTime } from './repeat-policies.js';
 
@@ -43,6 +44,7 @@ export async function openCqlSession({ contactPoints, datacenter, rack, credenti
     prepareOnAllHosts: false,
     encoding: { useBigIntAsLong: true },
   });
+  closeLostConnections(client);
   await client.connect();
   // With `localDataCenter` the driver would look itself, and then leave its connections open.
   const datacenters = new Set(client.hosts.values().map((host) => host.datacenter));

@@ -49,6 +49,10 @@ export class FakeNode {
   answer: (query: string) => FakeAnswer | Promise<FakeAnswer> = () => 'done';
   /** It accepts connections, but answers only once this is settled. */
   awake: Promise<void> = Promise.resolve();
+  /** Whether it answers a query of its system tables, or says that it is overloaded. */
+  describesCluster: () => boolean = () => true;
+  /** How often a control connection has asked for events, which is its last step. */
+  registrationCount = 0;
   readonly #sockets = new Set<Socket>();
   readonly #prepared = new Map<string, string>();
   readonly #server: Server = createServer((socket) => this.#serve(socket));
@@ -100,12 +104,15 @@ export class FakeNode {
 
   async #answerTo(operation: number, body: Buffer): Promise<{ readonly kind: number | undefined; readonly body: Buffer } | 'never' | 'lost'> {
     switch (operation) {
-      case STARTUP:
       case REGISTER:
+        this.registrationCount++;
+        return { kind: READY, body: Buffer.alloc(0) };
+      case STARTUP:
         return { kind: READY, body: Buffer.alloc(0) };
       case OPTIONS:
         return { kind: SUPPORTED, body: short(0) };
       case QUERY:
+        if (!this.describesCluster()) return { kind: ERROR, body: FAILURES.overloaded };
         return { kind: RESULT, body: this.#systemTable(body.toString('utf8', 4, 4 + body.readInt32BE(0))) };
       case PREPARE: {
         const query = body.toString('utf8', 4, 4 + body.readInt32BE(0));

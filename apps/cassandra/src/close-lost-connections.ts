@@ -1,0 +1,69 @@
+/**
+ * Closes the connections that the driver (4.10) loses track of. When it has no connection to any node, its control connection starts again
+ * from the contact points, with code that was written for the first start. That code leaks in three ways:
+ *
+ * - It replaces the Host of the node that answers. The old Host still reconnects, and not even `shutdown` closes its connection.
+ * - The new connection is watched twice. The next outage then starts two reconnections, which can overwrite each other's connection.
+ * - It drops a connection without closing it if the node fails a query, or if the client is shut down meanwhile.
+ *
+ * The driver has no option for this, so its private methods are wrapped. Turning the restart off would be simpler, but only the restart
+ * looks up the names of the contact points again, which finds nodes that came back at other addresses.
+ */
+import type { Client, Host } from 'cassandra-driver';
+
+/** What the driver has beyond its types, like the next two. */
+interface Connection {
+  closeAsync(): Promise<void>;
+}
+
+interface PooledHost extends Host {
+  /** Closes its connections, and opens no more. */
+  shutdown(): Promise<void>;
+}
+
+interface ControlConnection {
+  readonly initialized: boolean;
+  readonly connection: Connection | null;
+  readonly host: PooledHost | null;
+  readonly _isShuttingDown: boolean;
+  _initializeConnection(): Promise<void>;
+  _createConnection(contactPoint: string): Promise<Connection>;
+  _setHealthListeners(host: Host, connection: Connection): void;
+}
+
+const inBackground = (closing: Promise<void> | undefined): void => void closing?.catch(() => {});
+
+/** Call it once, before the client connects. */
+export function closeLostConnections(client: Client): void {
+  client.on('hostRemove', (host: PooledHost) => inBackground(host.shutdown()));
+
+  const control = (client as unknown as { readonly controlConnection: ControlConnection }).controlConnection;
+  const initialize = control._initializeConnection.bind(control);
+  const create = control._createConnection.bind(control);
+  const watch = control._setHealthListeners.bind(control);
+  /** Opened by the start in progress, and in no pool yet. */
+  const unpooled = new Set<Connection>();
+  let isRestarting = false;
+
+  control._createConnection = async (contactPoint: string): Promise<Connection> => {
+    const connection = await create(contactPoint);
+    unpooled.add(connection);
+    return connection;
+  };
+  control._setHealthListeners = (host: Host, connection: Connection): void => {
+    // After a restart, the driver calls this again.
+    if (!isRestarting) watch(host, connection);
+  };
+  control._initializeConnection = async (): Promise<void> => {
+    isRestarting = control.initialized;
+    try {
+      await initialize();
+      unpooled.delete(control.connection!);
+    } finally {
+      isRestarting = false;
+      for (const connection of unpooled) inBackground(connection.closeAsync());
+      unpooled.clear();
+      if (control._isShuttingDown) inBackground(control.host?.shutdown());
+    }
+  };
+}
