@@ -1,5 +1,5 @@
 import { nodeId, type RowKey } from '@app/contracts';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { favorites } from '../../testing/operations.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 import type { TestClusterOptions } from '../../testing/test-machines.js';
@@ -42,6 +42,28 @@ describe('[M23] rows in slots that now belong to another node', () => {
     const repaired = cluster.node('b1').stats().antiEntropy.rowsRepaired;
     cluster.advance(120_000);
     expect(cluster.node('b1').stats().antiEntropy.rowsRepaired).toBe(repaired);
+  });
+
+  it('are looked for in all of those slots, but in only a few at a time', () => {
+    const cluster = withLists(1);
+    cluster.advance(30_000);
+    const { rows } = cluster.node('b1');
+    const rowsByToken = rows.rowsByToken.bind(rows);
+    const scansByMoment = new Map<number, number>();
+    let slots = 0;
+    vi.spyOn(rows, 'rowsByToken').mockImplementation((start, end, visit) => {
+      const nowMs = cluster.clock.monotonicMs();
+      scansByMoment.set(nowMs, (scansByMoment.get(nowMs) ?? 0) + 1);
+      slots += Number((end - (start as bigint)) >> 52n);
+      rowsByToken(start, end, visit);
+    });
+    // The scrubber's pass is over after the first half.
+    cluster.advance(300_000);
+    scansByMoment.clear();
+    slots = 0;
+    cluster.advance(300_000);
+    expect(slots).toBe(2_048);
+    expect(Math.max(...scansByMoment.values())).toBe(32);
   });
 
   it('return with their slots, synced, under another actor', () => {

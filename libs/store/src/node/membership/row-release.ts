@@ -29,10 +29,18 @@ export interface RowReleaseStats {
   readonly handedOverRows: number;
 }
 
+interface ForeignRows {
+  readonly keys: RowKey[];
+  /** Where to go on: after a row, or at a slot. Null at the end of the ring. */
+  readonly next: RowKey | number | null;
+}
+
 /** Wait after a change, while others may still be fetching rows, ms. */
 const AFTER_CHANGE_MS = 5_000;
 const EVERY_MS = 600_000;
 const ROWS_AT_ONCE = 64;
+/** With two nodes in a zone, the slots of others form a thousand ranges. Looking into all at once would stop the node for tens of ms. */
+const RANGES_AT_ONCE = 32;
 const PAUSE_MS = 10;
 const ANSWER_TIMEOUT_MS = 2_000;
 /** Messages per row and owner; a large row needs several. */
@@ -67,33 +75,35 @@ export class RowRelease {
     if (!this.#isStopped) this.#cancelTimer = this.ports.clock.after(delayMs, task);
   }
 
-  #releasePage(from: RowKey | null = null): void {
+  /** @param from the row to continue after, or the first slot */
+  #releasePage(from: RowKey | number = 0): void {
     const { view } = this.ports;
     if (view.membership === null || view.membership.next !== null) return this.#schedule(AFTER_CHANGE_MS, () => this.#releasePage());
-    let keys: RowKey[];
+    let page: ForeignRows;
     try {
-      keys = this.#foreignRows(from);
+      page = this.#foreignRows(from);
     } catch {
       return this.#schedule(EVERY_MS, () => this.#releasePage()); // the table cannot be read, which is handled elsewhere
     }
-    const last = keys.at(-1);
-    if (last === undefined) return this.#schedule(EVERY_MS, () => this.#releasePage());
-    this.#releaseEach(keys, () => this.#schedule(PAUSE_MS, () => this.#releasePage(last)));
+    const { keys, next } = page;
+    this.#releaseEach(keys, () => (next === null ? this.#schedule(EVERY_MS, () => this.#releasePage()) : this.#schedule(PAUSE_MS, () => this.#releasePage(next))));
   }
 
-  /** The next rows in slots that this node no longer has. @param from start after this row */
-  #foreignRows(from: RowKey | null): RowKey[] {
+  /** The next rows in slots that this node no longer has. */
+  #foreignRows(from: RowKey | number): ForeignRows {
     const { rows, view } = this.ports;
     const own = view.ownSlots;
-    const fromSlot = from === null ? -1 : slotOf(tokenOf(from.table, from.row));
+    const fromSlot = typeof from === 'number' ? from : slotOf(tokenOf(from.table, from.row));
     const keys: RowKey[] = [];
-    for (let slot = 0, end = 0; slot < SLOT_COUNT && keys.length < ROWS_AT_ONCE; slot = end) {
+    for (let slot = fromSlot, end = slot, ranges = 0; slot < SLOT_COUNT; slot = end) {
       while (end < SLOT_COUNT && own[end] === own[slot]) end++;
-      if (own[slot] === 1 || end <= fromSlot) continue;
-      const start = from !== null && slot <= fromSlot ? from : firstTokenOfSlot(slot);
+      if (own[slot] === 1) continue;
+      if (ranges++ === RANGES_AT_ONCE) return { keys, next: slot };
+      const start = typeof from !== 'number' && slot === fromSlot ? from : firstTokenOfSlot(slot);
       rows.rowsByToken(start, firstTokenOfSlot(end), (key) => keys.push(key) < ROWS_AT_ONCE);
+      if (keys.length === ROWS_AT_ONCE) return { keys, next: keys.at(-1)! };
     }
-    return keys;
+    return { keys, next: null };
   }
 
   #releaseEach(keys: RowKey[], done: () => void): void {
