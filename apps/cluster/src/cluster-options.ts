@@ -49,6 +49,11 @@ export interface ClusterOptions extends ClusterLayout {
   readonly auth?: boolean;
   /** The environment that the children inherit; default: that of this process. */
   readonly environment?: NodeJS.ProcessEnv;
+  /**
+   * Loads initial data into the store nodes of a new cluster before its gateways start, so that they read it only once. Not called if there
+   * was a cluster in the directory before, or with Cassandra. The start waits for it, and fails if it rejects.
+   */
+  readonly preload?: (cluster: ServingCluster, ending: AbortSignal) => Promise<void>;
   /** Loads initial data once the gateways are ready. The start waits for it, and fails if it rejects. */
   readonly load?: (cluster: ServingCluster, ending: AbortSignal) => Promise<void>;
   /** Receives each line of output; default: ignored. */

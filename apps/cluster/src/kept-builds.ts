@@ -9,7 +9,7 @@
  *
  * They are copies, not hard links: `nest build` writes into the files of dist/.
  */
-import { constants, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { appendFileSync, constants, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { releaseIn } from '@app/config';
@@ -89,16 +89,18 @@ function copyBuild(build: string, copy: string): void {
   for (const name of ['build.json', ...PROGRAMS]) {
     const [from, to] = [path.join(build, name), path.join(copy, name)];
     cpSync(from, to, { mode: constants.COPYFILE_FICLONE });
-    if (existsSync(`${from}.map`)) writeFileSync(`${to}.map`, movedMap(readFileSync(`${from}.map`, 'utf8'), path.dirname(from)));
+    if (existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
   }
   writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
   for (const folder of [DOCS, TRACING, CASSANDRA_PROGRAMS]) if (existsSync(path.join(build, folder))) cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
   linkPackages(build, copy);
 }
 
-/** A source map names its sources relative to its first place. */
-function movedMap(map: string, from: string): string {
-  return map.replace('{', `{"sourceRoot":${JSON.stringify(`${pathToFileURL(from).href}/`)},`);
+/** A source map names its sources relative to its first place. It stays bytes: as text, these many megabytes would delay every start. */
+function copyMap(from: string, to: string): void {
+  const map = readFileSync(from);
+  writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
+  appendFileSync(to, map.subarray(map.indexOf('{') + 1));
 }
 
 /**

@@ -1,22 +1,16 @@
 /** `npm start`: runs a local cluster until Ctrl-C. */
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { cassandraDriverIn, connectCassandraStore } from '@app/cassandra-store';
 import { CassandraRefused } from '@app/cassandra-store/local';
 import { clusterConfiguration, commandTo, ConfigurationRefused, onStopSignals } from '@app/config';
-import { zoneId } from '@app/contracts';
-import { readFilms } from '@app/films';
 import { announcementOf } from './announcement.js';
 import { restoreCluster } from './backup/restore.js';
-import { loadCatalog } from './catalog-loader.js';
 import { readClusterFile } from './cluster-file.js';
-import type { ServingCluster } from './cluster-options.js';
 import { ClusterRefused } from './cluster-refused.js';
-import { cassandraConnectionOf, cassandraOptionsOf } from './cassandra-options.js';
-import type { CassandraOptions } from './local-cassandra.js';
+import { cassandraOptionsOf } from './cassandra-options.js';
 import { layoutFor } from './data-directory.js';
 import { entriesIn } from './entries.js';
-import { firstPages } from './first-pages.js';
+import { filmLoading } from './film-loading.js';
 import { nodeVersionProblem } from './node-version.js';
 import { Supervisor } from './supervisor.js';
 
@@ -80,7 +74,7 @@ async function main(): Promise<number> {
     ...(withConsole && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),
     environment: { ...process.env, TRIPTYCH_CORS: cors, TRIPTYCH_LOG_LEVEL: logLevel, TRIPTYCH_FAULTS: faults ? 'on' : 'off' },
     say,
-    load: (cluster, ending) => loadFilms(cluster, ending, cassandra),
+    ...filmLoading(path.dirname(programs), cassandra, say),
   });
   const stopped = stoppedBySignal(supervisor);
   say(`Starting a cluster with --zones ${zones} ${cassandra === null ? `--nodes-per-zone ${nodesPerZone}` : '--engine cassandra'} ...`);
@@ -96,25 +90,6 @@ async function main(): Promise<number> {
   await stopped.done;
   say('stopped');
   return 0;
-}
-
-/** A failure only prints a warning: lists work without the catalog, and the next start loads what is missing. */
-async function loadFilms(cluster: ServingCluster, ending: AbortSignal, cassandra: CassandraOptions | null): Promise<void> {
-  const { clusterId, plan, network } = cluster;
-  const seeds = plan.processes.filter(({ role }) => role === 'store');
-  try {
-    const connect = cassandra === null ? {} : { connect: () => connectCassandraStore({ ...cassandraConnectionOf(plan, cassandra, process.env), open: cassandraDriverIn(path.dirname(programs)) }) };
-    const count = await loadCatalog({ clusterId, zone: seeds[0]?.zone ?? zoneId(''), seeds, network: network(), say, ...connect }, ending);
-    if (count === 0) return;
-    say(`Loaded ${count} films into the catalog.`);
-    // Without a token nobody can see whether the pages are complete.
-    if (cluster.hasIdentityProvider) return;
-    const gateways = plan.processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`);
-    const token = cluster.hasAuth ? await cluster.tokenFor({ user: 'warm-up' }) : null;
-    await firstPages(gateways, readFilms().filter(({ genre }) => genre !== null).length, ending, token);
-  } catch (error) {
-    if (!ending.aborted) say(`warning: the film catalog is incomplete; the next start tries again: ${(error as Error).message}`);
-  }
 }
 
 /** The first signal stops the cluster in order; the second kills it. */

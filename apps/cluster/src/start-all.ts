@@ -11,12 +11,14 @@ export interface ClusterStart {
   /** For a process to listen, and for a gateway to make progress. */
   readonly timeoutMs: number;
   readonly progressIntervalMs: number;
+  /** Runs when the store nodes listen, before the gateways start. It reports its own progress. */
+  readonly beforeGateways: () => Promise<void>;
   readonly say: (line: string) => void;
   readonly signal: AbortSignal;
 }
 
 /** Settles once every gateway is ready. @throws ClusterRefused if one takes too long; the signal's reason when that is aborted */
-export async function startAll({ children, nodes, timeoutMs, progressIntervalMs, say, signal }: ClusterStart): Promise<void> {
+export async function startAll({ children, nodes, timeoutMs, progressIntervalMs, beforeGateways, say, signal }: ClusterStart): Promise<void> {
   const beganMs = performance.now();
   const readiness = new Readiness(nodes);
   let hasEnded = false;
@@ -26,9 +28,15 @@ export async function startAll({ children, nodes, timeoutMs, progressIntervalMs,
     const seconds = Math.round((performance.now() - beganMs) / 1000);
     if (!hasEnded) say(`starting (${seconds} s): waiting for ${waitingFor}`);
   };
-  const progress = setInterval(() => void report(), progressIntervalMs);
+  let isQuiet = false;
+  const progress = setInterval(() => void (isQuiet || report()), progressIntervalMs);
   try {
     for (const role of START_ORDER) {
+      if (role === 'gateway') {
+        isQuiet = true;
+        await unlessAborted(beforeGateways(), signal);
+        isQuiet = false;
+      }
       signal.throwIfAborted();
       const next = children.filter(({ plan }) => plan.role === role);
       await unlessAborted(Promise.all(next.map((child) => child.start(timeoutMs))), signal);

@@ -122,6 +122,16 @@ describe('a start', () => {
     expect(seen).toEqual([one.clusterId, '200']);
   });
 
+  it('loads data into a new cluster when its store nodes run and before its gateways do, but not into one that ran before', async () => {
+    const running: string[][] = [];
+    for (let start = 0; start < 2; start++) {
+      const one = stubs.supervisor({}, { preload: async () => void running.push([...new Set(one.processes.filter(({ state }) => state === 'running').map(({ role }) => role))]) });
+      await one.launch();
+      await one.stop();
+    }
+    expect(running).toEqual([['store']]);
+  });
+
   it('can be stopped while it loads data, which aborts the load', async () => {
     let told: AbortSignal | undefined;
     const one = stubs.supervisor({}, { load: (_, ending) => new Promise(() => (told = ending)) });

@@ -182,7 +182,9 @@ export class Supervisor implements AdminTarget {
     this.#writeFiles();
     const { signal } = this.#interrupt;
     const { progressIntervalMs = 5_000 } = this.options;
-    await startAll({ children: this.#children, nodes: this, timeoutMs: this.#startTimeoutMs, progressIntervalMs, say: this.#say, signal });
+    const isNew = previous === null && cassandra === undefined && migration === undefined;
+    const beforeGateways = async (): Promise<void> => (isNew ? this.options.preload?.(this, signal) : undefined);
+    await startAll({ children: this.#children, nodes: this, timeoutMs: this.#startTimeoutMs, progressIntervalMs, beforeGateways, say: this.#say, signal });
     this.#recordEngines();
     await unlessAborted(this.options.load?.(this, signal) ?? Promise.resolve(), signal);
     this.#upgrades?.markServing();

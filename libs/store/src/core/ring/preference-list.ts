@@ -16,5 +16,6 @@ export function preferenceList<T>(nearestFirst: readonly T[], zoneOf: (node: T) 
     metByZone.set(zone, round + 1);
     (rounds[round] ??= []).push(node);
   }
-  return rounds.flat();
+  // `flat` takes several times as long, and every process does this 4,096 times when it starts.
+  return new Array<T>().concat(...rounds);
 }

@@ -71,12 +71,15 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
   };
   // From the furthest replica that may give to the nearest stand-in that may take.
   const balance = (mayGive: (i: number) => boolean, mayTake: (i: number) => boolean): void => {
+    const isOver = (): boolean => !zone.some(mayGive) || !zone.some(mayTake);
+    if (isOver()) return;
     for (let start = 0; start < lists.length; start += count) {
       for (let from = start + copies - 1; from >= start; from--) {
         if (!isInZone[lists[from]!] || !mayGive(lists[from]!)) continue;
         for (let to = start + copies; to < start + count; to++) {
           if (!isInZone[lists[to]!] || !mayTake(lists[to]!)) continue;
           handOver(from, to);
+          if (isOver()) return;
           break;
         }
       }
