@@ -8,7 +8,7 @@ import type { ClusterOptions, ServingCluster } from './cluster-options.js';
 import { firstPages } from './first-pages.js';
 import type { CassandraOptions } from './local-cassandra.js';
 
-/** The two steps, for one start. @param build the directory that scripts/build.mjs makes   @param cassandra null if store nodes keep the lists */
+/** Returns the supervisor's `preload` and `load` for one start. @param build the directory that scripts/build.mjs makes   @param cassandra null if store nodes keep the lists */
 export function filmLoading(build: string, cassandra: CassandraOptions | null, say: (line: string) => void): Required<Pick<ClusterOptions, 'preload' | 'load'>> {
   let loadedCount = 0;
   const loadFilms = async ({ clusterId, plan, network }: ServingCluster, ending: AbortSignal): Promise<void> => {
@@ -18,7 +18,7 @@ export function filmLoading(build: string, cassandra: CassandraOptions | null, s
     if (loadedCount > 0) say(`Loaded ${loadedCount} films into the catalog.`);
   };
   return {
-    // After a failure `load` goes on, and warns if it fails too.
+    // If this fails, `load` tries again, and warns if that fails too.
     preload: (cluster, ending) => loadFilms(cluster, ending).catch(() => {}),
     load: async (cluster, ending) => {
       try {

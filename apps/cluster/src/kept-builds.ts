@@ -96,7 +96,7 @@ function copyBuild(build: string, copy: string): void {
   linkPackages(build, copy);
 }
 
-/** A source map names its sources relative to its first place. It stays bytes: as text, these many megabytes would delay every start. */
+/** Adds a `sourceRoot`, so that the copy still finds its sources. Works on bytes, since decoding a large map would slow every start. */
 function copyMap(from: string, to: string): void {
   const map = readFileSync(from);
   writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);

@@ -16,6 +16,6 @@ export function preferenceList<T>(nearestFirst: readonly T[], zoneOf: (node: T) 
     metByZone.set(zone, round + 1);
     (rounds[round] ??= []).push(node);
   }
-  // `flat` takes several times as long, and every process does this 4,096 times when it starts.
+  // Not `flat`, which is slower: every process does this 4,096 times when it starts.
   return new Array<T>().concat(...rounds);
 }

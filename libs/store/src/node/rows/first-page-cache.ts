@@ -13,7 +13,7 @@ import type { Page } from './row-records.js';
 
 /** In all cached pages, about 300 bytes each. Each page counts as one more item, so that pages of empty rows cost something too. */
 const ITEMS_MAX = 20_000;
-/** So many rows that were turned away are remembered at most: about as many as the cache holds of lists of 20. */
+/** How many turned-away rows the cache remembers. It holds about as many lists of 20. */
 const TURNED_AWAY_MAX = 1_000;
 
 interface CachedPage {
