@@ -4,38 +4,30 @@
  */
 import type { Server } from 'node:http';
 import path from 'node:path';
-import { commandTo, readEnginesFile, releaseIn, unlessAborted, writeEnginesFile } from '@app/config';
+import { readEnginesFile, releaseIn, unlessAborted, writeEnginesFile } from '@app/config';
 import { assert } from '@app/contracts';
 import { tcpNetwork, type WireNetwork } from '@app/wire';
 import { serveAdmin, type Action, type ActionOutcome, type AdminTarget, type TlsCommand } from './admin-socket.js';
 import { environmentOf } from './child-environment.js';
+import { ClusterAuth } from './cluster-auth.js';
 import { ClusterChanges } from './cluster-changes.js';
 import { CLUSTER_FORMAT, writeClusterFile, type ClusterRecord, type ProcessRecord } from './cluster-file.js';
 import type { ClusterOptions } from './cluster-options.js';
-import {
-  HOST,
-  NO_CHANGES,
-  START_ORDER,
-  strongestSurvival,
-  zoneLossProblem,
-  type ClusterPlan,
-  type PlannedProcess,
-} from './cluster-plan.js';
+import { HOST, START_ORDER, type ClusterPlan, type PlannedProcess } from './cluster-plan.js';
 import { ClusterRefused } from './cluster-refused.js';
 import { openConsole, type Console } from './console/console.js';
 import { enginesAfterStart, engineWarning, firstEngines } from './current-engine.js';
-import { openDataDirectory, type DataDirectory } from './data-directory.js';
-import { GrowingPlan } from './growing-plan.js';
+import type { DataDirectory } from './data-directory.js';
+import type { GrowingPlan } from './growing-plan.js';
 import { KeptBuilds } from './kept-builds.js';
 import { lastWords } from './last-words.js';
-import { cassandraEnvironmentFor, withCassandra } from './local-cassandra.js';
-import { LocalIssuer } from './local-issuer.js';
+import { cassandraEnvironmentFor } from './local-cassandra.js';
 import type { MemberCommand } from './member-commands.js';
 import { migrationEnvironmentFor } from './migrating-cluster.js';
 import { readMembers, type MembersState } from './member-admin.js';
 import { writeMetricsTargets } from './metrics-targets.js';
 import { OrphanGuard } from './orphan-guard.js';
-import { planOnPorts } from './plan-on-ports.js';
+import { openClusterDirectory, planStart } from './prepare-cluster.js';
 import { readFeatures, type Features } from './process-health.js';
 import { inStages, ProcessActions } from './process-actions.js';
 import { startAll } from './start-all.js';
@@ -48,8 +40,6 @@ import type { TokenRequest } from './token-request.js';
 import type { UpgradeCommand } from './upgrade.js';
 
 const RETURN_TIMEOUT_MS = 300_000;
-/** Names the keys of an identity provider, if the gateways are to accept its tokens. */
-const KEYS_SETTING = 'TRIPTYCH_AUTH_KEYS';
 
 /** A running cluster. Each `target` is the name of a zone, of a role or of a process. */
 export type ClusterHandle = Pick<
@@ -75,8 +65,7 @@ export class Supervisor implements AdminTarget {
   #admin: Server | null = null;
   #metrics: SupervisorMetrics | null = null;
   #console: Console | null = null;
-  /** Null: the gateways are open to everybody. */
-  #issuer: LocalIssuer | null = null;
+  readonly #auth: ClusterAuth;
   #guard: OrphanGuard | null = null;
   #children: readonly SupervisedProcess[] = [];
   #launching: Promise<void> | null = null;
@@ -97,6 +86,7 @@ export class Supervisor implements AdminTarget {
     this.#say = options.say ?? (() => {});
     this.#startTimeoutMs = options.startTimeoutMs ?? 120_000;
     this.#stopTimeoutMs = options.stopTimeoutMs ?? 15_000;
+    this.#auth = new ClusterAuth(options.environment ?? process.env);
     this.#actions = new ProcessActions({ startTimeoutMs: this.#startTimeoutMs, stopTimeoutMs: this.#stopTimeoutMs, ending: this.#interrupt.signal });
   }
 
@@ -140,69 +130,67 @@ export class Supervisor implements AdminTarget {
   }
 
   async #launch(): Promise<void> {
-    const { zones, nodesPerZone, survive, fresh = false } = this.options;
-    const layout = { zones, nodesPerZone };
-    const { cassandra, migration } = this.options;
-    const weakness = cassandra?.contactPoints ? null : zoneLossProblem(layout);
-    if (weakness !== null && survive === 'zone') throw new ClusterRefused(weakness);
-    if (weakness !== null) this.#say(`warning: ${weakness}`);
-
-    this.#directory = await openDataDirectory({ path: this.options.dataDirectory, layout, fresh, ...(cassandra && { cassandra }), ...(migration && { migration }) });
-    const doubt = engineWarning(this.#directory, this.options);
-    if (doubt !== null) this.#say(`warning: ${doubt}`);
-    if (this.options.auth ?? LocalIssuer.isIn(this.dataDirectory)) this.#issuer = await LocalIssuer.open(this.dataDirectory, this.clusterId);
-    this.#warnOfIdentityProvider();
-    const { previous, ended } = this.#directory;
-    this.#hadBothEngines = previous?.hadBothEngines ?? false;
-    for (const name of ended) this.#say(`killed ${name}, which an earlier run had left behind`);
-    const changes = previous?.changes ?? NO_CHANGES;
-    const aim = previous?.survive ?? survive ?? strongestSurvival(layout);
-    if (survive !== undefined && survive !== aim) {
-      this.#say(`warning: ignoring --survive ${survive}: this cluster was created with --survive ${aim}, which only --fresh can change`);
-    }
-    const ports = { port: this.options.port, dataDirectory: this.#directory.path, hasConsole: this.options.console !== undefined };
-    const planned = await planOnPorts(layout, ports, { changes, survive: aim });
-    this.#plan = new GrowingPlan(cassandra === undefined ? planned : withCassandra(planned, cassandra), changes, this.#directory.path);
+    await this.#prepare();
     this.#interrupt.signal.throwIfAborted();
+    this.#allowChanges();
+    const { plan } = this;
+    this.#children = plan.processes.map((child) => this.#childOf(child, plan));
+    this.#guard = new OrphanGuard();
+    await this.#serve();
+    const first = firstEngines(this.clusterId, this.#opened, this.options);
+    if (first !== null) writeEnginesFile(this.dataDirectory, first);
+    this.#writeFiles();
+    await this.#startChildren();
+    this.#upgrades?.markServing();
+    this.#ready = true;
+  }
+
+  async #prepare(): Promise<void> {
+    const directory = await openClusterDirectory(this.options, this.#say);
+    this.#directory = directory;
+    this.#warn(engineWarning(directory, this.options));
+    await this.#auth.open(directory.path, directory.clusterId, this.options.auth);
+    this.#warn(this.#auth.warning);
+    this.#hadBothEngines = directory.previous?.hadBothEngines ?? false;
+    for (const name of directory.ended) this.#say(`killed ${name}, which an earlier run had left behind`);
+    this.#plan = await planStart(this.options, directory, this.#say);
+  }
+
+  #warn(warning: string | null): void {
+    if (warning !== null) this.#say(`warning: ${warning}`);
+  }
+
+  #allowChanges(): void {
+    const { previous, certificates } = this.#opened;
     const restarts = { children: () => this.#children, actions: this.#actions, adminTokenFile: this.adminTokenFile, survive: () => this.plan.survive };
     const record = (): void => this.#record();
     this.#upgrades = this.#openUpgrades({ ...restarts, record });
     const mode = this.options.tls ?? previous?.tls ?? 'off';
-    this.#tls = new SupervisedTls({ ...restarts, directory: this.#directory.certificates, clusterId: this.clusterId, mode, say: this.#say, record });
+    this.#tls = new SupervisedTls({ ...restarts, directory: certificates, clusterId: this.clusterId, mode, say: this.#say, record });
     const { returnTimeoutMs = RETURN_TIMEOUT_MS } = this.options;
     this.#changes = new ClusterChanges({ members: this, upgrades: this.#upgrades, tls: this.#tls, returnTimeoutMs, ending: this.#interrupt.signal });
-    const { plan } = this;
-    this.#children = plan.processes.map((child) => this.#childOf(child, plan));
-    this.#guard = new OrphanGuard();
+  }
+
+  async #serve(): Promise<void> {
     this.#admin = await serveAdmin(this.#opened.adminSocket, this);
     this.#metrics = await serveSupervisorMetrics({ host: HOST, clusterId: this.clusterId, release: this.#upgrades?.ownRelease ?? null, dataDirectory: this.#opened.path, say: this.#say });
-    if (this.options.console !== undefined) this.#console = await this.#openConsole(this.options.console, plan);
-    const first = firstEngines(this.clusterId, this.#opened, this.options);
-    if (first !== null) writeEnginesFile(this.dataDirectory, first);
-    this.#writeFiles();
+    if (this.options.console !== undefined) this.#console = await this.#openConsole(this.options.console, this.plan);
+  }
+
+  async #startChildren(): Promise<void> {
     const { signal } = this.#interrupt;
-    const { progressIntervalMs = 5_000 } = this.options;
-    const isNew = previous === null && cassandra === undefined && migration === undefined;
+    const { progressIntervalMs = 5_000, cassandra, migration } = this.options;
+    const isNew = this.#opened.previous === null && cassandra === undefined && migration === undefined;
     const beforeGateways = async (): Promise<void> => (isNew ? this.options.preload?.(this, signal) : undefined);
     await startAll({ children: this.#children, nodes: this, timeoutMs: this.#startTimeoutMs, progressIntervalMs, beforeGateways, say: this.#say, signal });
     this.#recordEngines();
     await unlessAborted(this.options.load?.(this, signal) ?? Promise.resolve(), signal);
-    this.#upgrades?.markServing();
-    this.#ready = true;
   }
 
   #recordEngines(): void {
     // Read again, since `migrate` may have recorded a step during the start.
     const engines = readEnginesFile(this.dataDirectory, this.clusterId);
     if (engines !== null) writeEnginesFile(this.dataDirectory, enginesAfterStart(engines, this.options));
-  }
-
-  #warnOfIdentityProvider(): void {
-    if (this.hasIdentityProvider) {
-      this.#say(`warning: gateways accept only tokens of the identity provider in ${KEYS_SETTING}: there is no TV, and the console cannot change lists. For tokens of this cluster, use ${commandTo('start', '--auth')}`);
-    } else if (this.hasAuth && this.#givenEnvironment[KEYS_SETTING]) {
-      this.#say(`warning: ignoring ${KEYS_SETTING}, because this cluster issues its own tokens. To use your identity provider, set TRIPTYCH_AUTH=off`);
-    }
   }
 
   #openUpgrades(ports: Omit<SupervisedUpgradesPorts, 'kept'>): SupervisedUpgrades | null {
@@ -214,7 +202,7 @@ export class Supervisor implements AdminTarget {
 
   #openConsole(directory: string, { consolePort, replicationFactor }: ClusterPlan): Promise<Console> {
     const { clusterId } = this;
-    const hasFaults = this.#environment.TRIPTYCH_FAULTS === 'on';
+    const hasFaults = this.#auth.environment.TRIPTYCH_FAULTS === 'on';
     return openConsole({ cluster: this, clusterId, replicationFactor, hasFaults, host: HOST, port: consolePort, directory, tvDirectory: this.hasIdentityProvider ? null : (this.options.tv ?? null), say: this.#say });
   }
 
@@ -223,10 +211,10 @@ export class Supervisor implements AdminTarget {
     const launch = {
       ...(this.#upgrades?.programFor(child) ?? { entry: this.options.entries[child.role] }),
       environment: {
-        ...environmentOf(child, plan, this.#opened, this.#environment),
+        ...environmentOf(child, plan, this.#opened, this.#auth.environment),
         ...this.#tls?.environmentFor(child),
-        ...(this.options.cassandra && cassandraEnvironmentFor(child, plan, this.#environment, this.options.cassandra)),
-        ...(this.options.migration && migrationEnvironmentFor(child, plan, this.#environment, this.options.migration)),
+        ...(this.options.cassandra && cassandraEnvironmentFor(child, plan, this.#auth.environment, this.options.cassandra)),
+        ...(this.options.migration && migrationEnvironmentFor(child, plan, this.#auth.environment, this.options.migration)),
       },
       isSilent: child.role === 'cassandra',
       logFile: path.join(this.#opened.path, child.name, 'log'),
@@ -412,17 +400,15 @@ export class Supervisor implements AdminTarget {
   readonly network = (): WireNetwork => this.#tls?.network() ?? tcpNetwork();
 
   get hasAuth(): boolean {
-    return this.#issuer !== null;
+    return this.#auth.issuesTokens;
   }
 
   get hasIdentityProvider(): boolean {
-    return this.#issuer === null && Boolean(this.#givenEnvironment[KEYS_SETTING]);
+    return this.#auth.hasIdentityProvider;
   }
 
-  async tokenFor(request: TokenRequest): Promise<string> {
-    if (this.hasIdentityProvider) throw new ClusterRefused(`this cluster accepts tokens of the identity provider in ${KEYS_SETTING}, and issues none`);
-    if (this.#issuer === null) throw new ClusterRefused(`this cluster needs no tokens: ${commandTo('start', '--auth')} makes one that does`);
-    return this.#issuer.tokenFor(request);
+  tokenFor(request: TokenRequest): Promise<string> {
+    return this.#auth.tokenFor(request);
   }
 
   async features(): Promise<Features> {
@@ -442,14 +428,6 @@ export class Supervisor implements AdminTarget {
       const names = new Set(processesOf(target, this.plan.processes).map(({ name }) => name));
       return this.#children.filter(({ plan }) => names.has(plan.name));
     });
-  }
-
-  get #environment(): NodeJS.ProcessEnv {
-    return { ...this.#givenEnvironment, ...this.#issuer?.settings };
-  }
-
-  get #givenEnvironment(): NodeJS.ProcessEnv {
-    return this.options.environment ?? process.env;
   }
 
   get #planned(): GrowingPlan {
