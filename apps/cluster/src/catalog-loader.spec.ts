@@ -1,5 +1,5 @@
 import { concat, ignoreElements, lastValueFrom, throwError } from 'rxjs';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { type CallContext, ITEMS_AT_ONCE_MAX, type RowKey, TriptychError } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { ALL_FILMS, CATALOG_LOADED, type Film, genreRow, readFilms, TOP_RATED, topRated } from '@app/films';
@@ -33,26 +33,30 @@ const fill = (films = FILMS): Promise<number> => fillCatalog(store, films, () =>
 const itemsOf = async (row: RowKey): Promise<string[]> => (await lastValueFrom(store.list({ ...row, limit: 500 }, context))).items.map(({ item }) => item);
 
 describe('the catalog', () => {
-  it('is marked as loaded only after a quorum returned all of it', async () => {
-    const list: string[] = [];
-    const get = store.get.bind(store);
-    store.get = (request, itsContext) => {
-      list.push(`${request.row} ${request.level}`);
-      return get(request, itsContext);
-    };
-    const addAll = store.addAll.bind(store);
+  it('is marked as loaded only after a quorum has all of it, also if a write ended with an unknown outcome', async () => {
+    const levels = new Set();
+    const [get, list, addAll] = [store.get.bind(store), store.list.bind(store), store.addAll.bind(store)];
+    store.get = (request, itsContext) => (levels.add(request.level), get(request, itsContext));
+    store.list = (request, itsContext) => (levels.add(request.level), list(request, itsContext));
     let lost = '';
     store.addAll = (request, itsContext) => {
-      const added$ = addAll(request, itsContext);
-      if (lost !== '' || request.row !== ALL_FILMS.row) return added$;
+      levels.add(request.level);
+      if (lost !== '' || request.row !== ALL_FILMS.row) return addAll(request, itsContext);
       lost = request.items[5]!.item;
-      return concat(added$, store.write({ ...ALL_FILMS, item: lost, operation: { kind: 'remove' } }, itsContext).pipe(ignoreElements()));
+      const some$ = addAll({ ...request, items: request.items.slice(0, 5) }, itsContext);
+      return concat(some$.pipe(ignoreElements()), throwError(() => new TriptychError('STORE_WRITE_UNCERTAIN', 'no quorum answered')));
     };
     expect(await fill()).toBe(FILMS.length);
+    expect(levels).toEqual(new Set(['QUORUM']));
     expect(await itemsOf(ALL_FILMS)).toContain(lost);
+    expect(written).toHaveLength(WRITES + 1);
     expect(written.at(-1)).toMatch(/^loaded\//);
-    expect(new Set(list.map((each) => each.split(' ')[1]))).toEqual(new Set(['QUORUM']));
-    expect(list.filter((each) => each.startsWith('films'))).toHaveLength(3);
+  });
+
+  it('is loaded into an empty store without asking for any film', async () => {
+    const get = vi.spyOn(store, 'get');
+    expect(await fill()).toBe(FILMS.length);
+    expect(get.mock.calls.map(([{ row }]) => row)).toEqual([CATALOG_LOADED.row]);
   });
 
   it('holds all films, the films of each genre, and the top rated in order', async () => {

@@ -1,6 +1,6 @@
 /**
  * Loads the films into the cluster's catalog, through the same client as a gateway. Only missing or changed films are written, so an
- * interrupted load continues. A mark is written last.
+ * interrupted load continues. A mark is written last, when a quorum has all of them.
  */
 import { lastValueFrom } from 'rxjs';
 import { type CallContext, ITEMS_AT_ONCE_MAX, type ZoneId } from '@app/contracts';
@@ -46,19 +46,17 @@ export async function fillCatalog(store: ListStore, films: readonly Film[], say:
   const rows = catalogRows(films);
   let failure: unknown = null;
   for (let round = 0; round < ROUNDS_MAX; round++) {
-    const missing = await Promise.all(rows.map((row) => missingOf(store, row)));
-    if (missing.every(({ films: none }) => none.length === 0)) {
-      await lastValueFrom(store.write({ ...CATALOG_LOADED, item: EDITION, operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' }, context()));
-      return films.length;
-    }
-    failure = await fill(store, missing, say, signal);
+    failure = await fill(store, await Promise.all(rows.map((row) => missingOf(store, row))), say, signal);
     if (signal.aborted) return 0;
+    if (failure !== null) continue;
+    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: EDITION, operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' }, context()));
+    return films.length;
   }
   const why = failure instanceof Error ? `: ${failure.message}` : '';
   throw new Error(`some films are still missing after ${ROUNDS_MAX} attempts${why}`, { cause: failure });
 }
 
-/** @returns the last failure, or null; the next round finds the films that are still missing */
+/** @returns null if a quorum acknowledged every film, else the last failure; the next round finds the films that are still missing */
 async function fill(store: ListStore, missing: readonly CatalogRow[], say: (line: string) => void, signal: AbortSignal): Promise<unknown> {
   const count = missing.reduce((sum, { films }) => sum + films.length, 0);
   let written = 0;
@@ -85,6 +83,8 @@ async function fill(store: ListStore, missing: readonly CatalogRow[], say: (line
 
 /** The films of a row that a quorum does not have, or has in another form. */
 async function missingOf(store: ListStore, { row, films }: CatalogRow): Promise<CatalogRow> {
+  const first = await lastValueFrom(store.list({ ...row, limit: 1, level: 'QUORUM' }, context()));
+  if (first.items.length === 0) return { row, films };
   const missing: Film[] = [];
   for (const asked of partsOf(films)) {
     const { items } = await lastValueFrom(store.get({ ...row, items: asked.map(({ id }) => id), level: 'QUORUM' }, context()));
