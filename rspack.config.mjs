@@ -19,6 +19,8 @@ export const root = path.dirname(fileURLToPath(import.meta.url));
 
 /** Native code: lmdb, msgpackr. Files of their own: pino's workers, the pages of the API docs. */
 const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', '@fastify/static', 'swagger-ui-dist']);
+/** Nest imports these for its Redis transport and for uploads. No program uses those, but every process would parse them at its start. */
+const UNUSED_BY_NEST = new Set(['ioredis', 'file-type']);
 const BUILTIN = new Set(builtinModules);
 const rxjs = path.join(root, 'node_modules/rxjs/dist/esm');
 const PACKAGE = /^(@[^/]+\/)?[^/]+/;
@@ -36,14 +38,15 @@ const GLOBALS = 'const { Buffer, performance, process } = globalThis;';
  * Decides which imports stay outside of the bundle; Nest imports many packages that are not installed. Node's own modules are required and
  * not imported, because an import reads every export, and those of `node:http` load all of undici.
  */
-function outside({ request, dependencyType }, callback) {
+function outside({ request, dependencyType, context }, callback) {
   // `#name` is a package's name for a file of its own.
   if (/^[.#]/.test(request) || request.startsWith('@app/') || path.isAbsolute(request)) return callback();
   const type = dependencyType === 'commonjs' ? 'node-commonjs' : 'module-import';
   if (request.startsWith('node:')) return callback(null, request, 'node-commonjs');
   const [name] = PACKAGE.exec(request);
   if (BUILTIN.has(name)) return callback(null, `node:${request}`, 'node-commonjs');
-  if (OUTSIDE.has(name) || !existsSync(path.join(root, 'node_modules', name))) return callback(null, request, type);
+  const isUnused = UNUSED_BY_NEST.has(name) && context.includes('@nestjs');
+  if (OUTSIDE.has(name) || isUnused || !existsSync(path.join(root, 'node_modules', name))) return callback(null, request, type);
   callback();
 }
 
