@@ -61,7 +61,7 @@ export async function backupCost(bench: Bench): Promise<Finding> {
     how: [
       `A cluster of ${zones} zones with ${nodesPerZone} store nodes each holds ${favorites.toLocaleString('en')} favorites, and receives ${perSecond} adds per second.`,
       `${rounds} first backups, which copy everything, and as many periods without one, by turns. The load generator runs on the same cores.`,
-      `Failed adds: ${failuresText([...quiet, ...during].flatMap(({ failures }) => failures))}.`,
+      `Failed adds during a backup: ${failed(during)}. Without one: ${failed(quiet)}.`,
       'A restore counts from `npm start -- --restore` until "ready".',
     ].join('\n'),
     goals: [{ what: 'p99 of adds during a backup, relative to before', value: median(ratios), atMost: 1.2, unit: '' }],
@@ -78,6 +78,7 @@ export async function backupCost(bench: Bench): Promise<Finding> {
 }
 
 const p99 = ({ latencies }: OpenLoopResult): number => latencies.getValueAtPercentile(99) / 1_000;
+const failed = (loads: readonly OpenLoopResult[]): string => failuresText(loads.flatMap(({ failures }) => failures));
 
 interface StoreState {
   readonly store: { readonly damagedRows: number; readonly slotSync: { readonly waitingSlots: number }; readonly witness: { readonly standing: string } };
