@@ -3,10 +3,7 @@
  *
  * V8 can compact the heap of an idle process, but since Node 24 it never considers a plain Node process idle. So we set its memory-saver
  * mode after five idle minutes, and clear it when work resumes: under load the mode would cost up to a third more CPU. Forcing a
- * full collection instead would stop the process for all of it.
- *
- * That mode does nothing unless V8 has planned a collection, and an idle process takes minutes to fill its young generation of up to 64 MB.
- * So we also collect the young generation, which takes a millisecond. V8 then sees how little is allocated, and shrinks it.
+ * collection instead would stop the process for all of it.
  *
  * The price is high, which is why it waits so long. With no request in flight, V8 frees the shapes of their objects, and all compiled code
  * that knows them. Requests then cost three times as much CPU for some seconds, and a quarter more after ten.
@@ -17,7 +14,6 @@
  */
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
-import { runInNewContext } from 'node:vm';
 
 const LOOK_EVERY_MS = 5_000;
 /** A process is idle below this share of busy time. A store node's own background work takes a tenth of it. */
@@ -32,28 +28,18 @@ export function saveMemoryWhenIdle(lookEveryMs = LOOK_EVERY_MS): void {
   let last = performance.eventLoopUtilization();
   let idleLooks = 0;
   let trim: (() => void) | null = null;
-  let collectYoung: (() => void) | null = null;
-  const timer = setTimeout(() => {
-    if (performance.eventLoopUtilization(last).utilization <= IDLE_SHARE) {
+  setInterval(() => {
+    const now = performance.eventLoopUtilization();
+    const isIdle = performance.eventLoopUtilization(now, last).utilization <= IDLE_SHARE;
+    last = now;
+    if (isIdle) {
       if (++idleLooks === IDLE_LOOKS) setFlagsFromString('--memory-saver-mode');
-      if (idleLooks >= IDLE_LOOKS) (collectYoung ??= youngCollector())();
       if (idleLooks % TRIM_EVERY_LOOKS === 0) (trim ??= mallocTrim())();
     } else {
       if (idleLooks >= IDLE_LOOKS) setFlagsFromString('--no-memory-saver-mode');
       idleLooks = 0;
     }
-    // The next period begins here, so that returning memory does not count as work.
-    last = performance.eventLoopUtilization();
-    timer.refresh();
   }, lookEveryMs).unref();
-}
-
-/** V8 gives `gc` only to contexts that are made while the flag is set, so the program's own globals stay as they are. */
-function youngCollector(): () => void {
-  setFlagsFromString('--expose-gc');
-  const collect = runInNewContext('gc') as (options: { type: 'minor' }) => void;
-  setFlagsFromString('--no-expose-gc');
-  return () => collect({ type: 'minor' });
 }
 
 /** The part of `node:ffi` that is used here; @types/node does not have it yet. */
