@@ -13,9 +13,10 @@ import { showItem, type ShownItem, type SiblingRule } from '../../core/row/causa
 import type { LiveDelta } from '../../core/row/delta.js';
 import { decodeItem, encodeOrderEntry } from '../../core/row/item-record.js';
 import { decodeHeader, HASH_BYTES, sameBytes, xorInto, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
+import { RowKeys } from '../../core/row/row-keys.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
-import { inlineOf, isCorruption, keysOf, unlessCorrupt } from '../rows/row-records.js';
+import { inlineOf, isCorruption, unlessCorrupt } from '../rows/row-records.js';
 
 /** `damaged`: an item or the header is lost, or they disagree. `indexes`: only the order index or the entry by token does not match. */
 export interface RowFinding {
@@ -49,7 +50,7 @@ export class RowCheck {
     readonly key: RowKey,
     private readonly counts: ReadCounts,
   ) {
-    this.#keys = keysOf(key);
+    this.#keys = new RowKeys(key.table, key.row);
     this.#next = this.#keys.all().start;
   }
 

@@ -15,6 +15,7 @@ import { encodeDelta, type Delta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES } from '../../core/row/inline-items.js';
 import { RowHasher } from '../../core/row/row-header.js';
 import { nodeKey, RowKeys, ROWS_START } from '../../core/row/row-keys.js';
+import { namesOf } from '../../core/row/row-names.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-engine.js';
 import { MemoryRow } from '../../testing/memory-row.js';
@@ -130,6 +131,15 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
     expect(rows).toBeGreaterThanOrEqual(20 * 2);
     expect(records).toBeGreaterThanOrEqual(2 * 20 * (1 + 3 + 3 + 1));
     expect(counts).toMatchObject({ failingRecords: 0, damagedRows: 0, indexesRepaired: 0, leavesRepaired: 0, hintsDropped: 0, damagedFiles: [], unreadable: 0 });
+  });
+
+  it('keeps no names of the rows that it reads, and neither does the tree after a start', () => {
+    const store = new Scrubbed(QUICK, INLINE_ROW_BYTES);
+    store.fill(2_500, 1);
+    store.restart();
+    const inUse = namesOf({ table: 'favorites', row: 'ann' });
+    expect(store.pass().rows).toBeGreaterThanOrEqual(2_500);
+    expect(namesOf({ table: 'favorites', row: 'ann' })).toBe(inUse);
   });
 
   it('marks a row with a rotten item or header, and no other row', () => {

@@ -17,12 +17,12 @@ import { decodeHint, hintKey, targetOf } from '../../core/hints/hint-record.js';
 import { LEAF_COUNT } from '../../core/merkle/merkle-tree.js';
 import { decodeDelta } from '../../core/row/delta.js';
 import { sameBytes } from '../../core/row/row-header.js';
-import { isNodeKey, nodeKey, ROWS_START, rowOfRecordKey } from '../../core/row/row-keys.js';
+import { isNodeKey, nodeKey, ROWS_START, rowOfRecordKey, RowKeys } from '../../core/row/row-keys.js';
 import { rowOfTokenIndexKey, tokenIndexKey } from '../../core/row/token-index.js';
 import { MAX_KEY_BYTES, type FileDamage } from '../../ports/storage-engine.js';
 import { Pace } from './pace.js';
 import { RowCheck, type RowCheckPorts, type RowFinding } from './row-check.js';
-import { keysOf, unlessCorrupt } from '../rows/row-records.js';
+import { unlessCorrupt } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { RowTree } from './row-tree.js';
 import { decodeScrubPosition, encodeScrubPosition, SCRUB_POSITION_KEY, type ScrubPhase, type ScrubPosition } from './scrub-position.js';
@@ -201,7 +201,7 @@ export class Scrubber {
   #rowEnded({ key }: RowCheck, finding: RowFinding): void {
     this.#row = null;
     this.#counts.rows++;
-    this.#goTo(keysOf(key).all().end);
+    this.#goTo(new RowKeys(key.table, key.row).all().end);
     this.#repairRow(key, finding);
   }
 
@@ -277,8 +277,8 @@ export class Scrubber {
     }
   }
 
-  #hasHeader(key: RowKey): boolean {
-    return unlessCorrupt(() => this.ports.engine.get(keysOf(key).header()) !== undefined, true); // damage is checked with the row
+  #hasHeader({ table, row }: RowKey): boolean {
+    return unlessCorrupt(() => this.ports.engine.get(new RowKeys(table, row).header()) !== undefined, true); // damage is checked with the row
   }
 
   #drop(keys: readonly Uint8Array[]): void {
@@ -325,7 +325,7 @@ export class Scrubber {
     this.#row = null;
     this.#files = null;
     if (this.#at === null || this.#at.phase === 'done') return;
-    if (row !== null) this.#goTo(keysOf(row.key).all().end);
+    if (row !== null) this.#goTo(new RowKeys(row.key.table, row.key.row).all().end);
     else if (this.#at.phase === 'records') this.#enterPhase('tree');
     else this.#enterPhase(this.#at.phase === 'tree' ? 'files' : 'done');
   }

@@ -31,6 +31,7 @@ import { firstTokenOf, LEAF_COUNT, leafOf } from '../../core/merkle/merkle-tree.
 import { tokenOf } from '../../core/ring/token.js';
 import { encodeOrderEntry } from '../../core/row/item-record.js';
 import type { RowDifference } from '../../core/row/row-difference.js';
+import { namesOf, RowNames } from '../../core/row/row-names.js';
 import { rowOfTokenIndexKey, tokenIndexKey, tokenRange } from '../../core/row/token-index.js';
 import { EMPTY_HEADER, type RowHasher, type RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
@@ -94,14 +95,15 @@ export class RowStore {
 
   /**
    * The durable header. If it cannot be read, the row is marked damaged first.
-   * @param isCached false for callers that read every row once, so that they evict no header in use
+   * @param isCached false for callers that read every row once, so that they evict no header or name in use
    */
   header(key: RowKey, isCached = true): RowHeader {
-    const id = rowId(key);
+    const names = isCached ? namesOf(key) : new RowNames(key.table, key.row);
+    const { id } = names;
     const cached = this.#headers.get(id);
     if (cached !== undefined) return cached;
     try {
-      const header = this.#records.header(key);
+      const header = this.#records.header(names);
       if (isCached) this.#cacheHeader(id, header);
       if (header.isDamaged) this.onDamage(key, false);
       return header;
