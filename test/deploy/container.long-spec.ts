@@ -18,7 +18,7 @@ const suite = /^docker\.io\/library\/node:\d+-([a-z]+)-slim$/.exec(argumentsOf('
 let root: DebianRoot | null = null;
 let packed = '';
 beforeAll(async () => {
-  if (!isTurn(0)) return;
+  if (!isTurn(2)) return;
   root = await DebianRoot.make(suite).catch((error: Error) => {
     lacks('debian', `an empty one cannot be made: ${error.message.slice(0, 500)}`);
     return null;
@@ -31,7 +31,7 @@ afterAll(() => {
   if (packed !== '') rmSync(packed, { recursive: true, force: true });
 });
 
-it.runIf(isTurn(0))('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
+it.runIf(isTurn(2))('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
   if (root === null) return skip();
   execFileSync('npm', ['pack', '--pack-destination', packed, '--loglevel=error'], { stdio: 'ignore' });
   // How this machine reaches the registry of npm.

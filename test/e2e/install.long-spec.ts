@@ -50,7 +50,7 @@ it.each([
   if (Number(major) < 24) await expect(installed.run('node', `${library}.js`)).rejects.toThrow(/needs Node 24 or newer, and this is Node \d/);
 });
 
-it.runIf(isTurn(0))('installs the same from a git URL', async () => {
+it.runIf(isTurn(2))('installs the same from a git URL', async () => {
   const fromGit = await installPackage('git');
   try {
     const files = (from: InstalledPackage) => readdirSync(path.join(from.project, 'node_modules', NAME), { recursive: true, encoding: 'utf8' }).toSorted((a, b) => (a < b ? -1 : 1));

@@ -8,7 +8,7 @@ import { eventually } from '../support/local-cluster.js';
 
 const isMissing = lacks('cassandra', NO_CASSANDRA);
 
-describe.runIf(isTurn(0) && !isMissing)('a session with Cassandra', () => {
+describe.runIf(isTurn(2) && !isMissing)('a session with Cassandra', () => {
   let cassandra: Awaited<ReturnType<typeof runCassandra>>;
   beforeAll(async () => {
     cassandra = await runCassandra({ nodeCount: 2, startCount: 1 });

@@ -1,4 +1,5 @@
-/** Some long tests take turns: half of them run on even days, the others on odd ones. TRIPTYCH_ALL_DRILLS=1 runs all. */
+/** Some long tests take turns, so that three days in a row run them all. TRIPTYCH_ALL_DRILLS=1 runs all at once. */
 import { dayOfYear } from '../mutants/selection.js';
 
-export const isTurn = (index: number): boolean => process.env['TRIPTYCH_ALL_DRILLS'] === '1' || index % 2 === dayOfYear(new Date()) % 2;
+/** @param index any whole number; tests whose indexes leave the same remainder by 3 run on the same days */
+export const isTurn = (index: number): boolean => process.env['TRIPTYCH_ALL_DRILLS'] === '1' || index % 3 === dayOfYear(new Date()) % 3;
