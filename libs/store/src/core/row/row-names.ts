@@ -1,7 +1,7 @@
 /**
  * Everything that follows from a row's table and name: its place on the ring, its keys on disk, and its id in caches. A request needs
- * these some twenty times, in several turns of the event loop, so those of recent rows are kept. Work that reads every row once makes
- * its own: kept names outlive the young generation, and would fill the old one of an idle node with garbage.
+ * these some twenty times, in several turns of the event loop, so those of recent rows are kept. Scans of all rows bypass this cache:
+ * its entries survive into V8's old generation, so a scan would fill the heap of an idle node with garbage.
  *
  * Refused: sending the token with each request. A replica would have to check it, since a wrong one files the row under another leaf of
  * the Merkle tree, and checking costs as much as hashing.
