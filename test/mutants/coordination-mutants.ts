@@ -1,5 +1,8 @@
 /** Bugs in reads and writes, and in which replicas may vote. */
-import { COORDINATOR, COORDINATOR_SPEC, PREPARATION, REBUILD, REPAIR, WRITE, type Mutant } from './mutant.js';
+import { COORDINATOR, COORDINATOR_SPEC, PREPARATION, REBUILD, REPAIR, SEEDS, WRITE, type Mutant } from './mutant.js';
+
+const SUPERSEDED = 'libs/store/src/core/row/superseded-dots.ts';
+const UNCERTAIN_SPEC = 'libs/store/src/node/replication/uncertain-writes.spec.ts';
 
 export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
@@ -22,8 +25,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'remove-by-local-view',
     breaks: 'F4: a remove undoes every add acknowledged before it, even one that its coordinator missed',
     file: COORDINATOR,
-    find: '    const readValue = (): FoundItem => {',
-    replace: '      if (operation.kind === \'remove\') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    const readValue = (): FoundItem => {',
+    find: '    // SESSION lets a read rest',
+    replace: '      if (operation.kind === \'remove\') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION lets a read rest',
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -87,7 +90,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'move-writes-the-cell',
     breaks: 'F13: a move never brings back a removed film',
     file: PREPARATION,
-    find: "if (shown !== null && (operation.kind === 'move' || (found !== null && pending.length === 0))) {",
+    find: "if (shown !== null && (operation.kind === 'move' || (found !== null && !isPending))) {",
     replace: 'if (shown === undefined) {',
     foundBy: COORDINATOR_SPEC,
   },
@@ -95,25 +98,65 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'move-writes-the-cell-after-a-pending-write',
     breaks: 'F13: a move never brings back a removed film, even after a write of unknown outcome in the same session',
     file: PREPARATION,
-    find: "(operation.kind === 'move' || (found !== null && pending.length === 0))",
-    replace: "pending.length === 0 && (operation.kind === 'move' || found !== null)",
+    find: "(operation.kind === 'move' || (found !== null && !isPending))",
+    replace: "!isPending && (operation.kind === 'move' || found !== null)",
     foundBy: COORDINATOR_SPEC,
   },
   {
     name: 'move-supersedes-what-it-rests-on',
     breaks: 'F13: a move after a pending write keeps the version that the new place is based on',
-    file: PREPARATION,
-    find: '![...dots, ...bases].some(',
-    replace: '!dots.some(',
+    file: SUPERSEDED,
+    find: 'dotsOf(held.filter(isPlace), ',
+    replace: 'dotsOf(held, ',
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {
     name: 'pending-not-superseded',
     breaks: 'F14: a write of unknown outcome does not take effect after the session has overridden it',
     file: PREPARATION,
-    find: '    for (const also of [...removed, ...pending, ...unseen])',
-    replace: '    for (const also of [...removed, ...unseen])',
+    find: 'const known = { held: versions, pending, ',
+    replace: 'const known = { held: versions, pending: { dots: [], delta: null }, ',
     foundBy: COORDINATOR_SPEC,
+  },
+  {
+    name: 'move-supersedes-a-pending-add',
+    breaks: 'F13: a move never cancels an add of unknown outcome, which may still replace the cell',
+    file: PREPARATION,
+    find: 'dots = supersededByPlace(known);',
+    replace: 'dots = [...supersededByPlace(known), ...pending.dots.filter((other) => !known.read.context.has(other))];',
+    foundBy: SEEDS,
+  },
+  {
+    name: 'move-undone-by-a-pending-add',
+    breaks: 'F13: a position also applies to a pending add that arrives after the move',
+    file: SUPERSEDED,
+    find: 'unseen(pending.dots, read));',
+    replace: '[]);',
+    foundBy: UNCERTAIN_SPEC,
+  },
+  {
+    name: 'retry-token-overrides-one-write',
+    breaks: 'F14: a write that overrides a pending one also names what that one supersedes',
+    file: SUPERSEDED,
+    find: ', ...(pending.delta?.supersedes ?? [])]',
+    replace: ']',
+    foundBy: UNCERTAIN_SPEC,
+  },
+  {
+    name: 'session-token-omits-what-an-add-replaces',
+    breaks: 'F14: the session token lists the dots that a pending add supersedes',
+    file: 'libs/store/src/core/causality/seen-row.ts',
+    find: '[...replaced, dot]',
+    replace: '[dot]',
+    foundBy: UNCERTAIN_SPEC,
+  },
+  {
+    name: 'coordinator-stands-for-the-quorum',
+    breaks: 'F7: only the state that a quorum agreed on makes it unnecessary to name a dot',
+    file: PREPARATION,
+    find: 'atQuorum?.row ?? NOTHING_KNOWN',
+    replace: 'rows.header(key)',
+    foundBy: UNCERTAIN_SPEC,
   },
   {
     name: 'present-at-one-replica-is-enough',
@@ -198,9 +241,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
   {
     name: 'remove-leaves-what-was-superseded-on-the-way-to-disk',
     breaks: 'F7: a remove also removes what the removed version had superseded, even if no quorum knows of it',
-    file: PREPARATION,
-    find: 'return !context.has(also) && !voided.has(also);',
-    replace: 'return false;',
+    file: SUPERSEDED,
+    find: '[...others, ...versions.flatMap(({ supersedes }) => supersedes)]',
+    replace: 'others',
     foundBy: 'test/simulation/found-schedules.spec.ts',
   },
   {

@@ -1,16 +1,18 @@
 /**
  * A device performs one operation after another, each through a random gateway. Two pauses in five last only milliseconds, so that
  * operations of different devices overlap. After a write it often reads at once through another zone, where a lost write would show.
- * Some requests have short deadlines, and some are cancelled midway, which leaves their outcome unknown.
+ * Some requests have short deadlines, and some are cancelled midway, which leaves their outcome unknown. habits.ts has the rest.
  */
 import type { CallContext, GetReply, Item, ListReply, Operation as StoreOperation, Placement, TriptychError } from '@app/contracts';
-import { sameOperation, type PendingWrite, type WriteFailure } from '@app/list-store';
+import { sameOperation, type PendingWrite, type WriteFailure, type WriteRequest } from '@app/list-store';
 import type { HistoryRecorder, Level, Operation, ReadOperation, WriteOperation } from '@app/history';
 import { favorites } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
 import type { Observable, Subscription } from 'rxjs';
+import { DeviceTokens, keyOf, type UnfinishedWrite } from './device-tokens.js';
 import { between } from './fault.js';
-import type { Gateway } from './gateway.js';
+import { LOSES_COMMITS, type Gateway } from './gateway.js';
+import { ORDINARY, type Habits } from './habits.js';
 import { resumed } from './restored-history.js';
 import type { ListProfile, SeedProfile } from './seed-profile.js';
 
@@ -19,6 +21,7 @@ export interface DeviceWorld {
   readonly random: SeededRandom;
   readonly profile: SeedProfile;
   readonly clients: readonly Gateway[];
+  readonly devices: readonly Device[];
   readonly history: HistoryRecorder;
   readonly isHarming: boolean;
   after(delayMs: number, task: () => void): void;
@@ -27,10 +30,8 @@ export interface DeviceWorld {
   trace(what: string): void;
 }
 
-interface UnfinishedWrite {
-  readonly write: PendingWrite;
-  readonly operation: WriteOperation;
-}
+/** The habits that are probabilities. */
+type Chance = Exclude<keyof Habits, 'removes'>;
 
 const TIMEOUT_MS = 2_000;
 const IMPATIENT_TIMEOUT_MS: readonly [number, number] = [2, 150];
@@ -39,16 +40,23 @@ const HANGS_UP_SHARE = 0.02;
 const HANGS_UP_AFTER_MS: readonly [number, number] = [0, 6];
 const SHORT_PAUSE_MS: readonly [number, number] = [0, 8];
 const PAUSE_MS: readonly [number, number] = [100, 2_000];
+/** Long enough for a PREPARE, and too short for a circuit to count the lost COMMIT as a failure. */
+const LOST_COMMIT_TIMEOUT_MS = 50;
+const LATE_COMMIT_SHARE = 0.7;
+const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
+/** How many old tokens and old writes a device may return to. */
+const REMEMBERED = 8;
 
 export class Device {
-  /** The session token of each list, if this device keeps tokens. */
-  readonly #tokens = new Map<string, Uint8Array>();
+  #tokens = new DeviceTokens();
+  /** Whether this device keeps session tokens. */
   readonly #hasToken: boolean;
-  /** Rises when the device drops a token that no replica covers: a new session begins. */
+  /** Rises when the device drops a token that no replica covers, or changes to other tokens: a new session begins. */
   #sessionNumber = 0;
   #lastValue = 0;
-  /** Writes of unknown outcome, by list and film. The session may retry or override them. */
-  readonly #unfinished = new Map<string, UnfinishedWrite>();
+  #lastTarget: { readonly list: ListProfile; readonly film: string } | null = null;
+  readonly #oldTokens: DeviceTokens[] = [];
+  readonly #oldWrites: UnfinishedWrite[] = [];
 
   constructor(
     private world: DeviceWorld,
@@ -72,8 +80,8 @@ export class Device {
 
   /** Repeats a write of unknown outcome, however late. Returns false if there is none. */
   repeatOne(): boolean {
-    const [unfinished] = this.#unfinished.values();
-    if (unfinished !== undefined) this.#retry(this.world.profile.lists.find(({ user }) => user === unfinished.operation.user)!, unfinished);
+    const [unfinished] = this.#tokens.unfinished.values();
+    if (unfinished !== undefined) this.#retry(unfinished);
     return unfinished !== undefined;
   }
 
@@ -86,17 +94,42 @@ export class Device {
 
   #act(): void {
     const { random, profile } = this.world;
-    const list = random.pick(profile.lists);
-    const film = random.pick(profile.films);
+    const { removes } = profile.habits;
+    const remove = [...this.#tokens.unfinished.values()].find(({ operation }) => operation.kind === 'remove');
+    if (remove !== undefined && removes === 'until acknowledged') return this.#retry(remove);
+    this.#maybeChangeTokens();
+    if (this.#oldWrites.length > 0 && this.#happens('repeatsOldWrite')) return this.#retry(random.pick(this.#oldWrites));
+    if (this.#lastTarget === null || !this.#happens('staysWithFilm')) {
+      this.#lastTarget = { list: random.pick(profile.lists), film: random.pick(profile.films) };
+    }
+    const { list, film } = this.#lastTarget;
     const chance = random.fraction();
     if (chance < 0.4) return this.#read(list);
-    const unfinished = this.#unfinished.get(`${list.user}/${film}`);
-    if (unfinished !== undefined && random.fraction() < 0.6) return this.#retry(list, unfinished);
+    const unfinished = this.#tokens.unfinished.get(keyOf(list.user, film));
+    if (unfinished !== undefined && this.#happens('retries')) return this.#retry(unfinished);
     if (profile.addsMany && random.fraction() < 0.4) return this.#addAll(list);
     if (profile.isSet) return this.#setOrRemove(list, film);
     if (chance < 0.68) return this.#write(list, film, { kind: 'add', value: Buffer.from(this.name), ...(random.fraction() < 0.3 && { placement: this.#placement() }) });
-    if (chance < 0.92) return this.#write(list, film, { kind: 'remove' });
+    if (chance < (profile.habits === ORDINARY ? 0.92 : 0.82) && removes !== 'never') return this.#write(list, film, { kind: 'remove' });
     return this.#write(list, film, { kind: 'move', placement: this.#placement() });
+  }
+
+  /** Draws no number for a habit that the seed lacks, so that adding a habit does not change other seeds. */
+  #happens(habit: Chance): boolean {
+    const { random, profile } = this.world;
+    const happens = profile.habits[habit] > 0 && random.fraction() < profile.habits[habit];
+    if (happens) this.world.count(`habit: ${habit}`);
+    return happens;
+  }
+
+  #maybeChangeTokens(): void {
+    const { random, devices } = this.world;
+    remember(this.#oldTokens, this.#tokens.copy());
+    if (this.#happens('usesStaleTokens')) this.#tokens = random.pick(this.#oldTokens).copy();
+    else if (this.#happens('sharesTokens')) this.#tokens = random.pick(devices).#tokens.copy();
+    else return;
+    if (!this.#hasToken) this.#tokens.sessions.clear();
+    this.#sessionNumber++;
   }
 
   /** Only the first film is ever removed. The others are only set, so they are checked as registers, which is stricter. */
@@ -140,13 +173,13 @@ export class Device {
   }
 
   #write(list: ListProfile, film: string, operation: StoreOperation): void {
-    const earlier = this.#unfinished.get(`${list.user}/${film}`);
+    const earlier = this.#tokens.unfinished.get(keyOf(list.user, film));
     // The store treats the same request with its pending delta as a retry, not as a new operation.
-    if (earlier !== undefined && sameOperation(earlier.write.operation, operation)) return this.#retry(list, earlier);
+    if (earlier !== undefined && sameOperation(earlier.write.operation, operation)) return this.#retry(earlier);
     const level = this.world.random.pick(list.writes);
     const recorded = this.world.history.beginWrite({ kind: operation.kind, session: this.#session, user: list.user, film, level, ...(this.world.profile.isSet && operation.kind === 'add' && { value: textOf(operation.value) }) });
     if (earlier !== undefined) this.world.count('uncertain write overridden');
-    this.#send(list, recorded, operation, earlier?.write);
+    this.#send(recorded, operation, this.#hasToken && this.#happens('omitsRetryToken') ? undefined : earlier?.write);
   }
 
   /** Adds all films in one request, without a session token. The history has one operation for each. */
@@ -171,20 +204,26 @@ export class Device {
   }
 
   /** Retries a write, perhaps through another gateway. The history still has one operation. */
-  #retry(list: ListProfile, { write, operation }: UnfinishedWrite): void {
+  #retry({ write, operation }: UnfinishedWrite): void {
     this.world.count('uncertain write retried');
-    this.#send(list, resumed(operation, this.world.history), write.operation, write);
+    const isLast = this.#tokens.unfinished.get(keyOf(operation.user, operation.film))?.operation === operation;
+    this.#send(resumed(operation, this.world.history), write.operation, write, isLast);
   }
 
-  #send(list: ListProfile, recorded: WriteOperation, operation: StoreOperation, pending: PendingWrite | undefined): void {
-    const { random, clients } = this.world;
+  /** @param isLast false for an old write, whose result must not replace the retry token of a later one */
+  #send(recorded: WriteOperation, operation: StoreOperation, pending: PendingWrite | undefined, isLast = true): void {
+    const { random, clients, profile } = this.world;
+    const list = profile.lists.find(({ user }) => user === recorded.user)!;
     const gateway = random.pick(clients);
     this.lastWriter.set(recorded.user, gateway);
-    const key = `${recorded.user}/${recorded.film}`;
+    const key = keyOf(recorded.user, recorded.film);
     const { level } = recorded;
-    const call = gateway.store.write({ ...favorites(recorded.user), item: recorded.film, operation, level, ...(pending && { pending }), ...this.#token(list.user) }, this.#context()).subscribe({
+    const request = { ...favorites(recorded.user), item: recorded.film, operation, level };
+    const losesCommit = this.#happens('delaysCommit');
+    const context = losesCommit ? { ...this.world.context(LOST_COMMIT_TIMEOUT_MS), traceId: LOSES_COMMITS } : this.#context();
+    const call = gateway.store.write({ ...request, ...(pending && { pending }), ...this.#token(list.user) }, context).subscribe({
       next: ({ achieved, seen }) => {
-        this.#unfinished.delete(key);
+        if (isLast) this.#tokens.unfinished.delete(key);
         if (achieved.sloppy) this.world.count('write acknowledged by stand-ins');
         this.#finish(recorded, level, 'acknowledged', this.#updateToken(list.user, seen, achieved.tokenAhead));
         if (random.fraction() < 0.4 && this.world.isHarming) this.#readBack(list);
@@ -192,13 +231,30 @@ export class Device {
       },
       error: (error: WriteFailure & TriptychError) => {
         this.world.count(`write failed: ${error.code}`);
-        if (error.pending !== undefined) this.#unfinished.set(key, { write: error.pending, operation: recorded });
+        if (error.pending !== undefined && isLast) {
+          const unfinished = { write: error.pending, operation: recorded };
+          this.#tokens.unfinished.set(key, unfinished);
+          remember(this.#oldWrites, unfinished);
+          if (losesCommit && random.fraction() < LATE_COMMIT_SHARE) this.#commitLate(gateway, request, error.pending);
+        }
         if (error.seen !== undefined) this.#updateToken(list.user, error.seen, false);
         this.#finish(recorded, level, error.applied === 'unknown' || error.pending !== undefined ? 'unknown' : 'refused');
         this.scheduleNext();
       },
     });
-    this.#maybeHangUp(call);
+    if (operation.kind !== 'remove' || profile.habits.removes === 'freely') this.#maybeHangUp(call);
+  }
+
+  /** Delivers a delayed COMMIT. The device never learns of it. */
+  #commitLate({ store }: Gateway, request: WriteRequest, { table, row, item, operation, delta, result }: PendingWrite): void {
+    const { world } = this;
+    // Without a basis, the store client sends the COMMIT at once and never prepares the write again.
+    const pending = { table, row, item, operation, delta, result };
+    world.after(between(world.random, LATE_COMMIT_MS), () => {
+      if (!world.isHarming) return;
+      world.count('commit arrived late');
+      store.write({ ...request, pending }, world.context(TIMEOUT_MS)).subscribe({ error: () => undefined });
+    });
   }
 
   #context(): CallContext {
@@ -226,14 +282,14 @@ export class Device {
   }
 
   #token(user: string): { seen?: Uint8Array } {
-    const seen = this.#tokens.get(user);
+    const seen = this.#tokens.sessions.get(user);
     return seen === undefined ? {} : { seen };
   }
 
   /** Keeps the token of a reply. Returns whether the reply covers all that the session had seen. */
   #updateToken(user: string, seen: Uint8Array, tokenAhead: boolean): boolean {
     if (!this.#hasToken) return false;
-    this.#tokens.set(user, seen);
+    this.#tokens.sessions.set(user, seen);
     if (!tokenAhead) return true;
     this.world.count('session token ahead of all replicas');
     this.#sessionNumber++;
@@ -241,11 +297,16 @@ export class Device {
   }
 
   #finish(operation: Operation, level: Level, outcome: Operation['outcome'], keptToken = false): void {
-    this.world.history.ended(operation, outcome, keptToken);
+    // A write may be repeated after its acknowledgement, and by another session than the one that began it.
+    if (operation.outcome === 'unknown') this.world.history.ended(operation, outcome, keptToken && operation.session === this.#session);
     this.world.count(`${operation.kind} at ${level}: ${operation.outcome}`);
     this.world.trace(`${operation.id} ${outcome} ${operation.endMs} ${operation.kind === 'read' ? [...operation.films, ...Object.values(operation.values ?? {})].join() : ''}`);
     if (operation.kind === 'read') this.scheduleNext();
   }
+}
+
+function remember<T>(recent: T[], next: T): void {
+  if (recent.push(next) > REMEMBERED) recent.shift();
 }
 
 const textOf = (value: Uint8Array): string => Buffer.from(value).toString();

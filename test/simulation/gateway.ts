@@ -1,6 +1,6 @@
 /** A gateway of a simulated cluster: the production store client of one zone, over the simulated network. */
 import { NEVER } from 'rxjs';
-import { zoneId } from '@app/contracts';
+import { PATTERNS, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { defaultListStorePolicy, ReplicatedListStore } from '@app/store-client';
 import type { TestCluster } from '@app/store/testing';
@@ -12,6 +12,9 @@ export interface Gateway {
   readonly store: ReplicatedListStore;
 }
 
+/** The trace id of a write whose COMMITs never reach the store. */
+export const LOSES_COMMITS = 'loses-commits';
+
 /** The caller must stop its store: until then it keeps polling the ring. */
 export function gatewayIn(zone: string, { clock, network, nodes }: TestCluster, random: SeededRandom): Gateway {
   const name = `gateway-${zone}`;
@@ -21,7 +24,8 @@ export function gatewayIn(zone: string, { clock, network, nodes }: TestCluster, 
     nodeName: name,
     zone: zoneId(`zone-${zone}`),
     transport: {
-      call: (to, pattern, payload, context) => network.call(name, to.host, pattern, payload, context),
+      call: (to, pattern, payload, context) =>
+        pattern === PATTERNS.commit && context.traceId === LOSES_COMMITS ? NEVER : network.call(name, to.host, pattern, payload, context),
       isDown: (to) => !network.isUp(to.host),
     },
     circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) => ownCircuit(circuit, policy, clock)),

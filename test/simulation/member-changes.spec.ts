@@ -9,6 +9,7 @@ import { favorites, INLINE_ROW_BYTES, testCluster } from '@app/store/testing';
 import { SeededRandom } from '@app/time';
 import { Device, type DeviceWorld } from './device.js';
 import { gatewayIn, type Gateway } from './gateway.js';
+import { ORDINARY } from './habits.js';
 import type { SeedProfile } from './seed-profile.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -34,6 +35,7 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
   const profile: SeedProfile = {
     nodesPerZone: 1,
     deviceCount: 4,
+    habits: ORDINARY,
     lists,
     films: FILMS,
     idleLists: 0,
@@ -56,6 +58,7 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
     random,
     profile,
     clients,
+    devices: [],
     history,
     isHarming: true,
     after: (delayMs, task) => void clock.after(delayMs, task),

@@ -6,6 +6,7 @@
 import type { Level } from '@app/history';
 import { INLINE_ROW_BYTES, type TestClusterOptions } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
+import { erraticHabits, ORDINARY, type Habits } from './habits.js';
 
 /** The levels at which a list is used. One that is named twice is drawn twice as often. */
 export interface ListProfile {
@@ -17,6 +18,7 @@ export interface ListProfile {
 export interface SeedProfile {
   readonly nodesPerZone: number;
   readonly deviceCount: number;
+  readonly habits: Habits;
   readonly lists: readonly ListProfile[];
   readonly films: readonly string[];
   /** How many more lists are written once at the start and never used again. */
@@ -93,6 +95,7 @@ const IDLE_LISTS = 30;
 const CHANGES_BESIDE_ROT_SHARE = 0.5;
 const MIXED_RELEASES_SHARE = 0.12;
 const BACKUPS_SHARE = 0.06;
+const ERRATIC_SHARE = 0.4;
 
 /** @param addedRandom draws the fields that were added later. Drawing them from `random` would change what every older seed does. */
 export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit<SeedProfile, 'addsMany'> {
@@ -122,7 +125,8 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
   const olderRelease = isMixed ? addedRandom.pick(['without these lists', 'without another table'] as const) : 'none';
   // Idle lists are written at the very start, when only the older release is there.
   const hasBackups = addedRandom.fraction() < BACKUPS_SHARE;
-  return { ...profile, olderRelease, hasBackups, ...(olderRelease === 'without these lists' && { idleLists: 0 }) };
+  const habits = addedRandom.fraction() < ERRATIC_SHARE ? erraticHabits(addedRandom) : ORDINARY;
+  return { ...profile, habits, olderRelease, hasBackups, ...(olderRelease === 'without these lists' && { idleLists: 0 }) };
 }
 
 /** Of a cluster that is restored from a backup: it may have other nodes, and all of them run today's release. */

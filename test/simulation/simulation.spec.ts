@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { expectCleanSeeds } from './clean-seeds.js';
+import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
 import { simulate } from './simulation.js';
 
@@ -11,7 +12,7 @@ describe('simulated clusters', () => {
   });
 
   it.each(PAST_SEEDS)('pass with seed $seed, which once failed: $found', { timeout: 120_000 }, ({ seed }) => {
-    expect(simulate(seed).violations).toEqual([]);
+    expect(simulate(seed, { habits: ORDINARY }).violations).toEqual([]);
   });
 
   it('keep their promises over 120 seeds, with every fault met', { timeout: 600_000 }, () => expectCleanSeeds(1, 120));

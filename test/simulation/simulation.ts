@@ -36,7 +36,7 @@ const ZONES = ['a', 'b', 'c'];
 const MAX_HARM_MS = 10 * 60_000;
 const LATE_ROUNDS = 5;
 
-export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'hasBackups'>>;
+export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'hasBackups' | 'habits'>>;
 
 /** @param options see SeedProfile; the seed decides everything else */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
@@ -70,6 +70,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   readonly coverage: Record<string, number> = {};
   readonly violations: Violation[] = [];
   readonly limits = new FaultLimits(this);
+  devices: readonly Device[] = [];
   isHarming = true;
   #hash = 0x811c9dc5;
   #faultCount = 0;
@@ -78,7 +79,6 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   readonly #checks = new FinalChecks(this);
   readonly #releases: ReleaseChanges;
   readonly #backups: Backups;
-  #devices: readonly Device[] = [];
 
   /** @param restored null for a new cluster */
   constructor(
@@ -224,16 +224,16 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   #begin(): void {
     for (const user of this.idleUsers) this.cluster.add(user, IDLE_FILM);
     const lastWriter = new Map<string, Gateway>();
-    this.#devices = Array.from({ length: this.profile.deviceCount }, (_, number) => new Device(this, `device-${number}`, lastWriter));
-    for (const device of this.#devices) device.scheduleNext();
+    this.devices = Array.from({ length: this.profile.deviceCount }, (_, number) => new Device(this, `device-${number}`, lastWriter));
+    for (const device of this.devices) device.scheduleNext();
   }
 
   /** The lists must be as they were at the moment. Then the devices of the former cluster go on in this one. */
   #goOn({ former }: Restored): void {
     this.history.operations.push(...this.#checks.readBack('restored'));
-    this.#devices = former.#devices;
+    this.devices = former.devices;
     const lastWriter = new Map<string, Gateway>();
-    for (const device of this.#devices) device.moveTo(this, lastWriter);
+    for (const device of this.devices) device.moveTo(this, lastWriter);
   }
 
   /** Ends all faults. Then replicas must become equal by themselves, every list must be usable, and nothing may leak. */
@@ -250,6 +250,6 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   /** If a dot was minted again since the restore, the write that had it first has no effect now. */
   #repeatUnfinished(): void {
-    for (let round = 0; round < LATE_ROUNDS && this.#devices.filter((device) => device.repeatOne()).length > 0; round++) this.cluster.clock.advance(REQUEST_TIMEOUT_MS);
+    for (let round = 0; round < LATE_ROUNDS && this.devices.filter((device) => device.repeatOne()).length > 0; round++) this.cluster.clock.advance(REQUEST_TIMEOUT_MS);
   }
 }

@@ -83,7 +83,7 @@ export type Operation =
 export interface PrepareRequest extends RowRequest {
   readonly item: string;
   readonly operation: Operation;
-  /** A delta that this session sent for the same item, with unknown outcome. The new operation supersedes it. */
+  /** A delta that this session sent for the same item, with unknown outcome. An add or a remove supersedes it. */
   readonly pending?: Uint8Array;
   /**
    * The date of an item that an add creates, ms since 1970: for copies of what was written elsewhere. Default, and

@@ -38,7 +38,8 @@ export interface WriteRequest extends ListStoreRequest {
   readonly operation: Operation;
   /**
    * An earlier write of the same session to the same item, of unknown outcome. If it was the same operation, this request continues
-   * it: together they have one effect. Another operation overrides it, even if the earlier one arrives later.
+   * it: together they have one effect. A different add or remove overrides it, even if the earlier one arrives later. A move overrides
+   * only its position.
    */
   readonly pending?: PendingWrite;
   /**

@@ -29,7 +29,10 @@ export const causalSessionMemory: SessionMemory = {
 /** How `encodeSeen` begins. After a move from another engine, a token can still have what that one gave. */
 const isOwn = ({ seen: [first] }: SeenRows['rows'][number]): boolean => first === 1;
 
-/** What another engine gave first, then the oldest: rows that a quorum holds, then contexts, then other rows, and pending writes at last. */
+/**
+ * What another engine gave first, then the oldest: rows that a quorum holds, then contexts, then other rows, and pending writes at last.
+ * The pending writes of an item go together, because a write must not be overridden without the ones that it supersedes (F14).
+ */
 function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   const own = rows.filter(isOwn);
   if (own.length < rows.length) return { rows: own, forgotten };
@@ -45,7 +48,7 @@ function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   const { known } = shortened;
   const less: SeenRow =
     withContext === undefined
-      ? { ...known, pending: known.pending.slice(1) }
+      ? { ...known, pending: known.pending.filter(({ item }) => item !== known.pending[0]!.item) }
       : { ...known, context: CausalContext.EMPTY, isOnQuorum: true, forgotten: lostWith(known) };
   return { rows: rows.map((row) => (row.id === shortened.id ? { id: row.id, seen: encodeSeen(less) } : row)), forgotten };
 }

@@ -55,6 +55,17 @@ describe('what a session has seen of a row', () => {
     expect(seenAfterRead(prepared, row([dot(2)]), true, 5).pending).toHaveLength(1);
   });
 
+  it('[F14] keeps what a pending add supersedes until a quorum has it, or the add itself is seen', () => {
+    const add: Delta = { ...delta('x', dot(2), [dot(1)]), version: { facet: 'cell', position: 'a', value: new Uint8Array() } };
+    const dotsOf = ({ pending }: SeenRow) => pending.map((each) => each.dot);
+    const prepared = seenAfterPrepare(NOTHING_SEEN, add);
+    expect(dotsOf(prepared)).toEqual([dot(1), dot(2)]);
+    expect(dotsOf(seenAfterRead(prepared, row([dot(1)]), false, 5))).toEqual([dot(1), dot(2)]);
+    expect(dotsOf(seenAfterRead(prepared, row([dot(1)]), true, 5))).toEqual([dot(2)]);
+    expect(dotsOf(seenAfterRead(prepared, row([dot(2)], [dot(1)]), false, 5))).toEqual([]);
+    expect(dotsOf(seenAfterPrepare(seenAfterRead(NOTHING_SEEN, row([dot(1)]), true, 5), add))).toEqual([dot(2)]);
+  });
+
   it('combined from two replies has what either has shown, and pending what neither has settled', () => {
     const before = seenAfterPrepare(seenAfterPrepare(NOTHING_SEEN, delta('x', dot(1))), delta('y', dot(2)));
     const [newer, older] = [seenAfterRead(before, row([dot(1), dot(3)]), true, 7), seenAfterRead(before, row([dot(4)]), false, 5)];

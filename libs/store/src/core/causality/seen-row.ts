@@ -19,7 +19,10 @@ export interface SeenRow {
   readonly isOnQuorum: boolean;
   /** The highest hybrid logical clock reading that the session was given; 0 if none. */
   readonly hlc: number;
-  /** The session's writes of unknown outcome, oldest first. */
+  /**
+   * The session's writes of unknown outcome, oldest first. An add is preceded by the dots that it supersedes, unless a quorum has them:
+   * whoever overrides the add must name those too (superseded-dots.ts).
+   */
   readonly pending: readonly PendingDot[];
   /**
    * Whether `context` is incomplete because the session's token had no room for all of it. 'on-quorum': a quorum has what is missing,
@@ -37,7 +40,9 @@ export const NOTHING_SEEN: SeenRow = { context: CausalContext.EMPTY, isOnQuorum:
 
 /** The row covers what the session had seen, unless no replica does any more. */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
-  const pending = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
+  const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
+  // A dot that only one replica has seen stays listed as long as a write that may supersede it does.
+  const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
   return { context: row.context, isOnQuorum: isOnQuorum || (seen.isOnQuorum && row.context.equals(seen.context)), hlc, pending, forgotten: 'nothing' };
 }
 
@@ -47,9 +52,11 @@ export function seenAfterWrite(seen: SeenRow, { item, dot, supersedes }: Delta, 
   return { context: seen.context.with(dot), isOnQuorum: seen.isOnQuorum && isOnQuorum, hlc, pending, forgotten: seen.forgotten };
 }
 
-export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc }: Delta): SeenRow {
-  const pending = seen.pending.filter((other) => !sameDot(other.dot, dot));
-  pending.push({ item, dot });
+export function seenAfterPrepare(seen: SeenRow, { item, dot, hlc, supersedes, version }: Delta): SeenRow {
+  const replaced = version?.facet === 'cell' ? supersedes.filter((other) => !(seen.isOnQuorum && seen.context.has(other))) : [];
+  const dots = [...replaced, dot];
+  const pending = seen.pending.filter((other) => !dots.some((named) => sameDot(named, other.dot)));
+  for (const named of dots) pending.push({ item, dot: named });
   return { context: seen.context, isOnQuorum: seen.isOnQuorum, hlc: Math.max(seen.hlc, hlc), pending, forgotten: seen.forgotten };
 }
 

@@ -40,6 +40,7 @@ import { encodeSeen, seenAfterPrepare, seenAfterRead, seenAfterWrite, type SeenR
 import { replicasRequired, votesToRead } from '../../core/quorum/consistency-level.js';
 import { encodeDelta, isCell, type Delta, type LiveDelta } from '../../core/row/delta.js';
 import { namesOf } from '../../core/row/row-names.js';
+import { NOTHING_PENDING } from '../../core/row/superseded-dots.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { ClusterView, RowPlacement } from '../membership/cluster-view.js';
 import type { FailureDetector } from '../membership/failure-detector.js';
@@ -49,7 +50,7 @@ import { DeltaPreparation, readsItemFirst, type FoundItem } from './delta-prepar
 import type { HintedHandoff } from './hinted-handoff.js';
 import { QuorumRead, type QuorumAnswer, type QuorumReadPorts } from './quorum-read.js';
 import { QuorumWrite, type QuorumWritePorts } from './quorum-write.js';
-import { check, checkItem, checkItems, checkNewItem, checkNewItems, decodeRequestDelta, filterOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
+import { check, checkItem, checkItems, checkNewItem, checkNewItems, decodeRequestDelta, filterOf, pendingOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
 import { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { notSynced, rowId, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
@@ -127,8 +128,7 @@ export class Coordinator {
     this.#checkCanMint(request);
     const { operation } = request;
     if (operation.kind === 'add') checkNewItem({ value: operation.value, writtenAtMs: request.writtenAtMs });
-    const pending = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
-    if (request.pending !== undefined) pending.push(decodeRequestDelta(request.pending, request.item).dot);
+    const pending = pendingOf(request, seen);
     const answer = (found: FoundItem | null, { achieved, seen: before }: ReplyBasis, latest?: readonly LiveDelta[]): void => {
       const { delta, item } = this.#preparation.prepare(request, terms, pending, found, latest);
       const after = delta === null ? before : seenAfterPrepare(before, delta);
@@ -142,12 +142,12 @@ export class Coordinator {
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
       return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen }, latest);
     }
-    const readValue = (): FoundItem => {
+    const readValue = (): Omit<FoundItem, 'row'> => {
       const { rows } = this.ports;
       return { item: rows.item(request, request.item), dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [] };
     };
     // SESSION lets a read rest on one replica, but never a write.
-    this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) => answer(read.value, this.#basisOf(terms, read)));
+    this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) => answer({ ...read.value, row: read.row }, this.#basisOf(terms, read)));
   }
 
   /**
@@ -166,8 +166,8 @@ export class Coordinator {
       this.#preparation.requireRoom(request, terms.schema, request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])));
       const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
         // An item whose removal is on its way to disk here is added anew, even if the other replicas still show it.
-        const found = { item: isNew[at] ? null : answer.value[at]!, dots: [] };
-        return this.#preparation.prepare({ ...request, item, writtenAtMs, operation: { kind: 'add', value } }, terms, [], found);
+        const found = { item: isNew[at] ? null : answer.value[at]!, dots: [], row: answer.row };
+        return this.#preparation.prepare({ ...request, item, writtenAtMs, operation: { kind: 'add', value } }, terms, NOTHING_PENDING, found);
       });
       call.answer({ achieved: this.#basisOf(terms, answer).achieved, deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])) });
     });

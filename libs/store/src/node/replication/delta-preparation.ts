@@ -4,12 +4,19 @@
  */
 import { TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { sameDot, type Dot } from '../../core/causality/dot.js';
+import type { Dot } from '../../core/causality/dot.js';
 import { physicalMs, readingAt, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
-import { asItem, showItem, type ShownItem } from '../../core/row/causal-map.js';
-import { isCell, type Delta, type LiveDelta, type Version } from '../../core/row/delta.js';
+import { asItem, NOTHING_KNOWN, showItem, type RowKnowledge, type ShownItem } from '../../core/row/causal-map.js';
+import type { Delta, LiveDelta, Version } from '../../core/row/delta.js';
 import { firstPosition, lastPosition, positionBetween } from '../../core/row/position.js';
 import { namesOf } from '../../core/row/row-names.js';
+import {
+  basesOfPlace,
+  supersededByCell,
+  supersededByPlace,
+  supersededByRemove,
+  type PendingWrites,
+} from '../../core/row/superseded-dots.js';
 import type { TableSchema } from '../../core/row/table-schema.js';
 import type { DotMinter } from '../rows/dot-minter.js';
 import { PromisedAdds } from '../rows/promised-adds.js';
@@ -20,6 +27,8 @@ import type { Terms } from './request-terms.js';
 export interface FoundItem {
   readonly item: Item | null;
   readonly dots: readonly Dot[];
+  /** The state of the row in which the item was found. */
+  readonly row: RowKnowledge;
 }
 
 export interface PreparedWrite {
@@ -49,54 +58,48 @@ export class DeltaPreparation {
   }
 
   /**
-   * @param pending dots of the session's earlier writes whose outcome is unknown: this write supersedes them either way
    * @param atQuorum the item as a quorum holds it; null when none was asked. An add relies on this alone, because what only this replica
-   * holds may still be lost. A remove names the dots that the quorum showed as well as those held here, because this replica may have
-   * removed some of them but not yet durably (F4).
+   * holds may still be lost.
    * @param latest the item's latest versions here, if the caller has just read them
    */
-  prepare(request: PrepareRequest, terms: Terms, pending: readonly Dot[], atQuorum: FoundItem | null, latest?: readonly LiveDelta[]): PreparedWrite {
+  prepare(request: PrepareRequest, terms: Terms, pending: PendingWrites, atQuorum: FoundItem | null, latest?: readonly LiveDelta[]): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
     // An add leaves an existing item as it is, except in tables whose adds set a value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     const removed = atQuorum?.dots ?? [];
+    const isPending = pending.dots.length > 0;
     const key = namesOf(request);
     const versions = latest ?? rows.latestVersions(key, item);
     const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
-    if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && pending.length === 0) return { delta: null, item: null };
+    if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && !isPending) return { delta: null, item: null };
     if (operation.kind === 'move' && shown === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
     if (operation.kind === 'add') {
-      if (found !== null && operation.placement === undefined && pending.length === 0) return { delta: null, item: found };
+      if (found !== null && operation.placement === undefined && !isPending) return { delta: null, item: found };
       if (shown === null) this.requireRoom(key, schema, [item]);
     }
     const dot = minter.mint(key, header.context);
     if (operation.kind === 'add' && shown === null) this.#promised.add(key, item, dot, schema.maxItemsPerRow - header.itemCount);
     const reading = hlc.next(clock.wallMs());
     let version: Version | null = null;
-    let superseded = versions;
-    let bases: readonly Dot[] = [];
-    if (operation.kind !== 'remove') {
+    const known = { held: versions, pending, read: atQuorum?.row ?? NOTHING_KNOWN };
+    let dots: readonly Dot[];
+    if (operation.kind === 'remove') dots = supersededByRemove(known, removed);
+    else {
       const position = this.#place(request, operation.placement, shown, reading, dot);
       // An item that a quorum holds keeps its value and date: a move only adds a place, which counts as long as the cell it is based on
       // does. After a pending removal, which may still delete the cell, an add writes the cell anew; a move never does (F13).
-      if (shown !== null && (operation.kind === 'move' || (found !== null && pending.length === 0))) {
-        bases = versions.filter(isCell).map((cell) => cell.dot);
-        version = { facet: 'place', position, bases };
-        superseded = versions.filter((held) => !isCell(held));
-      } else version = { facet: 'cell', position, value: operation.kind === 'add' ? operation.value : shown!.cell.version.value };
+      if (shown !== null && (operation.kind === 'move' || (found !== null && !isPending))) {
+        version = { facet: 'place', position, bases: basesOfPlace(known) };
+        dots = supersededByPlace(known);
+      } else {
+        version = { facet: 'cell', position, value: operation.kind === 'add' ? operation.value : shown!.cell.version.value };
+        dots = supersededByCell(known);
+      }
     }
-    const dots = superseded.map((held) => held.dot);
-    // Versions superseded by one that is still on its way to disk here may never become known to a quorum, so this delta names them too
-    // (F7).
-    const unseen = superseded.flatMap((held) => held.supersedes).filter((also) => {
-      const { context, voided } = rows.header(request);
-      return !context.has(also) && !voided.has(also);
-    });
-    for (const also of [...removed, ...pending, ...unseen]) if (![...dots, ...bases].some((named) => sameDot(named, also))) dots.push(also);
     // A write that follows another in real time also gets a later date, whatever the clocks say (F16, F20).
     const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
     // A copy may come from a machine whose clock is ahead.

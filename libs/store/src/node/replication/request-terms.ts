@@ -2,7 +2,7 @@
  * Checks a client's request before it has any effect. Errors: REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, LEVEL_NOT_ALLOWED,
  * STORE_VALUE_TOO_LARGE.
  */
-import { ITEMS_AT_ONCE_MAX, ID_PATTERN, TriptychError, type ConsistencyLevel, type ListRequest, type NewItem, type RowRequest } from '@app/contracts';
+import { ITEMS_AT_ONCE_MAX, ID_PATTERN, TriptychError, type ConsistencyLevel, type ListRequest, type NewItem, type PrepareRequest, type RowRequest } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { MAX_PHYSICAL_MS, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { decodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
@@ -10,6 +10,7 @@ import { parseLevel } from '../../core/quorum/consistency-level.js';
 import { matches } from '../../core/row/attributes.js';
 import { decodeDelta, type Delta } from '../../core/row/delta.js';
 import { isRowName } from '../../core/row/row-keys.js';
+import { NOTHING_PENDING, type PendingWrites } from '../../core/row/superseded-dots.js';
 import { VALUE_MAX_BYTES, type TableSchema } from '../../core/row/table-schema.js';
 import { rowNameInvalid, tableWaiting } from '../rows/row-records.js';
 
@@ -105,6 +106,14 @@ export function decodeRequestDelta(bytes: Uint8Array, item?: string): Delta {
   const delta = decoded('the delta', () => decodeDelta(bytes));
   check(item === undefined || delta.item === item, 'the pending delta belongs to another item');
   return delta;
+}
+
+/** The session's earlier writes to the request's item whose outcome is unknown. @throws REQUEST_INVALID */
+export function pendingOf(request: PrepareRequest, seen: SeenRow): PendingWrites {
+  if (request.pending === undefined && seen.pending.length === 0) return NOTHING_PENDING;
+  const dots = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);
+  const delta = request.pending === undefined ? null : decodeRequestDelta(request.pending, request.item);
+  return { dots: delta === null ? dots : [...dots, delta.dot], delta };
 }
 
 function decoded<T>(what: string, decode: () => T): T {
