@@ -12,9 +12,15 @@ describe('the handshake', () => {
     expect(decodeGreeting(encodeGreeting(more))).toEqual(more);
   });
 
+  it('rejects a peer with another restore point, but not one without any', () => {
+    const [early, late] = ['10:00', '11:00'].map((restorePoint) => decodeGreeting(encodeGreeting({ ...ours, restorePoint })));
+    expect(refusalOf(early!, late!)?.details).toEqual({ reason: 'restore-point', ours: '10:00', theirs: '11:00' });
+    expect([refusalOf(early!, early!), refusalOf(early!, ours), refusalOf(ours, late!)]).toEqual([undefined, undefined, undefined]);
+  });
+
   it('always fits into the frame that a stranger may send: a long release is cut, and too many tables are left out', () => {
     const name = 'n'.repeat(128);
-    const identity = { clusterId: name, name, role: 'gateway', schemaHash: 's'.repeat(32), release: '\u20ac'.repeat(5_000) };
+    const identity = { clusterId: name, name, role: 'gateway', restorePoint: `cluster ${name} at 2026-01-01T00:00:00.000Z`, schemaHash: 's'.repeat(32), release: '\u20ac'.repeat(5_000) };
     const tablesOf = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`table-${i}`, '0f1e2d3c']));
     const sizes = [10, 100, 130, 1_000].map((count) => {
       const greeting = greetingOf({ ...identity, tables: tablesOf(count) }, 4 * 1024 * 1024);

@@ -1,6 +1,7 @@
 /**
  * The first frame in each direction. The caller sends HELLO; the server answers WELCOME, or REFUSE with the reason. Two processes talk
- * only if they belong to the same cluster, share a protocol version, and agree about the tables that both have. Both sides check. The
+ * only if they belong to the same cluster, share a protocol version, and agree about their restore point and the tables that both
+ * have. Both sides check. The
  * connection then speaks the highest version that both know.
  *
  * Processes of release db38a0a send one hash over all tables instead of one for each. With them, that hash must be equal.
@@ -32,6 +33,8 @@ export interface WireIdentity {
    * must have the same hash. Not sent if it takes more than 3,000 bytes (some 100 tables); `schemaHash` decides then.
    */
   readonly tables?: Readonly<Record<string, string>>;
+  /** For a store node restored from a backup: which backup and time. Peers with another restore point are rejected; those with none are not. */
+  readonly restorePoint?: string | undefined;
 }
 
 export interface Greeting extends WireIdentity {
@@ -50,7 +53,7 @@ export interface Peer {
   readonly release?: string;
 }
 
-export type RefusalReason = 'cluster' | 'version' | 'schema' | 'name' | 'draining' | 'fault' | 'certificate' | 'tls';
+export type RefusalReason = 'cluster' | 'version' | 'schema' | 'name' | 'draining' | 'fault' | 'certificate' | 'tls' | 'restore-point';
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
@@ -59,17 +62,19 @@ const TABLES_MAX_BYTES = 3_000;
 const packr = new Packr({ useRecords: false });
 
 export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVersion = WIRE_VERSION): Greeting {
-  const { clusterId, name, role, schemaHash, release, tables } = identity;
+  const { clusterId, name, role, schemaHash, release, tables, restorePoint } = identity;
   return {
     ...{ clusterId, name, role, schemaHash, minVersion: OLDEST_WIRE_VERSION, maxVersion, maxFrameBytes },
     ...(release !== undefined && { release: release.slice(0, RELEASE_MAX_CHARACTERS) }),
     ...(tables !== undefined && Buffer.byteLength(JSON.stringify(tables)) <= TABLES_MAX_BYTES && { tables }),
+    ...(restorePoint !== undefined && { restorePoint }),
   };
 }
 
 export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): Buffer {
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables } = rest;
-  const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...(release !== undefined && { release }), ...(tables && { tables }) });
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint } = rest;
+  const optional = { ...(release !== undefined && { release }), ...(tables && { tables }), ...(restorePoint !== undefined && { restorePoint }) };
+  const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...optional });
   const versions = Buffer.from([minVersion >>> 8, minVersion, maxVersion >>> 8, maxVersion]);
   return Buffer.concat([MAGIC, versions, map]);
 }
@@ -84,11 +89,12 @@ export function decodeGreeting(body: Buffer): Greeting {
   } catch (error) {
     throw stranger(error);
   }
-  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables } = map ?? {};
-  const isComplete = [clusterId, name, role, schemaHash, release ?? ''].every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
+  const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint } = map ?? {};
+  const texts = [clusterId, name, role, schemaHash, release ?? '', restorePoint ?? ''];
+  const isComplete = texts.every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
   if (!isComplete) throw stranger();
   const versions = { minVersion: body.readUInt16BE(4), maxVersion: body.readUInt16BE(6) };
-  const optional = { ...(release != null && { release }), ...(tables != null && { tables }) };
+  const optional = { ...(release != null && { release }), ...(tables != null && { tables }), ...(restorePoint != null && { restorePoint }) };
   return { ...versions, clusterId, name, role, schemaHash, maxFrameBytes, ...optional } as Greeting;
 }
 
@@ -102,6 +108,9 @@ export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | und
   if (theirs.clusterId !== ours.clusterId) return refusal('cluster', ours.clusterId, theirs.clusterId);
   if (theirs.minVersion > ours.maxVersion || theirs.maxVersion < ours.minVersion) {
     return refusal('version', `${ours.minVersion}-${ours.maxVersion}`, `${theirs.minVersion}-${theirs.maxVersion}`);
+  }
+  if (ours.restorePoint !== undefined && theirs.restorePoint !== undefined && ours.restorePoint !== theirs.restorePoint) {
+    return refusal('restore-point', ours.restorePoint, theirs.restorePoint);
   }
   if (ours.tables !== undefined && theirs.tables !== undefined) return tableRefusal(ours.tables, theirs.tables);
   if (theirs.schemaHash !== ours.schemaHash) return refusal('schema', ours.schemaHash, theirs.schemaHash);
@@ -130,6 +139,7 @@ const REFUSALS: Record<RefusalReason, string> = {
   fault: 'The peer is cut off by an injected fault.',
   certificate: 'The peer claims another name than its certificate.',
   tls: 'Connections without TLS are refused.',
+  'restore-point': 'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
 };
 
 /** The refusal as the peer gets it: without our own values, which would tell a stranger what to send. */

@@ -31,6 +31,7 @@ export async function restoreStore({ backup, atMs, keyFile, store, say }: StoreR
     await bringKeys(opened, store.secretFile, say);
     await restoreDirectory({
       ...{ directory, member, members, clusterId, replicationFactor, tables: FILM_TABLES, chainsIn: opened.chainsIn },
+      restorePoint: `cluster ${opened.moment.clusterId} at ${new Date(opened.atMs).toISOString()}`,
       onDamaged: opened.leaveOut,
       onMerged: ({ folder }, { rows }) => {
         rowCount += rows;

@@ -13,7 +13,7 @@ import { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore
 /** A new volume may have it. */
 const VOLUME_FOLDER = 'lost+found';
 
-export interface RestoreDirectoryOptions extends Pick<RestoreOptions, 'clusterId' | 'replicationFactor' | 'tables' | 'onMerged' | 'onDamaged'> {
+export interface RestoreDirectoryOptions extends Pick<RestoreOptions, 'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'> {
   /** Empty, or with what an interrupted restore has left. Created if it does not exist. */
   readonly directory: string;
   readonly member: RingMember;

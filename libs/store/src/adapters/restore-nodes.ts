@@ -23,6 +23,7 @@ import type { ArchiveCipher } from './archive-cipher.js';
 import { ArchiveFolder } from './archive-folder.js';
 import { openLmdbEngine } from './lmdb-engine.js';
 import { LmdbTables } from './lmdb-table.js';
+import { writeRestorePoint } from './restore-point-file.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
 /** What a backup has of one node. */
@@ -54,6 +55,8 @@ export interface RestoreOptions extends MergeOptions {
   readonly clusterId: string;
   readonly replicationFactor: number;
   readonly tables: readonly TableSchema[];
+  /** Names the backup and the time. Nodes with different restore points reject each other. */
+  readonly restorePoint?: string;
   /** All members of the new cluster, if others are restored on their own machines. Default: those of `nodes`. */
   readonly members?: readonly RingMember[];
   /** Each with its new, empty data directory. */
@@ -61,7 +64,8 @@ export interface RestoreOptions extends MergeOptions {
 }
 
 /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete; the system's error. The directories are then useless */
-export async function restoreNodes({ clusterId, replicationFactor, tables, nodes, members = nodes.map(({ member }) => member), ...merge }: RestoreOptions): Promise<void> {
+export async function restoreNodes(options: RestoreOptions): Promise<void> {
+  const { clusterId, replicationFactor, tables, restorePoint, nodes, members = nodes.map(({ member }) => member), ...merge } = options;
   const ring = ringOf(members, replicationFactor);
   const engines: StorageEngine[] = [];
   const stores = new Map<string, RowStore>();
@@ -71,6 +75,7 @@ export async function restoreNodes({ clusterId, replicationFactor, tables, nodes
     for (const { member, directory } of nodes) {
       const { engine } = openLmdbEngine({ directory, clusterId, nodeId: member.node, clock: systemClock });
       engines.push(engine);
+      if (restorePoint !== undefined) writeRestorePoint(directory, restorePoint);
       stores.set(member.node, rowsToFill(engine, clusterId, tables));
     }
     await mergeChains(merge, replicasOf);

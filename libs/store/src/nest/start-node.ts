@@ -21,6 +21,7 @@ import { systemClock, systemRandom, type Clock } from '@app/time';
 import { tcpNetwork, WireServer, type CallAccount, type LinkFaults, type WireAddress, type WireNetwork, type WireReport } from '@app/wire';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
+import { readRestorePoint } from '../adapters/restore-point-file.js';
 import { ServedBackups } from '../adapters/served-backups.js';
 import { WirePeerTransport } from '../adapters/wire-peer-transport.js';
 import { initialMembership } from '../core/membership/membership.js';
@@ -91,6 +92,8 @@ export interface RunningNode {
   readonly node: StoreNode;
   readonly address: WireAddress;
   readonly clusterId: string;
+  /** The backup and the time from which the data directory was restored; null if it was not. */
+  readonly restorePoint: string | null;
   readonly engine: StorageEngine;
   readonly recovery: Recovery;
   readonly server: WireServer;
@@ -119,9 +122,10 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
   checkNames([clusterId, ...[self, ...members].flatMap(({ node, zone }) => [node, zone])], tables);
   checkMembers(members, replicationFactor, survive);
 
+  const restorePoint = readRestorePoint(directory);
   const settings = { cutsTail: tables.some(({ durability }) => durability === 'periodic') };
   const { engine, recovery } = options.opened ?? openLmdbEngine({ directory, clusterId, nodeId: self.node, clock, settings });
-  const identity = processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release });
+  const identity = { ...processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release }), restorePoint };
   const shared = { identity, network, clock, random: systemRandom, ...(faults && { faults }) };
   const host = options.host ?? own?.host ?? self.host;
   const port = options.port ?? own?.port ?? self.port;
@@ -183,6 +187,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
     node,
     address: { host, port: address.port },
     clusterId,
+    restorePoint: restorePoint ?? null,
     engine,
     recovery,
     server,
