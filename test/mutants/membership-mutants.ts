@@ -32,10 +32,18 @@ export const MEMBERSHIP_MUTANTS: readonly Mutant[] = [
   {
     name: 'older-release-admitted-where-it-cannot-serve',
     breaks: 'M29: a node that lacks a feature in use cannot join, or the change would never end',
-    file: 'libs/store/src/node/membership/member-changes.ts',
-    find: "const isBehind = reply?.kind === 'progress' && reply.epoch < epoch;",
-    replace: "const isBehind = reply?.kind === 'progress' && reply.epoch < 0;",
+    file: 'libs/store/src/node/membership/newcomer-check.ts',
+    find: 'if (learnt !== null) return settle(null);',
+    replace: 'if (learnt !== undefined) return settle(null);',
     foundBy: ACTIVATION_SPEC,
+  },
+  {
+    name: 'silent-node-admitted',
+    breaks: 'M30: a node that does not respond cannot join, or the cluster would lose its fault tolerance',
+    file: 'libs/store/src/node/membership/newcomer-check.ts',
+    find: 'if (reply !== null) return checkRelease(',
+    replace: 'if (reply !== undefined) return checkRelease(',
+    foundBy: 'libs/store/src/node/membership/member-changes.spec.ts',
   },
   {
     name: 'founding-hash-counts-what-a-release-knows',

@@ -6,7 +6,7 @@
 /** Statistics that are states or sizes rather than counts of work. */
 const NO_COUNT = /(Bytes|Ms|Lsn|lsn|Count|waiting.*|state|isReady|Share|depth|^damagedRows|pendingBatches|membership\.epoch|generation|toldPeers|witness\.batches)$/;
 /** Shares per peer, which are part of a total that is counted, and times. */
-const PER_PEER = new Set(['targets', 'agreedAgoMs', 'peers', 'members', 'slotsLeft']);
+const PER_PEER = new Set(['targets', 'agreedAgoMs', 'peers', 'members', 'slotsLeft', 'change', 'possibleLoss']);
 
 /** Adds the counts in `stats` to `into`. Nested ones get a path as their name: `hints: { replayed: 2 }` counts as "hints.replayed". */
 export function collectCounts(stats: object, into: Record<string, number>, prefix = ''): void {

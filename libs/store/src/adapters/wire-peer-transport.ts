@@ -1,7 +1,7 @@
 /** Calls to other replicas over the wire: one client per peer, connected as soon as the node starts. */
 import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
-import type { Clock, Random } from '@app/time';
+import type { Cancel, Clock, Random } from '@app/time';
 import { sumOfAccounts, WireClient, type CallAccount, type CallSink, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
@@ -18,6 +18,8 @@ export interface WirePeerTransportOptions {
 
 export class WirePeerTransport implements PeerTransport {
   readonly #clients = new Map<NodeId, { readonly client: WireClient; readonly address: string }>();
+  #members: readonly RingMember[] = [];
+  readonly #newcomers = new Set<RingMember>();
 
   constructor(private readonly options: WirePeerTransportOptions) {
     this.reach(options.members);
@@ -26,7 +28,8 @@ export class WirePeerTransport implements PeerTransport {
   /** Replaces the peers that can be called. Calls in flight to any other peer fail. */
   reach(members: readonly RingMember[]): void {
     const { self, members: _, ...shared } = this.options;
-    const wanted = new Map(members.filter(({ node }) => node !== self).map((member) => [member.node, member]));
+    this.#members = members;
+    const wanted = new Map([...this.#newcomers, ...members].filter(({ node }) => node !== self).map((member) => [member.node, member]));
     for (const [node, { client, address }] of this.#clients) {
       const member = wanted.get(node);
       if (member !== undefined && address === addressOf(member)) continue;
@@ -39,6 +42,14 @@ export class WirePeerTransport implements PeerTransport {
       client.connect();
       this.#clients.set(node, { client, address: addressOf(member) });
     }
+  }
+
+  connectTo(member: RingMember): Cancel {
+    this.#newcomers.add(member);
+    this.reach(this.#members);
+    return () => {
+      if (this.#newcomers.delete(member)) this.reach(this.#members);
+    };
   }
 
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply> {
@@ -61,6 +72,7 @@ export class WirePeerTransport implements PeerTransport {
   }
 
   close(): void {
+    this.#newcomers.clear();
     for (const { client } of this.#clients.values()) client.close();
   }
 }

@@ -148,7 +148,11 @@ export class NodeParts {
       send: this.#calls.sendUnfenced,
       isDown: (node) => this.detector.isDown(node),
       isDirectoryKnown: () => this.witness.isKnown,
-      waitingSlots: () => this.slotSync.waitingSlots,
+      connectTo: (member) => transport.connectTo?.(member) ?? (() => {}),
+      syncProgress: () => {
+        const { waitingSlots: slotsLeft, rowsPulled } = this.slotSync.stats();
+        return { slotsLeft, rowsPulled };
+      },
       beginSync: (slots, record, settled) => this.slotSync.markUnsynced(slots, 'joining', { beside: [record], settled }),
       onEpoch: (_from, to) => {
         options.onMembers?.(allMembers(to));

@@ -89,6 +89,11 @@ export class StoreNode {
     else settle(new TriptychError('REQUEST_INVALID', `row ${key.row} of ${key.table} is not damaged on this node`));
   }
 
+  /** Clears this node's report that acknowledged writes may have been lost (`stats().slotSync.possibleLoss`). */
+  dismissPossibleLoss(settled: (error?: Error) => void): void {
+    this.#parts.slotSync.possibleLoss.dismiss(settled);
+  }
+
   /** Slots of this node that wait for their sync. */
   get waitingSlots(): number {
     return this.#parts.slotSync.waitingSlots;

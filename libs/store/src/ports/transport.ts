@@ -1,6 +1,7 @@
 /** How replicas reach each other. Byte arrays inside messages are opaque to the transport. */
 import type { Observable } from 'rxjs';
-import type { CallContext, NodeId, RowKey } from '@app/contracts';
+import type { CallContext, NodeId, RingMember, RowKey } from '@app/contracts';
+import type { Cancel } from '@app/time';
 import type { EpochDigest } from '../core/membership/epoch-digest.js';
 import type { Ballot, EpochName, VoteAnswer } from '../core/membership/epoch-vote.js';
 import type { DirectoryClaim } from '../core/sync/directory-claim.js';
@@ -69,8 +70,11 @@ export type PeerReplyBody =
   | { readonly kind: 'tree'; readonly answer: Uint8Array | null }
   /** Encoded by leaf-rows.ts, sorted by token. `more` if the page was full. */
   | { readonly kind: 'leaves'; readonly rows: Uint8Array; readonly more: boolean }
-  /** Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. */
-  | { readonly kind: 'slots'; readonly vote: boolean; readonly rows: Uint8Array; readonly more: boolean }
+  /**
+   * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. Then `isKept` is true if the cause is not a
+   * lost, old or damaged disk. Older releases omit it.
+   */
+  | { readonly kind: 'slots'; readonly vote: boolean; readonly isKept?: boolean; readonly rows: Uint8Array; readonly more: boolean }
   /** What was known of the sender before. `isAmnesic` if the receiver may have forgotten some of it. */
   | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean }
   | MemberReply;
@@ -80,7 +84,13 @@ export type MemberReply =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest; readonly membership: Uint8Array | null }
   | { readonly kind: 'learnt'; readonly epoch: number }
   | { readonly kind: 'vote'; readonly epoch: number; readonly vote: VoteAnswer; readonly membership: Uint8Array | null }
-  | { readonly kind: 'progress'; readonly epoch: number; readonly isSynced: boolean; readonly slotsLeft: number };
+  | ({ readonly kind: 'progress'; readonly epoch: number; readonly isSynced: boolean } & SyncProgress);
+
+export interface SyncProgress {
+  readonly slotsLeft: number;
+  /** Since the node started. Older releases omit it. */
+  readonly rowsPulled?: number;
+}
 
 export interface PeerTransport {
   /**
@@ -91,4 +101,6 @@ export interface PeerTransport {
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply>;
   /** Whether the connection's state suggests that the node is down. Use it to choose whom to ask, never as a verdict. */
   isDown(node: NodeId): boolean;
+  /** Makes a node that is not a member callable, until the result is called. A transport that can call any node omits this. */
+  connectTo?(member: RingMember): Cancel;
 }

@@ -6,12 +6,13 @@
  * the one behind first adopts the later epoch, durably. So no request is acknowledged in a later epoch than its own, and two successive
  * epochs are safe side by side (row model, F18).
  */
-import { TriptychError, type NodeId } from '@app/contracts';
-import type { Clock, Random } from '@app/time';
+import { TriptychError, type NodeId, type RingMember } from '@app/contracts';
+import type { Cancel, Clock, Random } from '@app/time';
+import type { ChangeStatus } from '../../core/membership/change-progress.js';
 import type { VoteAnswer } from '../../core/membership/epoch-vote.js';
 import type { HistoryEntry, MemberChange, Membership } from '../../core/membership/membership.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
-import type { MemberReply, MemberRequestBody, PeerMessage, PeerReply } from '../../ports/transport.js';
+import type { MemberReply, MemberRequestBody, PeerMessage, PeerReply, SyncProgress } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
 import { slotsGained, type ClusterView } from './cluster-view.js';
 import { EpochAgreement, type AskMember } from './epoch-agreement.js';
@@ -32,7 +33,9 @@ export interface ClusterMembersPorts {
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
   readonly isDirectoryKnown: () => boolean;
-  readonly waitingSlots: () => number;
+  /** See PeerTransport. */
+  readonly connectTo: (member: RingMember) => Cancel;
+  readonly syncProgress: () => SyncProgress;
   /** Marks slots whose rows are not all here yet, durably and in one batch with `record`. */
   readonly beginSync: (slots: readonly number[], record: Mutation, settled: (error?: Error) => void) => void;
   readonly onEpoch: (from: Membership | null, to: Membership) => void;
@@ -46,6 +49,8 @@ export interface MembershipStatus {
   readonly next: Membership['next'];
   readonly adopted: readonly NodeId[];
   readonly slotsLeft: Readonly<Record<NodeId, number>>;
+  /** Null if no change is in progress. */
+  readonly change: ChangeStatus | null;
   readonly isInDoubt: boolean;
   readonly gossip: GossipStats;
   readonly features: FeatureStatus;
@@ -61,7 +66,7 @@ export class ClusterMembers {
 
   /** @throws TriptychError REQUEST_INVALID if the cluster in the data directory was founded with another number of copies */
   constructor(private readonly ports: ClusterMembersPorts) {
-    const { view, engine, clock, random, founding, seeds, features = [], isDown, isDirectoryKnown, waitingSlots } = ports;
+    const { view, engine, clock, random, founding, seeds, features = [], isDown, isDirectoryKnown, connectTo, syncProgress } = ports;
     const { self } = view;
     this.#keeper = new EpochKeeper({
       engine,
@@ -93,7 +98,7 @@ export class ClusterMembers {
     this.#gossip = new Gossip({ ...shared, seeds, features });
     const gossip = this.#gossip;
     this.#agreement = new EpochAgreement({ ...shared, onAdoptedBy: (node, epoch) => gossip.markAdopted(node, epoch) });
-    this.#changes = new MemberChanges({ ...shared, agreement: this.#agreement, gossip, isDown, gaining: () => view.gaining, addressOf: (member) => view.addressOf(member), waitingSlots });
+    this.#changes = new MemberChanges({ ...shared, agreement: this.#agreement, gossip, isDown, gaining: () => view.gaining, addressOf: (member) => view.addressOf(member), connectTo, syncProgress });
     this.#activation = new FeatureActivation({ ...shared, features, agreement: this.#agreement, gossip, isDown });
   }
 
@@ -120,6 +125,7 @@ export class ClusterMembers {
       next: membership?.next ?? null,
       adopted: [...this.#gossip.adopted].sort(),
       slotsLeft: this.#changes.slotsLeft,
+      change: this.#changes.status(),
       isInDoubt: this.#keeper.isInDoubt,
       gossip: this.#gossip.stats(),
       features: this.#activation.status(),
@@ -145,8 +151,8 @@ export class ClusterMembers {
           else settle({ kind: 'learnt', epoch: keeper.epoch });
         });
       case 'progress': {
-        const slotsLeft = this.ports.waitingSlots();
-        return settle({ kind: 'progress', epoch: keeper.epoch, isSynced: slotsLeft === 0, slotsLeft });
+        const progress = this.ports.syncProgress();
+        return settle({ kind: 'progress', epoch: keeper.epoch, isSynced: progress.slotsLeft === 0, ...progress });
       }
       case 'promise':
       case 'accept': {
@@ -225,8 +231,8 @@ export class ClusterMembers {
   }
 
   #ask: AskMember = (to, body, timeoutMs, settle) =>
-    this.ports.send(to, body, backgroundCall(this.ports.clock, 'membership', timeoutMs), (reply) => {
-      settle(reply !== null && MEMBER_REPLIES.has(reply.kind) ? (reply as MemberReply) : null);
+    this.ports.send(to, body, backgroundCall(this.ports.clock, 'membership', timeoutMs), (reply, error) => {
+      settle(reply !== null && MEMBER_REPLIES.has(reply.kind) ? (reply as MemberReply) : null, error);
     });
 }
 

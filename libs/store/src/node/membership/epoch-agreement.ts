@@ -16,8 +16,13 @@ import { knownFrom, type EpochKeeper, type KnownEpoch } from './epoch-keeper.js'
 /** Time limit of one attempt. A node that forgot its votes relies on it to know when earlier attempts are over. */
 export const ATTEMPT_MS = 1_000;
 
-/** Sends one membership request. The reply is null if none came; `settle` is not called after unsubscribing. */
-export type AskMember = (to: NodeId, body: MemberRequestBody, timeoutMs: number, settle: (reply: MemberReply | null) => void) => Subscription;
+/** Sends one membership request. The reply is null if none came, and `error` says why; `settle` is not called after unsubscribing. */
+export type AskMember = (
+  to: NodeId,
+  body: MemberRequestBody,
+  timeoutMs: number,
+  settle: (reply: MemberReply | null, error?: Error) => void,
+) => Subscription;
 
 export interface EpochAgreementPorts {
   readonly self: NodeId;

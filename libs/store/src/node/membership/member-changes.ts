@@ -9,11 +9,14 @@
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
+import { ChangeProgress, type ChangeStatus } from '../../core/membership/change-progress.js';
 import { beginChange, endChange, allMembers, type MemberChange, type Membership } from '../../core/membership/membership.js';
 import { encodeMembership } from '../../core/membership/membership-record.js';
+import type { SyncProgress } from '../../ports/transport.js';
 import type { Decision, EpochAgreement, EpochAgreementPorts } from './epoch-agreement.js';
 import type { KnownEpoch } from './epoch-keeper.js';
 import type { Gossip } from './gossip.js';
+import { checkNewcomer } from './newcomer-check.js';
 
 export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdoptedBy'> {
   readonly agreement: EpochAgreement;
@@ -22,7 +25,9 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   readonly gaining: () => readonly NodeId[];
   /** Where the others will reach a new member: a configured address takes precedence over its own. */
   readonly addressOf: (member: RingMember) => Pick<RingMember, 'host' | 'port'>;
-  readonly waitingSlots: () => number;
+  /** See PeerTransport. */
+  readonly connectTo: (member: RingMember) => Cancel;
+  readonly syncProgress: () => SyncProgress;
 }
 
 export type ChangeAnswer = { readonly ok: true; readonly membership: Membership } | { readonly ok: false; readonly reason: string };
@@ -34,12 +39,16 @@ const FINISH_TIMEOUT_MS = 5_000;
 const STALE_VOTE_MS = 3_000;
 /** The chance per check that a member tries out of turn: about every 25 s. */
 const OUT_OF_TURN_PROBABILITY = 0.02;
+/** Every member asks for the progress in one of this many checks, for its own status. */
+const CHECKS_PER_STATUS = 4;
 
 export class MemberChanges {
   readonly #cancelChecks: Cancel;
   #isFinishing = false;
   #acceptedAtMs: number | null = null;
-  readonly #slotsLeft = new Map<NodeId, number>();
+  #checkCount = 0;
+  #tracked: { readonly known: KnownEpoch; readonly progress: ChangeProgress } | null = null;
+  readonly #newcomerChecks = new Set<Cancel>();
 
   constructor(private readonly ports: MemberChangesPorts) {
     this.#cancelChecks = repeat(ports.clock, () => CHECK_EVERY_MS, () => this.#checkChange());
@@ -82,11 +91,17 @@ export class MemberChanges {
   }
 
   get slotsLeft(): Readonly<Record<NodeId, number>> {
-    return Object.fromEntries(this.#slotsLeft);
+    return this.#progress()?.slotsLeft ?? {};
+  }
+
+  /** Null if no change is in progress. */
+  status(): ChangeStatus | null {
+    return this.#progress()?.status(this.ports.clock.monotonicMs()) ?? null;
   }
 
   stop(): void {
     this.#cancelChecks();
+    for (const stop of this.#newcomerChecks) stop();
   }
 
   #propose(known: KnownEpoch, next: Membership, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
@@ -104,9 +119,10 @@ export class MemberChanges {
     const { known } = keeper;
     if (known === null || this.#isFinishing || !allMembers(known.membership).some(({ node }) => node === self)) return;
     if (this.#isVoteStale()) return this.#finish(known, null);
-    if (known.membership.next === null) return this.#slotsLeft.clear();
+    if (this.#progress() === null) return;
     const firstUp = allMembers(known.membership).find(({ node }) => node === self || !isDown(node));
-    if (firstUp?.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY) this.#finishIfSynced(known);
+    const mayFinish = firstUp?.node === self || random.fraction() < OUT_OF_TURN_PROBABILITY;
+    if (mayFinish || ++this.#checkCount % CHECKS_PER_STATUS === 0) this.#askProgress(known, mayFinish);
   }
 
   #isVoteStale(): boolean {
@@ -117,26 +133,39 @@ export class MemberChanges {
     return random.fraction() < 0.3; // so that not all members try at once
   }
 
-  #finishIfSynced(known: KnownEpoch): void {
-    const { self, ask, gaining, waitingSlots, keeper, clock } = this.ports;
+  /** @param mayFinish whether to end the change if every node has its rows */
+  #askProgress(known: KnownEpoch, mayFinish: boolean): void {
+    const { self, ask, gaining, syncProgress, keeper, clock } = this.ports;
     const left = new Set(gaining());
-    const finish = (): void => this.#finish(known, encodeMembership(endChange(known.membership, 'done', clock.wallMs())));
-    const heard = (node: NodeId, epoch: number, slots: number): void => {
+    const finish = (): void => {
+      if (mayFinish) this.#finish(known, encodeMembership(endChange(known.membership, 'done', clock.wallMs())));
+    };
+    const heard = (node: NodeId, epoch: number, { slotsLeft: slots, rowsPulled = 0 }: SyncProgress): void => {
       if (keeper.known !== known || this.#isFinishing || epoch !== known.membership.epoch) return;
-      this.#slotsLeft.set(node, slots);
+      this.#progress()?.report(node, slots, rowsPulled, clock.monotonicMs());
       if (slots > 0) return;
       left.delete(node);
       if (left.size === 0) finish();
     };
     if (left.size === 0) return finish();
     for (const node of [...left]) {
-      if (node === self) heard(node, known.membership.epoch, waitingSlots());
+      if (node === self) heard(node, known.membership.epoch, syncProgress());
       else {
         ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply) => {
-          if (reply?.kind === 'progress') heard(node, reply.epoch, reply.slotsLeft);
+          if (reply?.kind === 'progress') heard(node, reply.epoch, reply);
         });
       }
     }
+  }
+
+  /** Of the current epoch; null unless that is a joint one. */
+  #progress(): ChangeProgress | null {
+    const { keeper: { known }, gaining, clock } = this.ports;
+    if (known === null || known.membership.next === null) return null;
+    if (this.#tracked?.known !== known) {
+      this.#tracked = { known, progress: new ChangeProgress(known.membership.history.at(-1)!.what, gaining(), clock.monotonicMs()) };
+    }
+    return this.#tracked.progress;
   }
 
   /** @param value the next epoch; null to finish what another member began */
@@ -155,21 +184,16 @@ export class MemberChanges {
     return `the other nodes are configured to reach ${member.node} at ${host}:${port}, not at ${member.host}:${member.port}: use the configured address, or another name`;
   }
 
-  /**
-   * Finds a new node that answers but does not enter the present epoch, because its release lacks features that are in use. It could not
-   * enter the next one either, and the change would never end. One that does not answer may still be starting.
-   */
-  #checkNewcomer({ membership: { epoch, features = [] }, bytes }: KnownEpoch, change: MemberChange, settle: (problem: string | null) => void): void {
-    if (features.length === 0 || !('member' in change)) return settle(null);
-    const { ask } = this.ports;
-    const { node } = change.member;
-    ask(node, { kind: 'learn', membership: bytes }, ASK_TIMEOUT_MS, (learnt) => {
-      if (learnt !== null) return settle(null);
-      ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply) => {
-        const isBehind = reply?.kind === 'progress' && reply.epoch < epoch;
-        settle(isBehind ? `${node} cannot enter epoch ${epoch}: upgrade it if its release lacks what the cluster uses (${features.join(', ')})` : null);
-      });
+  /** @param settle receives the reason why the change's new node cannot join, or null */
+  #checkNewcomer(known: KnownEpoch, change: MemberChange, settle: (problem: string | null) => void): void {
+    if (!('member' in change)) return settle(null);
+    const disconnect = this.ports.connectTo(change.member);
+    const stop = checkNewcomer(this.ports, known, change.member, (problem) => {
+      this.#newcomerChecks.delete(stop);
+      disconnect();
+      settle(problem);
     });
+    this.#newcomerChecks.add(stop);
   }
 
   #updateStragglers(known: KnownEpoch, excused: ReadonlySet<NodeId>, done: () => void): void {

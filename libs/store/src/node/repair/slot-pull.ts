@@ -43,6 +43,9 @@ export class SlotPull {
   #voters = 0;
   #source!: NodeId;
   #hasVoted = true;
+  #hasKept = true;
+  /** The sources that were read in full, but had themselves lost data in these slots. */
+  readonly amnesicSources: NodeId[] = [];
   #waiting: RowKey[] = [];
   #pulling = 0;
   #hasFailed = false;
@@ -78,7 +81,7 @@ export class SlotPull {
     const source = this.#sources.shift();
     if (source === undefined) return this.#end(false);
     this.#source = source;
-    this.#hasVoted = true;
+    this.#hasVoted = this.#hasKept = true;
     this.#hasFailed = false;
     this.#nextPage(null);
   }
@@ -92,6 +95,7 @@ export class SlotPull {
       if (reply?.kind !== 'slots') return this.#nextSource();
       this.#attempt(() => {
         this.#received(reply, reply.rows.length);
+        if (!(reply.isKept ?? reply.vote)) this.#hasKept = false;
         const { rows: ours } = this.ports;
         const rows = decodeLeafRows(reply.rows);
         const last = rows.at(-1)?.key ?? null;
@@ -117,6 +121,7 @@ export class SlotPull {
   #sourceTaken(): void {
     this.#sourcesTaken++;
     if (this.#hasVoted) this.#voters++;
+    if (!this.#hasKept) this.amnesicSources.push(this.#source);
     this.#nextSource();
   }
 

@@ -7,7 +7,8 @@
  *
  * A slot is synced when all its rows are durable here from N - W + 1 other replicas that have a vote for it: every acknowledged write is on
  * at least one of them (row model, F9b). All the other replicas together are also enough, even without a vote, because then this node holds
- * whatever still exists. Otherwise a cluster whose nodes all lost power under `periodic` would wait for each other for ever. A sync after a
+ * whatever still exists. Otherwise a cluster whose nodes all lost power under `periodic` would wait for each other for ever. If W replicas
+ * had lost their data, that may not be everything, and the node reports it (possible-loss.ts). A sync after a
  * loss starts only when every write in flight at that time is over: one of them may have counted the lost copy and reach the others only
  * now (F9c). A new owner has acknowledged nothing and does not wait; there the new epoch is the fence.
  *
@@ -28,6 +29,7 @@ import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReplyBody, SlotsRequestBody } from '../../ports/transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
 import { Pace } from './pace.js';
+import { PossibleLoss, type LossReport } from './possible-loss.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 import { slotMap, SlotPull, type SlotPullPorts } from './slot-pull.js';
 
@@ -39,7 +41,7 @@ export const SLOT_SYNC_SETTINGS: SlotSyncSettings = { bytesPerSecond: 8 * 1024 *
 
 export interface SlotSyncPorts extends SlotPullPorts {
   readonly engine: StorageEngine;
-  readonly view: Pick<ClusterView, 'sourcesOf' | 'ownSlots' | 'replicationFactor'>;
+  readonly view: Pick<ClusterView, 'self' | 'sourcesOf' | 'ownSlots' | 'replicationFactor'>;
   readonly isDown: (node: NodeId) => boolean;
   readonly wasPeriodic: (table: string) => boolean;
   readonly renewActor: () => void;
@@ -56,6 +58,8 @@ export interface SlotSyncStats {
   readonly rowsPulled: number;
   readonly bytes: number;
   readonly failures: number;
+  /** Set if acknowledged writes may have been lost. */
+  readonly possibleLoss: LossReport | null;
 }
 
 const RECORD_KEY = nodeKey('n\0unsynced');
@@ -69,6 +73,7 @@ const TREE_LOOK_MS = 100;
 const TREE_PATIENCE_MS = 60_000;
 
 export class SlotSync {
+  readonly possibleLoss: PossibleLoss;
   #slots: Uint8Array;
   #unsyncedCount: number;
   #reason: UnsyncedReason;
@@ -88,6 +93,7 @@ export class SlotSync {
     settings: SlotSyncSettings = SLOT_SYNC_SETTINGS,
   ) {
     this.#pace = new Pace(settings.bytesPerSecond);
+    this.possibleLoss = new PossibleLoss(ports.engine, ports.clock);
     ({ slots: this.#slots, reason: this.#reason } = loadUnsynced(ports.engine));
     this.#unsyncedCount = this.#slots.reduce((sum, slot) => sum + Number(slot !== SYNCED), 0);
     if (this.#unsyncedCount === 0) return;
@@ -157,7 +163,7 @@ export class SlotSync {
   }
 
   rewriteRecord(): void {
-    this.ports.engine.write([this.#record()], () => {});
+    this.ports.engine.write([this.#record(), this.possibleLoss.record()], () => {});
   }
 
   sourcesChanged(): void {
@@ -175,9 +181,10 @@ export class SlotSync {
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
     const asked = slotMap(slots);
     const { rows, hashOver } = this.ports;
+    const standing = { vote: this.hasVoteForAll(asked), isKept: this.ports.isDirectoryKnown() && !this.#hasLost(slots) };
     if (request.hash !== undefined) {
       const hash = hashOver(asked);
-      if (hash !== null && sameBytes(hash, request.hash)) return { kind: 'slots', vote: this.hasVoteForAll(asked), rows: encodeLeafRows([]), more: false };
+      if (hash !== null && sameBytes(hash, request.hash)) return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
     }
     const keys: RowKey[] = [];
     let more = false;
@@ -193,12 +200,12 @@ export class SlotSync {
       });
     }
     const listed = keys.map((key): LeafRow => ({ key, digest: rows.header(key).isDamaged ? null : rows.digest(key) }));
-    return { kind: 'slots', vote: this.hasVoteForAll(asked), rows: encodeLeafRows(listed), more };
+    return { kind: 'slots', ...standing, rows: encodeLeafRows(listed), more };
   }
 
   stats(): SlotSyncStats {
     const waitingSlots = this.waitingSlots;
-    return { ...this.#counts, waitingSlots, reason: waitingSlots === 0 ? null : this.#reason };
+    return { ...this.#counts, waitingSlots, reason: waitingSlots === 0 ? null : this.#reason, possibleLoss: this.possibleLoss.report };
   }
 
   stop(): void {
@@ -225,9 +232,9 @@ export class SlotSync {
     const { slots, sources } = batch;
     const upFirst = [...sources.filter((node) => !isDown(node)), ...sources.filter(isDown)];
     const needed = replicationFactor - replicasRequired('QUORUM', replicationFactor) + 1;
-    this.#pull = new SlotPull(this.ports, { slots, sources: upFirst, needed, question: encodeSlots(slots) }, this.#pace, this.#counts, (outcome) => {
+    const pull = new SlotPull(this.ports, { slots, sources: upFirst, needed, question: encodeSlots(slots) }, this.#pace, this.#counts, (outcome) => {
       this.#pull = null;
-      if (outcome === 'complete') this.#synced(slots);
+      if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
       else {
         this.#counts.failures++;
         this.#nextSlot = (slots.at(-1)! + 1) % SLOT_COUNT;
@@ -235,7 +242,8 @@ export class SlotSync {
         this.#schedule(RETRY_MS);
       }
     });
-    this.#pull.start();
+    this.#pull = pull;
+    pull.start();
   }
 
   /** The next unsynced slots that have the same sources. Slots that are not this node's wait until they are. */
@@ -253,12 +261,21 @@ export class SlotSync {
     return sources === null ? null : { slots: slots.sort((a, b) => a - b), sources };
   }
 
-  #synced(slots: readonly number[]): void {
+  /** Whether this node may have lost durable writes in one of these slots. A slot that it is only now gaining does not count. */
+  #hasLost(slots: readonly number[]): boolean {
+    return isWorse(this.#reason, 'unclean-stop') && slots.some((slot) => this.#slots[slot] === UNSYNCED);
+  }
+
+  #synced(slots: readonly number[], amnesicSources: readonly NodeId[]): void {
+    const { self, replicationFactor } = this.ports.view;
+    const amnesic = this.#hasLost(slots) ? [self, ...amnesicSources] : amnesicSources;
+    const mayLackWrites = amnesic.length >= replicasRequired('QUORUM', replicationFactor);
+    if (mayLackWrites) this.possibleLoss.add(slots.length, amnesic);
     for (const slot of slots) this.#slots[slot] = SYNCED;
     this.#unsyncedCount -= slots.length;
     this.#counts.syncedSlots += slots.length;
     // The vote does not wait for this record: losing it only costs another sync.
-    this.ports.engine.write([this.#record()], () => {
+    this.ports.engine.write([this.#record(), ...(mayLackWrites ? [this.possibleLoss.record()] : [])], () => {
       if (this.waitingSlots > 0) return this.#schedule(0);
       this.#reason = 'joining';
       this.#slotsAtOnce = SLOTS_AT_ONCE;

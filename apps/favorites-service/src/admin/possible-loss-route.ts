@@ -1,0 +1,16 @@
+/**
+ * The report that acknowledged writes may have been lost (`store.slotSync.possibleLoss` in /admin/state):
+ *
+ *     DELETE /admin/possible-loss   ->  {"dismissed": the report, or null if there was none}
+ */
+import type { AdminRoute } from '@app/admin';
+import type { StoreNode } from '@app/store';
+
+export function possibleLossRoute(node: Pick<StoreNode, 'stats' | 'dismissPossibleLoss'>): AdminRoute {
+  const dismiss = (): Promise<object> =>
+    new Promise((resolve, reject) => {
+      const dismissed = node.stats().slotSync.possibleLoss;
+      node.dismissPossibleLoss((error) => (error === undefined ? resolve({ dismissed }) : reject(error)));
+    });
+  return { method: 'DELETE', path: 'possible-loss', handle: dismiss };
+}

@@ -1,0 +1,50 @@
+/**
+ * Checks a node before it joins. A joint epoch needs a quorum of the new members too, and ends only when the new node has its rows. So
+ * a node that cannot be reached, or cannot enter the epoch, would leave the cluster without fault tolerance until the change is cancelled.
+ */
+import type { RingMember } from '@app/contracts';
+import type { Cancel, Clock } from '@app/time';
+import type { AskMember } from './epoch-agreement.js';
+import type { KnownEpoch } from './epoch-keeper.js';
+
+export interface NewcomerCheckPorts {
+  readonly clock: Clock;
+  readonly ask: AskMember;
+}
+
+/** How long a node that is still starting may take to respond, ms. */
+const RESPOND_WITHIN_MS = 5_000;
+const RETRY_MS = 250;
+const ASK_TIMEOUT_MS = 1_000;
+
+/**
+ * @param settle receives the reason why the node cannot join, or null
+ * @returns stops the retries; `settle` may then never be called
+ */
+export function checkNewcomer(ports: NewcomerCheckPorts, known: KnownEpoch, member: RingMember, settle: (problem: string | null) => void): Cancel {
+  const { clock, ask } = ports;
+  const { node, host, port } = member;
+  const untilMs = clock.monotonicMs() + RESPOND_WITHIN_MS;
+  let cancel: Cancel;
+  const probe = (): void => {
+    const call = ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply, error) => {
+      if (reply !== null) return checkRelease(ports, known, member, settle);
+      if (clock.monotonicMs() < untilMs) return void (cancel = clock.after(RETRY_MS, probe));
+      const cause = error === undefined ? '' : ` (${error.message})`;
+      settle(`${node} does not respond at ${host}:${port}${cause}: start it first, and check its name, address and certificate`);
+    });
+    cancel = () => call.unsubscribe();
+  };
+  probe();
+  return () => cancel();
+}
+
+/** Finds a node that responds but does not enter the current epoch, because its release lacks features that are in use. */
+function checkRelease({ ask }: NewcomerCheckPorts, known: KnownEpoch, { node }: RingMember, settle: (problem: string | null) => void): void {
+  const { epoch, features = [] } = known.membership;
+  if (features.length === 0) return settle(null);
+  ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt) => {
+    if (learnt !== null) return settle(null);
+    settle(`${node} cannot enter epoch ${epoch}: upgrade it if its release lacks what the cluster uses (${features.join(', ')})`);
+  });
+}
