@@ -30,3 +30,4 @@ export { keepRequestOrder } from './request-order.js';
 export { adminToken, clusterSecrets, type ClusterSecret } from './secret-file.js';
 export { tlsMetrics } from './tls-metrics.js';
 export { traceIds, type TraceIdOf } from './trace-id.js';
+export { type LineLog, type LogLine, SummarizedLog, type SummaryLimits } from './summarized-log.js';
