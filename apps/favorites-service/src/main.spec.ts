@@ -1,6 +1,6 @@
 /** The service as a process: how it starts, fails to start, and stops. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
@@ -50,7 +50,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-async function run(over: NodeJS.ProcessEnv = {}, output?: number): Promise<RunningService & { port: number }> {
+async function run(over: NodeJS.ProcessEnv = {}, output?: number, limit?: string): Promise<RunningService & { port: number }> {
   const [port, adminPort] = [await freePort(), await freePort()];
   const member = { node: 'a1', zone: 'zone-a', region: 'local', host: HOST, port, weight: 1 };
   const started = service.run({
@@ -68,7 +68,7 @@ async function run(over: NodeJS.ProcessEnv = {}, output?: number): Promise<Runni
     TRIPTYCH_REPLICATION_FACTOR: '1',
     TRIPTYCH_DATA_DIR: dataOf(),
     ...over,
-  }, output);
+  }, output, limit);
   runs.push(started);
   return { ...started, port };
 }
@@ -187,6 +187,23 @@ describe('a favorites-service that cannot start', () => {
     const { ended } = await run({ [variable]: String(port) });
     expect(await ended).toEqual({ code: 1, signal: null, err: `a1 cannot listen on ${HOST}:${port}: the port is in use\n` });
     taken.close();
+  });
+
+  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)('serves with a limited address space, and names the limit if its table does not fit', async () => {
+    const limit = `--as=${8 * 2 ** 30}`;
+    const first = await run({}, undefined, limit);
+    const client = storeClient((await first.listening).wire);
+    await vi.waitFor(() => client.add('alien-1979'), 10_000);
+    client.wire.close();
+    first.child.kill('SIGTERM');
+    expect(await first.ended).toMatchObject({ code: 0 });
+
+    // Sparse, so it takes no room.
+    const table = path.join(dataOf(), 'live.table');
+    truncateSync(table, 6 * 2 ** 30);
+    const { code, err } = await (await run({}, undefined, limit)).ended;
+    expect([code, err]).toEqual([1, expect.stringMatching(/^a1: the address space is limited to 8192 MiB.*ulimit -v.*\n$/)]);
+    expect(statSync(table).size).toBe(6 * 2 ** 30);
   });
 
   it('does not touch the data of a running node', async () => {

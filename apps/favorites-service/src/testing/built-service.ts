@@ -12,8 +12,8 @@ const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 export interface BuiltService {
   /** For files that tests write. Deleted by `remove`. */
   readonly directory: string;
-  /** @param output the file for its log; default: `logged` has it */
-  readonly run: (environment: NodeJS.ProcessEnv, output?: number) => RunningService;
+  /** @param output the file for its log; default: `logged` has it   @param limit an option of prlimit, such as `--as=1000000` */
+  readonly run: (environment: NodeJS.ProcessEnv, output?: number, limit?: string) => RunningService;
   readonly remove: () => void;
 }
 
@@ -45,13 +45,14 @@ export async function buildService(): Promise<BuiltService> {
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(directory, 'node_modules'));
   return {
     directory,
-    run: (environment, output) => running(path.join(directory, 'main.js'), environment, output),
+    run: (environment, output, limit) => running(path.join(directory, 'main.js'), environment, output, limit),
     remove: () => rmSync(directory, { recursive: true, force: true }),
   };
 }
 
-function running(program: string, environment: NodeJS.ProcessEnv, output: number | 'pipe' = 'pipe'): RunningService {
-  const child = fork(program, [], { env: { PATH: process.env['PATH'], ...environment }, stdio: ['ignore', output, 'pipe', 'ipc'] });
+function running(program: string, environment: NodeJS.ProcessEnv, output: number | 'pipe' = 'pipe', limit?: string): RunningService {
+  const limited = limit !== undefined && { execPath: 'prlimit', execArgv: [limit, process.execPath] };
+  const child = fork(program, [], { ...limited, env: { PATH: process.env['PATH'], ...environment }, stdio: ['ignore', output, 'pipe', 'ipc'] });
   const said = { out: '', err: '' };
   child.stdout?.on('data', (chunk: Buffer) => (said.out += String(chunk)));
   child.stderr!.on('data', (chunk: Buffer) => (said.err += String(chunk)));

@@ -12,9 +12,9 @@ import type { Mutation } from '../core/codec/log-record.js';
 import type { Settled } from '../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../ports/ordered-table.js';
 import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
+import { MapSize } from './map-size.js';
 
 const LIVE_FILE = 'live.table';
-const MAP_BYTES = 2 ** 38;
 /** Holds the table's LSN. Longer than any record's key, and sorted after all of them. */
 const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);
@@ -29,6 +29,8 @@ export class LmdbTables implements TableFiles {
   }
 
   create(): OrderedTable {
+    // A table that does not fit is kept: recovery would only build it again, and fail.
+    new MapSize().checkRoomFor(this.#path);
     fs.rmSync(this.#path, { force: true });
     fs.rmSync(`${this.#path}-lock`, { force: true });
     return new LmdbTable(this.#path);
@@ -45,6 +47,7 @@ export class LmdbTables implements TableFiles {
 }
 
 class LmdbTable implements OrderedTable {
+  readonly #map = new MapSize();
   readonly #database: RootDatabase<Uint8Array, Uint8Array>;
   /**
    * Serves all lookups until the next write. Without it lmdb begins a transaction for the first lookup of each millisecond, and sets a
@@ -53,11 +56,12 @@ class LmdbTable implements OrderedTable {
   #reading: { readonly transaction: Transaction } | null = null;
 
   constructor(private readonly path: string) {
+    this.#map.checkRoomFor(path);
     this.#database = open<Uint8Array, Uint8Array>({
       path,
       noSubdir: true,
       maxDbs: 1,
-      mapSize: MAP_BYTES,
+      mapSize: this.#map.bytes,
       noSync: true,
       noMemInit: true,
       keyEncoder: {
@@ -89,6 +93,7 @@ class LmdbTable implements OrderedTable {
 
   apply(mutations: readonly Mutation[]): void {
     const database = this.#database;
+    this.#map.checkRoomFor(this.path);
     this.#endReading();
     database.transactionSync(() => {
       // In a synchronous transaction both take effect at once, and return settled promises.

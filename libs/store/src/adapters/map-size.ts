@@ -1,0 +1,53 @@
+/**
+ * Chooses the size of LMDB's memory map, which takes address space but no memory. Under a limit on the address space (`ulimit -v`,
+ * systemd's `LimitAS`) the usual size cannot be mapped, and the lmdb package then ends the process with SIGSEGV.
+ */
+import fs from 'node:fs';
+import { TriptychError } from '@app/contracts';
+
+const MIB = 2 ** 20;
+const USUAL_MAP_BYTES = 2 ** 38;
+/** For threads that start later: Node aborts if it cannot create one. */
+const RESERVED_BYTES = 256 * MIB;
+/** Room for the pages that one transaction adds. */
+const MARGIN_BYTES = 64 * MIB;
+
+export interface AddressSpace {
+  readonly limitBytes: number;
+  readonly usedBytes: number;
+}
+
+export class MapSize {
+  readonly bytes: number;
+
+  /** Takes at most half of the free address space: the heap needs the rest. @param space null if it is unlimited */
+  constructor(private readonly space: AddressSpace | null = addressSpace()) {
+    const freeBytes = space === null ? Infinity : Math.max(0, space.limitBytes - space.usedBytes - RESERVED_BYTES);
+    this.bytes = Math.min(USUAL_MAP_BYTES, Math.floor(freeBytes / 2 / MIB) * MIB);
+  }
+
+  /**
+   * Call before the table is opened or written. LMDB would enlarge a full map, and crash if it cannot.
+   * @throws TriptychError STORE_FAILED if a limited map has no room for the file to grow
+   */
+  checkRoomFor(file: string): void {
+    if (this.space === null || this.bytes === USUAL_MAP_BYTES) return;
+    const neededBytes = (fs.statSync(file, { throwIfNoEntry: false })?.size ?? 0) + MARGIN_BYTES;
+    if (neededBytes <= this.bytes) return;
+    const [limit, left, needed] = [this.space.limitBytes, this.bytes, neededBytes].map((bytes) => Math.ceil(bytes / MIB));
+    const cause = `the address space is limited to ${limit} MiB, which leaves ${left} MiB for a table that needs ${needed} MiB`;
+    throw new TriptychError('STORE_FAILED', `${cause}: raise or remove the limit (ulimit -v, LimitAS)`, { reason: 'address-space' });
+  }
+}
+
+/** Null if it is unlimited, or the system has no /proc. */
+function addressSpace(): AddressSpace | null {
+  try {
+    const limit = /^Max address space +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8'));
+    if (limit === null) return null;
+    const usedKib = /^VmSize:\s+(\d+)/m.exec(fs.readFileSync('/proc/self/status', 'utf8'))?.[1] ?? 0;
+    return { limitBytes: Number(limit[1]), usedBytes: 1024 * Number(usedKib) };
+  } catch {
+    return null;
+  }
+}
