@@ -21,7 +21,7 @@ type EngineConfiguration = Pick<GatewayConfiguration, 'seeds' | 'clusterId' | 'n
 /** @param build the directory of build.json   @param reportsAs the name under which others wait for it during a migration; null: nobody does */
 export function configuredEngine(
   configuration: EngineConfiguration,
-  { warn, ...own }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults'> & Pick<CassandraEngineOptions, 'warn'>,
+  { warn, ...own }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection'> & Pick<CassandraEngineOptions, 'warn'>,
   build: string,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,

@@ -21,6 +21,8 @@ export interface PeerCertificate {
 export interface ByteChannel {
   /** Undefined without TLS. Known once the channel is open, or has received bytes. */
   readonly certificate?: PeerCertificate | undefined;
+  /** Whether a TLS handshake has begun, even if it has failed since. */
+  readonly hasBegunTls?: boolean;
   /** Queues bytes for sending, in order. The caller must not change them any more. Ignored once closed. */
   send(bytes: Uint8Array): void;
   /** Queued bytes that the peer's machine has not accepted yet. */

@@ -11,7 +11,8 @@ import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
-import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusal, refusalOf, type Greeting, type WireIdentity } from './handshake.js';
+import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, redacted, refusal, refusalOf, type Greeting, type WireIdentity } from './handshake.js';
+import { isHandshakeFailure } from './handshake-failure.js';
 import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 
@@ -37,6 +38,8 @@ export class ClientSession implements LinkOwner {
   readonly link: FrameLink;
   /** The version that the connection speaks; null until the handshake is complete. */
   version: number | null = null;
+  /** Whether the connection has ended because its TLS or wire handshake failed. */
+  hasFailedHandshake = false;
   readonly #greeting: Greeting;
   #phase: Phase = 'connecting';
   #refusedWith: TriptychError | null = null;
@@ -139,6 +142,7 @@ export class ClientSession implements LinkOwner {
   }
 
   lost(reason: TriptychError): void {
+    this.hasFailedHandshake = this.#phase === 'connecting' && isHandshakeFailure(reason, this.link.hasBegunTls);
     this.#phase = 'dead';
     this.#cancelConnectTimeout();
     this.owner.down(this, this.#refusedWith ?? reason);
@@ -165,7 +169,8 @@ export class ClientSession implements LinkOwner {
     const wrongName = this.peer !== undefined && theirs.name !== this.peer ? refusal('name', this.peer, theirs.name) : undefined;
     const refused = certificateRefusal(this.link.certificate, theirs) ?? refusalOf(this.#greeting, theirs) ?? wrongName;
     if (refused !== undefined) {
-      this.link.close(refused);
+      // The server has accepted us, and would otherwise see only a closed connection.
+      this.link.closeWithReason(FrameKind.goaway, refused, redacted(refused));
       return;
     }
     this.#cancelConnectTimeout();

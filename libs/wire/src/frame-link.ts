@@ -93,6 +93,10 @@ export class FrameLink implements ChannelEvents {
     return this.#channel?.certificate;
   }
 
+  get hasBegunTls(): boolean {
+    return this.#channel?.hasBegunTls === true;
+  }
+
   /** After the handshake: allows larger frames and starts heartbeats. */
   established(peerMaxFrameBytes: number): void {
     // Never less than a handshake frame, so that an error always fits, whatever the peer claims (even NaN).

@@ -53,7 +53,7 @@ export interface Peer {
   readonly release?: string;
 }
 
-export type RefusalReason = 'cluster' | 'version' | 'schema' | 'name' | 'draining' | 'fault' | 'certificate' | 'tls' | 'restore-point';
+export type RefusalReason = 'cluster' | 'version' | 'schema' | 'name' | 'draining' | 'fault' | 'certificate' | 'tls' | 'untrusted' | 'restore-point';
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
@@ -140,6 +140,7 @@ const REFUSALS: Record<RefusalReason, string> = {
   certificate: 'The peer claims another name than its certificate.',
   tls: 'Connections without TLS are refused.',
   'restore-point': 'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
+  untrusted: 'The certificate of the caller is missing, expired, or signed by an unknown authority.',
 };
 
 /** The refusal as the peer gets it: without our own values, which would tell a stranger what to send. */

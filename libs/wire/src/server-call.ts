@@ -172,6 +172,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
 
   #fail(error: TriptychError, end: CallEnd = 'failed'): void {
     this.sendError(error);
+    this.#calls?.failedWith(error);
     this.#settle(end);
   }
 

@@ -8,9 +8,11 @@ import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
 import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusal, refusalOf, type Peer, type WireIdentity } from './handshake.js';
+import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
 import { inFlight, type CallInFlight } from './wire-calls.js';
+import { decodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
 
 const EXPIRY_SPREAD_MS = 60 * 60 * 1000;
@@ -51,6 +53,11 @@ export class ServerSession implements LinkOwner, CallSession {
 
   get callsInFlight(): number {
     return this.#calls.size;
+  }
+
+  /** Whether the handshake is complete. */
+  get isOpen(): boolean {
+    return this.#open;
   }
 
   /** Oldest first. */
@@ -97,7 +104,7 @@ export class ServerSession implements LinkOwner, CallSession {
         this.#calls.get(id)?.granted(readUint32(bytes, start));
         return;
       case FrameKind.goaway:
-        return this.link.close(new TriptychError('WIRE_CONNECTION_LOST', GOAWAY, { peer: this.peer.name }));
+        return this.link.close(this.#goawayReason(bytes, start, end));
       default:
         throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a frame that no client sends.', { kind });
     }
@@ -107,8 +114,18 @@ export class ServerSession implements LinkOwner, CallSession {
     this.#cancelHelloTimeout();
     this.#cancelExpiry();
     for (const call of this.#calls.values()) call.leave();
-    this.owner.report({ kind: error.code === 'WIRE_HANDSHAKE_REFUSED' ? 'peer-refused' : 'connection-lost', error, peer: this.peer });
+    const isRefused = error.code === 'WIRE_HANDSHAKE_REFUSED';
+    const hasFailed = (isRefused || !this.#open) && isHandshakeFailure(error, this.link.hasBegunTls);
+    const kind = isRefused ? 'peer-refused' : 'connection-lost';
+    this.owner.report({ kind, error, peer: this.peer, ...(hasFailed && { error: explained(error), isHandshakeFailure: true }) });
     this.owner.over(this);
+  }
+
+  /** A caller that rejects our WELCOME says why. */
+  #goawayReason(bytes: Buffer, start: number, end: number): TriptychError {
+    const told = end > start ? decodeError(this.link.decodePayload(bytes, start, end)) : undefined;
+    if (told?.code === 'WIRE_HANDSHAKE_REFUSED') return told;
+    return new TriptychError('WIRE_CONNECTION_LOST', GOAWAY, { peer: this.peer.name });
   }
 
   #hello(kind: number, bytes: Buffer, start: number, end: number): void {

@@ -1,5 +1,5 @@
 /** Counts of calls by outcome, and the calls in flight, for the admin port: they show that a caller who leaves stops all work. */
-import type { CallContext } from '@app/contracts';
+import type { CallContext, ErrorCode, TriptychError } from '@app/contracts';
 import { LatencyHistogram } from '@app/time';
 
 /** Since the process started. Calls begun that are in none of the other counts are in flight. */
@@ -25,6 +25,12 @@ export class PatternCalls implements Readonly<Record<CallEnd, number>> {
   cancelled = 0;
   /** Of answered calls, from reading the request to writing the answer. */
   readonly latencies = new LatencyHistogram();
+  /** Failed and expired calls by error code, with the message of the latest. */
+  readonly errors = new Map<ErrorCode, { readonly count: number; readonly message: string }>();
+
+  failedWith({ code, message }: TriptychError): void {
+    this.errors.set(code, { count: (this.errors.get(code)?.count ?? 0) + 1, message });
+  }
 
   ended(end: CallEnd, tookMs: number): void {
     this[end]++;

@@ -25,7 +25,19 @@ export interface WireClientOptions {
   readonly random: Random;
   readonly limits?: Partial<WireLimits>;
   readonly faults?: LinkFaults;
+  /** Called when the connection opens, when it is lost or an attempt fails, and when the client is closed. */
+  readonly onConnection?: (event: ConnectionEvent) => void;
 }
+
+export type ConnectionEvent = {
+  /** The name that was asked for, or else the address. */
+  readonly peer: string;
+  /** `host:port` */
+  readonly address: string;
+} & (
+  | { readonly kind: 'up' | 'closed' }
+  | { readonly kind: 'down'; readonly error: TriptychError; readonly isHandshakeFailure: boolean }
+);
 
 export type WireState =
   /** No call was made yet, or the client was closed. */
@@ -120,6 +132,7 @@ export class WireClient implements ClientSessionOwner {
     this.#session?.link.close(closed);
     this.#failWaiting(closed);
     this.#ports.deadlines.close();
+    this.options.onConnection?.({ kind: 'closed', ...this.#target });
     this.#enter({ kind: 'idle' });
   }
 
@@ -127,6 +140,7 @@ export class WireClient implements ClientSessionOwner {
 
   up(session: ClientSession): void {
     this.#failures = 0;
+    this.options.onConnection?.({ kind: 'up', ...this.#target });
     this.#enter({ kind: 'up' });
     const waiting = [...this.#waiting];
     this.#waiting.clear();
@@ -144,7 +158,7 @@ export class WireClient implements ClientSessionOwner {
 
   down(session: ClientSession, reason: TriptychError): void {
     this.#drained.delete(session);
-    if (session === this.#session) this.#lost(reason);
+    if (session === this.#session) this.#lost(reason, session.hasFailedHandshake);
   }
 
   // --- for WaitingCall ---
@@ -161,6 +175,11 @@ export class WireClient implements ClientSessionOwner {
 
   get #name(): string {
     return this.options.peer ?? '?';
+  }
+
+  get #target(): Pick<ConnectionEvent, 'peer' | 'address'> {
+    const address = `${this.options.address.host}:${this.options.address.port}`;
+    return { peer: this.options.peer ?? address, address };
   }
 
   #enter(state: WireState): void {
@@ -198,12 +217,13 @@ export class WireClient implements ClientSessionOwner {
   }
 
   /** Schedules the next attempt before telling anybody, since a subscriber may call again at once. */
-  #lost(reason: TriptychError): void {
+  #lost(reason: TriptychError, isHandshakeFailure = false): void {
     this.#session = null;
     if (this.#closed) return;
     const { reconnectMinMs, reconnectMaxMs } = this.#ports.limits;
     const ceilingMs = Math.min(reconnectMaxMs, reconnectMinMs * 2 ** Math.min(this.#failures++, 30));
     this.#cancelReconnect = this.options.clock.after(this.options.random.fraction() * ceilingMs, () => this.#connect());
+    this.options.onConnection?.({ kind: 'down', ...this.#target, error: reason, isHandshakeFailure });
     this.#enter({ kind: 'down', reason });
     this.#failWaiting(reason);
   }

@@ -20,5 +20,13 @@ export interface HandlerEntry {
 /** What an operator should know about. An unexpected failure of a handler is reported only here; the caller sees INTERNAL. */
 export type WireReport =
   | { readonly kind: 'handler-failed'; readonly error: unknown; readonly pattern: string; readonly traceId: string; readonly peer: Peer }
-  | { readonly kind: 'peer-refused'; readonly error: TriptychError; readonly peer: Peer }
-  | { readonly kind: 'connection-lost'; readonly error: TriptychError; readonly peer: Peer };
+  | ({ readonly kind: 'peer-refused' } & ConnectionEnd)
+  | ({ readonly kind: 'connection-lost' } & ConnectionEnd);
+
+interface ConnectionEnd {
+  readonly error: TriptychError;
+  /** Its name and role are `?` if it sent no greeting. */
+  readonly peer: Peer;
+  /** Present if the TLS or wire handshake failed, whichever end rejected the other. */
+  readonly isHandshakeFailure?: true;
+}

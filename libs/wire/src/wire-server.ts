@@ -8,7 +8,7 @@ import { Observable } from 'rxjs';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from './byte-channel.js';
 import { DeadlineQueue } from './deadline-queue.js';
 import type { LinkPorts } from './frame-link.js';
-import type { WireIdentity } from './handshake.js';
+import type { Peer, WireIdentity } from './handshake.js';
 import type { LinkFaults } from './link-faults.js';
 import { asPayload } from './server-call.js';
 import { ServerSession, type ServerSessionOwner } from './server-session.js';
@@ -74,6 +74,11 @@ export class WireServer implements ServerSessionOwner {
 
   get connections(): number {
     return this.#sessions.size;
+  }
+
+  /** The processes that are connected to this one, once for each connection. */
+  callers(): Peer[] {
+    return [...this.#sessions].filter(({ isOpen }) => isOpen).map(({ peer }) => peer);
   }
 
   account(): CallAccount {

@@ -3,7 +3,7 @@ import { TriptychError, type NodeId, type ZoneId } from '@app/contracts';
 import { type CircuitMaker, CircuitRegistry, type CircuitStatistics, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { processIdentity, type TableSchema } from '@app/store';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
-import { type CallAccount, type LinkFaults, tcpNetwork, type WireNetwork, type WireState } from '@app/wire';
+import { type CallAccount, type ConnectionEvent, type LinkFaults, tcpNetwork, type WireNetwork, type WireState } from '@app/wire';
 import type { ListStore, TableScan } from '@app/list-store';
 import { type AttemptStats, defaultListStorePolicy, type ListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
 import type { NodeAddress } from '../store-transport.js';
@@ -26,6 +26,8 @@ export interface ListStoreConnectionOptions {
   readonly random?: Random;
   readonly network?: WireNetwork;
   readonly faults?: LinkFaults;
+  /** Called when a connection to a node opens, fails or is closed. */
+  readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
 export interface ListStoreConnection {
@@ -60,11 +62,12 @@ export interface NodeState {
 
 export function connectListStore(options: ListStoreConnectionOptions): ListStoreConnection {
   const { seeds, clusterId, nodeName, zone, policy = defaultListStorePolicy } = options;
-  const { clock = systemClock, random = systemRandom, network = tcpNetwork(), faults } = options;
+  const { clock = systemClock, random = systemRandom, network = tcpNetwork(), faults, onConnection } = options;
   const make: CircuitMaker = options.circuitMaker ?? ((name, circuitPolicy) => ownCircuit(name, circuitPolicy, clock));
   const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, make);
   const identity = processIdentity({ clusterId, name: nodeName, role: 'gateway', tables: options.tables, release: options.release });
-  const transport = new WireStoreTransport({ identity, network, clock, random, ...(faults && { faults }) });
+  const optional = { ...(faults && { faults }), ...(onConnection && { onConnection }) };
+  const transport = new WireStoreTransport({ identity, network, clock, random, ...optional });
   const store = new ReplicatedListStore({
     seeds,
     clusterId,

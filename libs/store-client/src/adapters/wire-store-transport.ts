@@ -2,7 +2,7 @@
 import { TriptychError, type CallContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest } from '@app/store';
 import type { Clock, Random } from '@app/time';
-import { type CallAccount, type CallSink, type LinkFaults, sumOfAccounts, WireClient, type WireIdentity, type WireNetwork, type WireState } from '@app/wire';
+import { type CallAccount, type CallSink, type ConnectionEvent, type LinkFaults, sumOfAccounts, WireClient, type WireIdentity, type WireNetwork, type WireState } from '@app/wire';
 import { Observable, type Subscriber } from 'rxjs';
 import { addressText, type NodeAddress, type StoreTransport } from '../store-transport.js';
 
@@ -12,6 +12,7 @@ export interface WireStoreTransportOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly faults?: LinkFaults;
+  readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
 interface Connection {
@@ -65,9 +66,8 @@ export class WireStoreTransport implements StoreTransport {
     const key = keyOf(node);
     const known = this.#connections.get(key);
     if (known !== undefined) return known;
-    const { identity, network, clock, random, faults } = this.options;
     const address = { host: node.host, port: node.port };
-    const client = new WireClient({ address, identity, network, clock, random, limits: NO_REST, ...(node.node !== undefined && { peer: node.node }), ...(faults && { faults }) });
+    const client = new WireClient({ ...this.options, address, limits: NO_REST, ...(node.node !== undefined && { peer: node.node }) });
     const connection: Connection = { client, state: 'idle' };
     client.state$.subscribe(({ kind }) => {
       if (kind !== 'connecting') connection.state = kind;

@@ -2,7 +2,7 @@
 import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
-import { sumOfAccounts, WireClient, type CallAccount, type CallSink, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
+import { sumOfAccounts, WireClient, type CallAccount, type CallSink, type ConnectionEvent, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
@@ -14,6 +14,7 @@ export interface WirePeerTransportOptions {
   readonly clock: Clock;
   readonly random: Random;
   readonly faults?: LinkFaults;
+  readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
 export class WirePeerTransport implements PeerTransport {

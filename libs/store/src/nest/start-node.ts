@@ -18,7 +18,7 @@
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import { ID_PATTERN, InvariantViolation, nodeId, TriptychError, zoneId, type CallContext, type RingMember, type Tracing } from '@app/contracts';
 import { systemClock, systemRandom, type Clock } from '@app/time';
-import { tcpNetwork, WireServer, type CallAccount, type LinkFaults, type WireAddress, type WireNetwork, type WireReport } from '@app/wire';
+import { tcpNetwork, WireServer, type CallAccount, type ConnectionEvent, type LinkFaults, type WireAddress, type WireNetwork, type WireReport } from '@app/wire';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
@@ -86,6 +86,8 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
    * as an uncaught exception, because a node with a broken invariant must not go on.
    */
   readonly report?: (report: WireReport) => void;
+  /** Called when a connection to a peer opens, fails or is closed. */
+  readonly onConnection?: (event: ConnectionEvent) => void;
 }
 
 export interface RunningNode {
@@ -132,7 +134,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
   const server = new WireServer({ ...shared, report, ...(options.tracing && { tracing: options.tracing }) });
   // The node is made before it listens, and only then is a free port known.
   const address = { node: self.node, host, port };
-  const transport = new WirePeerTransport({ ...shared, self: self.node, members });
+  const transport = new WirePeerTransport({ ...shared, self: self.node, members, ...(options.onConnection && { onConnection: options.onConnection }) });
   const nodeOptions: StoreNodeOptions = {
     view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [address] : members),
     founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),

@@ -4,11 +4,11 @@ import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress } from '../byte-channel.js';
 import { TcpChannel } from './tcp-channel.js';
-
-const URI = 'URI:';
+import { urisOf } from './tls-files.js';
 
 export class TlsChannel extends TcpChannel {
   readonly #tls: TLSSocket;
+  hasBegunTls: boolean;
 
   /**
    * @param shown the peer's certificate, asked once the connection is secure
@@ -22,14 +22,15 @@ export class TlsChannel extends TcpChannel {
   ) {
     super(socket, events);
     this.#tls = socket;
+    this.hasBegunTls = !socket.connecting;
+    socket.once('connect', () => (this.hasBegunTls = true));
   }
 
   /** Undefined if our authority has not signed it, which only an optional TLS lets through. */
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
-    const { subjectAltName = '', validToDate } = this.shown() ?? {};
-    const uris = subjectAltName.split(', ').filter((name) => name.startsWith(URI)).map((name) => name.slice(URI.length));
-    return { uris, validUntilMs: Math.min(validToDate?.getTime() ?? 0, this.ownValidUntilMs) };
+    const shown = this.shown();
+    return { uris: urisOf(shown), validUntilMs: Math.min(shown?.validToDate.getTime() ?? 0, this.ownValidUntilMs) };
   }
 }
 
@@ -59,6 +60,7 @@ abstract class Delegating implements ByteChannel {
 export class ArrivingChannel extends Delegating {
   protected channel: ByteChannel | null = null;
   failure: Error | undefined;
+  hasBegunTls = false;
 
   constructor(private readonly socket: Socket) {
     super();
@@ -108,6 +110,10 @@ export class EitherChannel extends Delegating {
         else this.channel = plain(address, events);
       },
     });
+  }
+
+  get hasBegunTls(): boolean {
+    return this.channel.hasBegunTls === true;
   }
 
   destroy(): void {

@@ -12,7 +12,18 @@ export interface TlsCredentials {
   readonly options: SecureContextOptions;
   /** For outgoing connections. */
   readonly context: SecureContext;
+  /** The names in the certificate. */
+  readonly uris: readonly string[];
+  readonly validFromMs: number;
   readonly validUntilMs: number;
+}
+
+const URI = 'URI:';
+
+/** The URIs among the subject alternative names of a certificate. */
+export function urisOf(certificate: X509Certificate | undefined): string[] {
+  const names = certificate?.subjectAltName?.split(', ') ?? [];
+  return names.filter((name) => name.startsWith(URI)).map((name) => name.slice(URI.length));
 }
 
 const LOOK_EVERY_MS = 10_000;
@@ -62,7 +73,11 @@ export class TlsFiles {
 
   #use([ca, cert, key]: readonly string[]): TlsCredentials {
     const options: SecureContextOptions = { ca: ca!, cert: cert!, key: key!, minVersion: 'TLSv1.3' };
-    return this.#orSay(() => ({ options, context: createSecureContext(options), validUntilMs: new X509Certificate(cert!).validToDate.getTime() }));
+    return this.#orSay(() => {
+      const context = createSecureContext(options);
+      const own = new X509Certificate(cert!);
+      return { options, context, uris: urisOf(own), validFromMs: own.validFromDate.getTime(), validUntilMs: own.validToDate.getTime() };
+    });
   }
 
   #orSay<T>(action: () => T): T {

@@ -1,7 +1,7 @@
 import { connect as connectSocket } from 'node:net';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { TLSSocket } from 'node:tls';
+import { connect as connectTls, TLSSocket } from 'node:tls';
 import type { CallContext } from '@app/contracts';
 import { SimClock, systemClock, systemRandom, type Clock } from '@app/time';
 import { firstValueFrom, lastValueFrom, of } from 'rxjs';
@@ -9,10 +9,10 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import type { WireNetwork } from '../byte-channel.js';
 import { identityOf } from '../testing/sim-wire.js';
 import { A1, B1, GATEWAY, TestCertificates, type TestProcess } from '../testing/test-certificates.js';
-import { WireClient } from '../wire-client.js';
+import { type ConnectionEvent, WireClient } from '../wire-client.js';
 import type { WireReport } from '../wire-handler.js';
 import { WireServer } from '../wire-server.js';
-import { tcpNetwork } from './tcp-channel.js';
+import { plainSockets, tcpNetwork } from './tcp-channel.js';
 import { tlsNetwork, type TlsNetwork } from './tls-network.js';
 
 const context = (): CallContext => ({ deadlineMs: systemClock.monotonicMs() + 5000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'x' } });
@@ -36,8 +36,8 @@ async function serverOn(network: WireNetwork, { port = 0 } = {}) {
   return { server, reports, port: await firstValueFrom(server.listen({ host: '127.0.0.1', port })) };
 }
 
-function clientOn(network: WireNetwork, port: number, identity = identityOf('a1')): WireClient {
-  const client = new WireClient({ address: { host: '127.0.0.1', port }, peer: 'b1', identity, network, clock: systemClock, random: systemRandom });
+function clientOn(network: WireNetwork, port: number, identity = identityOf('a1'), events: ConnectionEvent[] = []): WireClient {
+  const client = new WireClient({ address: { host: '127.0.0.1', port }, peer: 'b1', identity, network, clock: systemClock, random: systemRandom, onConnection: (event) => events.push(event) });
   endings.push(() => client.close());
   return client;
 }
@@ -102,6 +102,60 @@ describe('with TLS required', () => {
   it('a gateway that listens in place of a store node is not believed', async () => {
     const { port } = await serverOn(networkOf(GATEWAY));
     await expect(echo(clientOn(networkOf(A1), port))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'certificate' } });
+  });
+});
+
+describe('a failed handshake is reported at both ends', () => {
+  /** Trusts the authority of the server, but is not trusted by it. */
+  const untrusted = (): TlsNetwork => {
+    const directory = path.join(theirs.directory, 'store', 'untrusted');
+    cpSync(theirs.of(A1), directory, { recursive: true });
+    cpSync(path.join(ours.directory, 'ca.crt'), path.join(directory, 'ca.crt'));
+    return tlsNetwork({ mode: 'required', directory, clock: systemClock });
+  };
+
+  it.each([
+    ['the server does not trust the caller', untrusted, () => networkOf(B1), /unknown authority/, /unknown authority/],
+    ['the caller does not trust the server', () => networkOf(A1, { from: theirs }), () => networkOf(B1), /certificate/, /during the TLS handshake/],
+    ['the server has the certificate of another process', () => networkOf(A1), () => networkOf(GATEWAY), /certificate/, /certificate/],
+    ['only the server uses TLS', () => tcpNetwork(), () => networkOf(B1), /without TLS/, /without TLS/],
+    ['only the caller uses TLS', () => networkOf(A1), () => tcpNetwork(), /SSL/, /TLS/],
+  ])('if %s', async (_why, caller, called, atCaller, atServer) => {
+    const { server, port, reports } = await serverOn(called());
+    const events: ConnectionEvent[] = [];
+    clientOn(caller(), port, identityOf('a1'), events).connect();
+    // Later attempts resume the TLS session.
+    await vi.waitUntil(() => events.length >= 3 && reports.length >= 3, soon);
+    const failure = (message: RegExp) => ({ isHandshakeFailure: true, error: { message: expect.stringMatching(message) } });
+    expect(events.slice(0, 3)).toMatchObject(Array(3).fill(failure(atCaller)));
+    expect(reports.slice(0, 3)).toMatchObject(Array(3).fill(failure(atServer)));
+    expect(server.account().counts.begun).toBe(0);
+  });
+
+  it('if the caller has no certificate, also when it resumes its session', async () => {
+    const { port, reports } = await serverOn(networkOf(B1));
+    let session: Buffer | undefined;
+    const anonymous = tcpNetwork({
+      ...plainSockets,
+      connect: (address, opened) => connectTls({ ...address, rejectUnauthorized: false, session }, opened).on('session', (ticket: Buffer) => (session = ticket)),
+    });
+    const events: ConnectionEvent[] = [];
+    clientOn(anonymous, port, identityOf('a1'), events).connect();
+    await vi.waitUntil(() => events.length >= 3 && reports.length >= 3, soon);
+    expect(events.slice(0, 3)).toMatchObject(Array(3).fill({ kind: 'down', error: { code: 'WIRE_HANDSHAKE_REFUSED' } }));
+    expect(reports.slice(0, 3)).toMatchObject(Array(3).fill({ kind: 'peer-refused', isHandshakeFailure: true }));
+  });
+
+  it('but not a probe of the port, or a port on which nothing listens', async () => {
+    const { server, port, reports } = await serverOn(networkOf(B1));
+    const probe = connectSocket(port, '127.0.0.1', () => probe.end());
+    await vi.waitUntil(() => reports.length > 0, soon);
+    expect(reports[0]).not.toHaveProperty('isHandshakeFailure');
+    server.close();
+    const events: ConnectionEvent[] = [];
+    clientOn(networkOf(A1), port, identityOf('a1'), events).connect();
+    await vi.waitUntil(() => events.length > 0, soon);
+    expect(events[0]).toMatchObject({ kind: 'down', isHandshakeFailure: false });
   });
 });
 

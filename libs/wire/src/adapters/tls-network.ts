@@ -29,6 +29,10 @@ export interface TlsNetworkOptions {
 
 export interface TlsState {
   readonly mode: 'optional' | 'required';
+  /** Whom the certificate of this process is for: `triptych://CLUSTER/store/a1`. */
+  readonly names?: readonly string[];
+  /** When the certificate of this process becomes valid, ISO 8601. */
+  readonly validFrom?: string;
   /** When the certificate of this process expires, ISO 8601. */
   readonly validUntil: string;
   /** Why renewed files cannot be used, if they cannot. */
@@ -74,7 +78,7 @@ class TlsSockets implements TlsNetwork {
   }
 
   listen(address: WireAddress, accept: (channel: ByteChannel, remote: string) => ChannelEvents, settled: (error: Error | undefined, port: number) => void): WireListener {
-    const tls = new ArrivedTls(this.#files, this.#isRequired);
+    const tls = new ArrivedTls(this.#files);
     const arrived = (socket: Socket): void => {
       const channel = new ArrivingChannel(socket);
       const events = accept(channel, `${socket.remoteAddress}:${socket.remotePort}`);
@@ -85,10 +89,15 @@ class TlsSockets implements TlsNetwork {
           else this.#countUnprotected(socket);
           return;
         }
+        channel.hasBegunTls = true;
         tls.secure(socket, {
           secured: (secured, { validUntilMs }) => {
-            if (!secured.authorized) this.#countUnprotected(secured);
             channel.becomes(new TlsChannel(secured, events, () => secured.getPeerX509Certificate(), validUntilMs));
+            if (secured.authorized) return;
+            if (!this.#isRequired) return this.#countUnprotected(secured);
+            // Node can reject it too, but tells neither end why.
+            events.refuse?.(refusal('untrusted', '', String(secured.authorizationError)));
+            channel.end();
           },
           failed: (error) => (channel.failure = error),
         });
@@ -98,9 +107,11 @@ class TlsSockets implements TlsNetwork {
   }
 
   state(): TlsState {
-    const { validUntilMs } = this.#files.current;
+    const { uris, validFromMs, validUntilMs } = this.#files.current;
     return {
       mode: this.options.mode,
+      names: uris,
+      validFrom: new Date(validFromMs).toISOString(),
       validUntil: new Date(validUntilMs).toISOString(),
       failure: this.#files.failure,
       unprotectedConnections: this.#unprotected.size,

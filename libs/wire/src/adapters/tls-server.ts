@@ -4,6 +4,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { TlsCredentials, TlsFiles } from './tls-files.js';
 
 interface Waiting {
+  /** Also for a peer whose certificate is not trusted: check `socket.authorized`. */
   secured(socket: TLSSocket, credentials: TlsCredentials): void;
   failed(error: Error): void;
 }
@@ -14,12 +15,9 @@ export class ArrivedTls {
   /** By remote address, because Node's server does not tell which of the connections that it was given has become which TLS socket. */
   readonly #waiting = new Map<string, Waiting>();
 
-  constructor(
-    private readonly files: TlsFiles,
-    rejectUnauthorized: boolean,
-  ) {
+  constructor(private readonly files: TlsFiles) {
     this.#credentials = files.current;
-    this.#server = createServer({ ...this.#credentials.options, requestCert: true, rejectUnauthorized });
+    this.#server = createServer({ ...this.#credentials.options, requestCert: true, rejectUnauthorized: false });
     this.#server.on('secureConnection', (socket) => this.#take(socket)?.secured(socket, this.#credentials));
     this.#server.on('tlsClientError', (error, socket) => this.#take(socket)?.failed(error));
   }

@@ -1,0 +1,24 @@
+/** Tells a failed handshake from a connection that merely ended, and names the likely cause where the error itself does not. */
+import { TriptychError } from '@app/contracts';
+
+/** The first two bytes of a TLS handshake, which a server without TLS reads as part of a frame length. */
+const TLS_RECORD = 0x1603;
+
+/**
+ * For a connection that ended before its handshake was complete. It has not failed if the peer could not be reached, is shutting down, or
+ * only probed the port.
+ */
+export function isHandshakeFailure({ code, details }: TriptychError, hasBegunTls: boolean): boolean {
+  if (code === 'WIRE_HANDSHAKE_REFUSED') return details['reason'] !== 'draining';
+  return code === 'WIRE_PROTOCOL' || (code === 'WIRE_CONNECTION_LOST' && hasBegunTls);
+}
+
+/** The error of a failed handshake as a server reports it. */
+export function explained(error: TriptychError): TriptychError {
+  const { code, details } = error;
+  const because = (message: string): TriptychError => new TriptychError(code, message, details, { cause: error });
+  if (Number(details['frameBytes']) >>> 16 === TLS_RECORD) return because('The peer uses TLS, but this process does not.');
+  const isHangUp = error.cause === undefined || (error.cause as { readonly code?: unknown }).code === 'ECONNRESET';
+  if (code !== 'WIRE_CONNECTION_LOST' || !isHangUp) return error;
+  return because('The peer closed the connection during the TLS handshake. It may not trust the certificate of this process.');
+}
