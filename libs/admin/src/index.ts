@@ -3,6 +3,7 @@
  * secret files, metrics, and memory returned when idle.
  */
 export { ADMIN, ADMIN_HOST, adminServer, type AdminPage, type AdminPorts, type AdminRoute } from './admin-server.js';
+export { ConnectionLog, type HandshakeFailure } from './connection-log.js';
 export { Cors, EXPOSED_HEADERS } from './cors.js';
 export { readRestBeforeClosing } from './early-answer.js';
 export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } from './event-stream.js';
@@ -24,7 +25,9 @@ export {
   type Problem,
   type SchemaIssue,
 } from './problem.js';
+export { problemMetrics } from './problem-metrics.js';
 export { processMetrics, type ProcessNames } from './process-metrics.js';
+export { ProcessMonitor, type MonitorSources, type Observation, type ProcessProblem, type ProcessStatus } from './process-monitor.js';
 export { ProtocolErrors } from './protocol-errors.js';
 export { keepRequestOrder } from './request-order.js';
 export { adminToken, clusterSecrets, type ClusterSecret } from './secret-file.js';

@@ -114,6 +114,8 @@ function fastifyStatusOf(thrown: unknown): number | undefined {
 
 export interface ErrorLog {
   error(fields: { readonly traceId: string; readonly err: unknown }, message: string): void;
+  /** Called for every problem that is sent, except INTERNAL. */
+  rejected?(error: TriptychError, status: number, request: FastifyRequest): void;
 }
 
 /** Sends the problem, unless the reply was already sent or the caller has left. @param status see `refusalOf` */
@@ -121,6 +123,7 @@ export function refuse(thrown: unknown, request: FastifyRequest, reply: FastifyR
   if (reply.sent || request.raw.socket.destroyed) return;
   const refusal = refusalOf(thrown, status);
   if (refusal.error.code === 'INTERNAL') log.error({ traceId: request.id, err: thrown }, 'a request failed unexpectedly');
+  else log.rejected?.(refusal.error, refusal.status, request);
   // As bytes, because Fastify would add a charset to a string, and JSON has none.
   const body = Buffer.from(JSON.stringify(problemOf(refusal.error, refusal.status, request.id)));
   void reply.code(refusal.status).header('content-type', PROBLEM_JSON).send(body);

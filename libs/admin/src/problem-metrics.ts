@@ -1,0 +1,12 @@
+import type { MetricsText } from './metrics-text.js';
+import type { ProcessProblem } from './process-monitor.js';
+
+/** Always present, so that a healthy process shows 0 and not a missing series. */
+const COMMON_KINDS = ['certificate', 'handshake', 'secret'];
+
+export function problemMetrics(text: MetricsText, problems: readonly ProcessProblem[]): void {
+  const counts = new Map(COMMON_KINDS.map((kind) => [kind, 0]));
+  for (const { kind } of problems) counts.set(kind, (counts.get(kind) ?? 0) + 1);
+  const help = 'Problems that need an operator, by kind. The log and `problems` in /admin/state describe them.';
+  text.gauge('triptych_problems', help, [...counts].map(([kind, count]) => [{ kind }, count]));
+}
