@@ -2,7 +2,7 @@
  * A store node with the tables of the films product, its admin port, and a watch on its storage. It reads no environment, catches
  * no signals and never ends the process, so tests can run all of it in their own.
  */
-import { ADMIN_HOST, adminServer, faultRoutes, loopDelayRoute, serveMetrics, type InjectableFaults } from '@app/admin';
+import { ADMIN_HOST, adminServer, ConnectionLog, faultRoutes, loopDelayRoute, serveMetrics, type InjectableFaults } from '@app/admin';
 import type { StoreConfiguration } from '@app/config';
 import { assert, FILM_TABLES, InvariantViolation, type Tracing } from '@app/contracts';
 import type { Recovery, StorageEngine } from '@app/store';
@@ -16,7 +16,7 @@ import { markRoute } from './admin/mark-route.js';
 import { memberRoutes } from './admin/member-routes.js';
 import { rowRoutes } from './admin/row-route.js';
 import { storeMetrics } from './admin/store-metrics.js';
-import { storeObstacle } from './admin/store-obstacle.js';
+import { storeMonitor } from './health/store-monitor.js';
 import { watchStorage } from './storage-watch.js';
 
 export interface StoreProcessPorts {
@@ -49,6 +49,7 @@ export interface StoreProcess {
 export async function startStoreProcess({ configuration, release = null, opened, adminToken, clock = systemClock, network = null, injectable, tracing = null, log, die }: StoreProcessPorts): Promise<StoreProcess> {
   const { nodeId: node, wirePort: port, dataDirectory: directory, durability, adminPort } = configuration;
   const links = configuration.faults ? new LinkFaults() : null;
+  const connections = new ConnectionLog(log, systemClock);
   const running = await startNode({
     ...configuration,
     ...(release !== null && { release }),
@@ -61,14 +62,17 @@ export async function startStoreProcess({ configuration, release = null, opened,
     ...(network !== null && { network }),
     ...(tracing !== null && { tracing }),
     faults: links ?? undefined,
+    onConnection: connections.outgoing,
     report: (report) => {
       logReport(log, report);
+      connections.incoming(report);
       // A node with a broken invariant would spread wrong state.
       if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation) die('an invariant is broken', report.error);
     },
   });
+  const monitor = storeMonitor({ running, network, connections, log, clock: systemClock });
   const faults = faultRoutes(links && { links, ...injectable }, log, systemClock);
-  const routes = [adminState(configuration, release, running, network), ...rowRoutes(running.node), ...memberRoutes(running.node), markRoute(running), loopDelayRoute(), ...faults];
+  const routes = [adminState(configuration, release, running, network, monitor), ...rowRoutes(running.node), ...memberRoutes(running.node), markRoute(running), loopDelayRoute(), ...faults];
   const admin = adminServer(routes, { token: adminToken, random: systemRandom, log });
   const unwatch = watchStorage({ engine: opened.engine, directory, isFull: () => injectable?.disk?.isFull === true, log, die });
   const figures = {
@@ -76,10 +80,12 @@ export async function startStoreProcess({ configuration, release = null, opened,
     running,
     freeBytes: () => freeBytesIn(directory),
     tls: () => network?.state() ?? null,
+    status: () => monitor.status(),
   };
-  const endMetrics = configuration.metrics === undefined ? () => {} : serveMetrics(configuration.metrics, { metrics: () => storeMetrics(figures), obstacle: () => storeObstacle(running), log });
+  const endMetrics = configuration.metrics === undefined ? () => {} : serveMetrics(configuration.metrics, { metrics: () => storeMetrics(figures), obstacle: () => monitor.notReadyReason(), log });
   const stop = async (graceMs: number): Promise<void> => {
     unwatch();
+    monitor.stop();
     await running.drain(graceMs);
     endMetrics();
     await admin.close();

@@ -1,5 +1,5 @@
 /** GET /admin/state: what a store node is, how it started, what it holds, what it is doing, and the state of its peers. */
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute, ProcessMonitor } from '@app/admin';
 import type { StoreConfiguration } from '@app/config';
 import type { RunningNode } from '@app/store/nest';
 import type { TlsNetwork } from '@app/wire';
@@ -9,6 +9,7 @@ export function adminState(
   release: string | null,
   { node, recovery, engine, server, peerMessages, peerCalls }: RunningNode,
   network: TlsNetwork | null,
+  monitor: Pick<ProcessMonitor, 'status'>,
 ): AdminRoute {
   const { nodeId, zone, region, clusterId, replicationFactor, faults } = configuration;
   return {
@@ -27,6 +28,7 @@ export function adminState(
         /** Null if it is off. */
         tls: network?.state() ?? null,
         draining: server.draining,
+        ...monitor.status(),
         /** How the last run ended, as this one found it. */
         recovery,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },

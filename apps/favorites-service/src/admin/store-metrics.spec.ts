@@ -8,7 +8,6 @@ import { lacks } from '../../../../test/support/capability.js';
 import { NO_PROMETHEUS, promtool } from '../../../../test/support/prometheus.js';
 import { storeClient } from '../testing/store-client.js';
 import { storeMetrics } from './store-metrics.js';
-import { storeObstacle } from './store-obstacle.js';
 
 let directory: string;
 let running: RunningNode;
@@ -51,15 +50,5 @@ describe('the metrics of a store node', () => {
 
   it.skipIf(lacks('prometheus', NO_PROMETHEUS))('follow the naming rules of Prometheus', () => {
     expect(promtool(['check', 'metrics'], text)).toEqual({ ok: true, said: '' });
-  });
-});
-
-describe('a store node serves in full', () => {
-  const node = { node: { waitingSlots: 0 }, engine: { state: 'open' }, server: { draining: false } } as const;
-  it('unless it drains, takes no writes, or waits for a vote', () => {
-    expect(storeObstacle(node)).toBeNull();
-    expect(storeObstacle({ ...node, server: { draining: true } })).toMatch(/shutting down/);
-    expect(storeObstacle({ ...node, engine: { state: 'failed' } })).toMatch(/takes no writes/);
-    expect(storeObstacle({ ...node, node: { waitingSlots: 7 } })).toMatch(/7 slots/);
   });
 });

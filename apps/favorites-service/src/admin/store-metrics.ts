@@ -1,5 +1,5 @@
 /** The metrics of a store node. docs/MONITORING.md explains those that matter. */
-import { MetricsText, processMetrics, type ProcessNames, type Sample, tlsMetrics } from '@app/admin';
+import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessStatus, type Sample, tlsMetrics } from '@app/admin';
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/nest';
 import type { TlsState } from '@app/wire';
@@ -10,11 +10,12 @@ export interface StoreFigures {
   /** On the file system of the data directory. */
   readonly freeBytes: () => number;
   readonly tls: () => TlsState | null;
+  readonly status?: () => ProcessStatus;
 }
 
 const PATTERN_PREFIX = /^store\./;
 
-export function storeMetrics({ names, running, freeBytes, tls }: StoreFigures): string {
+export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFigures): string {
   const text = new MetricsText();
   const stats = running.node.stats();
   processMetrics(text, names);
@@ -29,7 +30,13 @@ export function storeMetrics({ names, running, freeBytes, tls }: StoreFigures): 
     .gauge('triptych_membership_epoch', 'The version of the member list that this node uses.', membership.epoch)
     .gauge('triptych_membership_strangers', 'Nodes that ask for this one with another list of members. They take no part.', membership.gossip.strangers.length);
   tlsMetrics(text, tls());
+  if (status !== undefined) readiness(text, status());
   return text.toString();
+}
+
+function readiness(text: MetricsText, { notReadyReason, problems }: ProcessStatus): void {
+  text.gauge('triptych_store_ready', 'Whether the store node serves in full, as /health/ready says.', Number(notReadyReason === null));
+  problemMetrics(text, problems);
 }
 
 function calls(text: MetricsText, server: StoreFigures['running']['server']): void {

@@ -1,0 +1,61 @@
+/** Connects the readiness, problems and observations of a store node to the running node. */
+import { type ConnectionLog, type LineLog, ProcessMonitor } from '@app/admin';
+import type { NodeId } from '@app/contracts';
+import type { StoreNodeStats } from '@app/store';
+import type { RunningNode } from '@app/store/nest';
+import type { Clock } from '@app/time';
+import { certificateProblem, type Peer, type TlsNetwork } from '@app/wire';
+import { storeObservations } from './store-observations.js';
+import { storeProblems } from './store-problems.js';
+import { notReadyReason } from './store-readiness.js';
+
+export interface StoreMonitorPorts {
+  readonly running: RunningNode;
+  /** Null without TLS. */
+  readonly network: TlsNetwork | null;
+  readonly connections: ConnectionLog;
+  readonly log: LineLog;
+  readonly clock: Clock;
+}
+
+export function storeMonitor({ running: { node, engine, server }, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
+  const ownCertificateProblem = (): string | null => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
+  let isMembershipConfirmed = false;
+  const readiness = (): string | null => {
+    const stats = node.stats();
+    // Gossip starts again with each epoch, which is no reason to stop being ready.
+    isMembershipConfirmed ||= stats.membership.adopted.length > 1 || (stats.membership.epoch > 0 && Object.keys(stats.peers).length === 0);
+    return notReadyReason({
+      self: node.id,
+      isDraining: server.draining,
+      storage: engine.state,
+      // With optional TLS the connections show whether peers mind.
+      certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
+      membership: node.members.membership,
+      unavailablePeers: unavailablePeers(stats, server.callers()),
+      isMembershipConfirmed,
+      standing: stats.witness.standing,
+      waitingSlots: stats.slotSync.waitingSlots,
+    });
+  };
+  const snapshot = () => ({
+    stats: node.stats(),
+    history: node.members.history,
+    connections: connections.connections,
+    calls: server.callsByPattern(),
+  });
+  const problems = () => storeProblems(node.stats(), ownCertificateProblem());
+  return new ProcessMonitor({ notReadyReason: readiness, problems, observations: () => storeObservations(snapshot()), connections }, log, clock);
+}
+
+/** Every member keeps a connection to every other, so a missing one shows a wrong address or a firewall in that direction. */
+function unavailablePeers({ peers, membership }: StoreNodeStats, callers: readonly Peer[]): Map<NodeId, string> {
+  const connected = new Set(callers.filter(({ role }) => role === 'store').map(({ name }) => name));
+  const unavailable = new Map<NodeId, string>();
+  for (const peer of Object.keys(peers) as NodeId[]) {
+    if (peers[peer]!.state === 'down') unavailable.set(peer, 'is unreachable');
+    else if (membership.gossip.strangers.includes(peer)) unavailable.set(peer, 'has another list of members');
+    else if (!connected.has(peer)) unavailable.set(peer, 'has not connected to this node');
+  }
+  return unavailable;
+}

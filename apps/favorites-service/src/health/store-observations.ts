@@ -1,0 +1,77 @@
+/** What a store node logs about itself: a function for each subject, over the node's statistics. */
+import { type ConnectionLog, type Observation, PROBLEMS } from '@app/admin';
+import type { HistoryEntry, StoreNodeStats } from '@app/store';
+import type { PatternCalls } from '@app/wire';
+
+export interface NodeSnapshot {
+  readonly stats: StoreNodeStats;
+  readonly history: readonly HistoryEntry[];
+  readonly connections: ConnectionLog['connections'];
+  readonly calls: ReadonlyMap<string, Pick<PatternCalls, 'errors'>>;
+}
+
+export function storeObservations(node: NodeSnapshot): Observation[] {
+  return [peers, membership, rebuild, hints, storage, rejections].flatMap((observe) => observe(node));
+}
+
+function peers({ stats, connections }: NodeSnapshot): Observation[] {
+  return Object.entries(stats.peers).map(([peer, { state, reason }]): Observation => {
+    const subject = `peer ${peer}`;
+    if (state !== 'down') return { subject, state: 'up', isNormal: true, level: 'info', message: 'peer is up', fields: { peer } };
+    const { address, downReason } = connections.get(peer) ?? {};
+    const why = downReason ?? (reason === 'silent' ? 'The peer does not respond.' : 'The connection was lost.');
+    return { subject, state, level: 'warn', message: 'peer is down', fields: { peer, address, reason: why } };
+  });
+}
+
+function membership({ stats, history }: NodeSnapshot): Observation[] {
+  const { epoch, phase, members, next } = stats.membership;
+  if (phase === 'unknown') return [];
+  const { what: reason, by, outcome } = history.at(-1) ?? {};
+  const names = { members: members.map(({ node }) => node), next: next?.map(({ node }) => node) };
+  const fields = { epoch, phase, ...names, reason, by, outcome };
+  // Nodes that were bootstrapped with different members can switch to another first epoch.
+  return [{ subject: 'membership', state: `${epoch} ${names.members.join()}`, level: 'info', message: 'membership changed', fields }];
+}
+
+function rebuild({ stats }: NodeSnapshot): Observation[] {
+  const { waitingSlots, reason, syncedSlots, rowsPulled } = stats.slotSync;
+  const subject = 'rebuild';
+  if (waitingSlots > 0) {
+    return [{ subject, state: `${reason}`, level: 'warn', message: 'rebuild started', fields: { reason, waitingSlots } }];
+  }
+  // The count reveals a rebuild that began and ended between two looks.
+  const state = `finished ${syncedSlots}`;
+  return [{ subject, state, isNormal: syncedSlots === 0, level: 'info', message: 'rebuild finished', fields: { syncedSlots, rowsPulled } }];
+}
+
+function hints({ stats }: NodeSnapshot): Observation[] {
+  const reason = 'the peer has been away for longer than its writes can be kept; anti-entropy will repair its rows';
+  return Object.entries(stats.hints.targets).map(([peer, { dropped }]) => warning(`hints ${peer}`, dropped, 'hints dropped', { peer, reason }));
+}
+
+function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSnapshot): Observation[] {
+  const files = scrub.damagedFiles;
+  return [
+    warning('checkpoints', engine.checkpointFailures, 'checkpoint failed', {
+      reason: 'the disk is nearly full or failing; the commit log grows until a checkpoint succeeds',
+      logBytes: engine.logBytes,
+    }),
+    warning('records', engine.corruptRecords, 'corrupt records found', { reason: 'their checksum is wrong', damagedRows }),
+    warning('files', files.length, 'damaged files found', { files }),
+    { subject: 'rows', total: rebuiltRows, level: 'info', message: 'damaged rows rebuilt', fields: { damagedRows } },
+  ];
+}
+
+/** The mistakes of devices are logged by gateways. */
+function rejections({ calls }: NodeSnapshot): Observation[] {
+  return [...calls].flatMap(([call, { errors }]) =>
+    [...errors]
+      .filter(([code]) => PROBLEMS[code].status >= 500 || code === 'ACCESS_DENIED')
+      .map(([code, { count, message }]) => warning(`${call} ${code}`, count, 'call rejected', { call, code, reason: message })),
+  );
+}
+
+function warning(subject: string, total: number, message: string, fields: object): Observation {
+  return { subject, total, level: 'warn', message, fields };
+}

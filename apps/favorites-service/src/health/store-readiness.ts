@@ -1,0 +1,74 @@
+/**
+ * Decides whether a store node serves in full, so that an orchestrator may stop the next one. A node that is not ready may still serve
+ * some requests, and must stay reachable: it becomes ready only by talking to its peers.
+ *
+ * Readiness never depends on the readiness of another node, and one node that is down does not affect the others. So a cluster can
+ * bootstrap, and restart as a whole, as long as its nodes are started without waiting for each other.
+ */
+import type { NodeId } from '@app/contracts';
+import { type Membership, replicaSets, ringOf, type StorageEngine, type StoreNodeStats } from '@app/store';
+
+export interface NodeCondition {
+  readonly self: NodeId;
+  readonly isDraining: boolean;
+  readonly storage: StorageEngine['state'];
+  /** Why peers reject the certificate of this node; null if they have no reason to. */
+  readonly certificateProblem: string | null;
+  /** Null until the node has learned it. */
+  readonly membership: Membership | null;
+  /** Peers with which this node cannot work, each with the reason. */
+  readonly unavailablePeers: ReadonlyMap<NodeId, string>;
+  /** Whether a peer has confirmed the membership since the start. A node may have been removed while it was down. */
+  readonly isMembershipConfirmed: boolean;
+  readonly standing: StoreNodeStats['witness']['standing'];
+  readonly waitingSlots: number;
+}
+
+/** The first reason why the node is not ready; null if it is ready. */
+export function notReadyReason(node: NodeCondition): string | null {
+  const { self, membership, unavailablePeers } = node;
+  if (node.isDraining) return 'this node is shutting down';
+  if (node.storage !== 'open') return 'this node takes no writes: its disk is full or has failed';
+  if (node.certificateProblem !== null) return node.certificateProblem;
+  if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';
+  const everyone = new Set([...membership.members, ...(membership.next ?? [])].map((member) => member.node));
+  if (!everyone.has(self)) {
+    return wasMember(self, membership) ? 'this node was removed from the cluster' : 'this node has not joined the cluster';
+  }
+  const isAlone = everyone.size > 1 && unavailablePeers.size >= everyone.size - 1;
+  if ((isAlone && membership.replicationFactor > 1) || !hasQuorums(self, membership, unavailablePeers)) {
+    return `this node is cut off from a quorum of replicas: ${describe(unavailablePeers)}`;
+  }
+  if (node.standing === 'unknown') {
+    const absent = unavailablePeers.size > 0 ? `: ${describe(unavailablePeers)}` : '';
+    return `this node is waiting for its peers to confirm its data directory${absent}`;
+  }
+  if (!node.isMembershipConfirmed) return 'this node is waiting for a peer to confirm that it is still a member';
+  if (node.waitingSlots > 0) {
+    return `this node still has to sync ${node.waitingSlots} slots of the ring, and does not count in a quorum for them`;
+  }
+  return null;
+}
+
+/** The history names every node that has been a member. */
+const wasMember = (node: NodeId, { history }: Membership): boolean =>
+  history.some(({ what, outcome }) => outcome === 'done' && what.split(/,? /).includes(node));
+
+/** Whether each row of this node has a majority of its replicas available: during a membership change, of the old and the new ones. */
+function hasQuorums(self: NodeId, { members, next, replicationFactor }: Membership, unavailable: ReadonlyMap<NodeId, string>): boolean {
+  if (unavailable.size === 0) return true;
+  const rings = (next === null ? [members] : [members, next]).map((set) => {
+    const { sets, setOfSlot } = replicaSets(ringOf(set, replicationFactor));
+    const verdicts = sets.map(({ nodes }) => ({
+      isOwn: nodes.includes(self),
+      hasQuorum: 2 * nodes.filter((node) => !unavailable.has(node)).length > nodes.length,
+    }));
+    return { verdicts, setOfSlot };
+  });
+  return rings[0]!.setOfSlot.every((_, slot) => {
+    const ofSlot = rings.map(({ verdicts, setOfSlot }) => verdicts[setOfSlot[slot]!]!);
+    return !ofSlot.some(({ isOwn }) => isOwn) || ofSlot.every(({ hasQuorum }) => hasQuorum);
+  });
+}
+
+const describe = (peers: ReadonlyMap<NodeId, string>): string => [...peers].map(([peer, reason]) => `${peer} ${reason}`).join(', ');
