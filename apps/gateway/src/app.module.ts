@@ -68,7 +68,7 @@ export async function createGateway(
   admission = new Admission(ports),
   endpoints: readonly Endpoint[] = ENDPOINTS,
 ): Promise<Gateway> {
-  const filter = new ProblemFilter(ports.log);
+  const filter = new ProblemFilter(ports.errorLog ?? ports.log);
   const counters = new RequestCounters(ports.clock);
   const adapter = httpAdapter(ports, filter, drain, counters, admission);
   const app = await NestFactory.create<NestFastifyApplication>(AppModule.over(ports, drain, endpoints), adapter, {

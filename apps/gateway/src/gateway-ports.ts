@@ -2,6 +2,7 @@
  * Everything a gateway depends on: its identity (zone, id), services, time, randomness and secrets. main.ts supplies the real ones, tests
  * supply fakes.
  */
+import type { ErrorLog } from '@app/admin';
 import type { CircuitModuleOptions } from '@app/circuit';
 import type { AccessPolicy, Tracing, TriptychError, ZoneId } from '@app/contracts';
 import type { SealSecret, SessionMemory } from '@app/list-store';
@@ -47,6 +48,8 @@ export interface GatewayPorts {
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
+  /** Logs failed and rejected requests. Default: `log`, which gets only unexpected failures. */
+  readonly errorLog?: ErrorLog;
   /** How long a connection may be idle between requests, ms. */
   readonly keepAliveMs: number;
 }

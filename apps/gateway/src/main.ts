@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, tuneV8 } from '@app/admin';
+import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, ConnectionLog, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, tuneV8 } from '@app/admin';
 import { answerHelp, ConfigurationRefused, createLogger, gatewayConfiguration, PROCESS_VARIABLES, releaseIn, tracingOf, usageOfProcess } from '@app/config';
 import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { configuredEngine } from '@app/engines';
@@ -26,6 +26,8 @@ import { FirstSettings } from './health/first-settings.js';
 import { readinessObstacle } from './health/health-routes.js';
 import { allowEverything } from './access/policy.js';
 import { listen } from './http/listening-sockets.js';
+import { gatewayMonitor } from './monitor/gateway-monitor.js';
+import { RejectionLog } from './monitor/rejection-log.js';
 import { hostedServices } from './services/hosted-services.js';
 import { storedServices } from './services/stored-services.js';
 
@@ -55,7 +57,10 @@ async function main(): Promise<void> {
     lists.migration?.settingsChanged();
     settingsKnown.resolve();
   });
-  const lists = configuredEngine(configuration, { network, ...named, ...(faults && { faults }) }, BUILD, settings);
+  const connections = new ConnectionLog(log, systemClock);
+  const rejections = new RejectionLog(log, systemClock);
+  const onConnection = connections.outgoing;
+  const lists = configuredEngine(configuration, { network, onConnection, ...named, ...(faults && { faults }) }, BUILD, settings);
   const { genreOf } = genreLookup(storedFilms(lists.store), systemClock);
   /** Set once the gateway exists. It knows the genres of the whole catalog, so most adds need no call for them. */
   let films: FilmIndex | null = null;
@@ -64,7 +69,7 @@ async function main(): Promise<void> {
     return known === undefined ? genreOf(film, context) : known;
   };
   const identity = processIdentity({ clusterId, name: nodeId, role: 'gateway', ...named });
-  const hosted = hostedServices(rest.hostedServices, { identity, network, clock: systemClock, random: systemRandom, ...(faults && { faults }) });
+  const hosted = hostedServices(rest.hostedServices, { identity, network, onConnection, clock: systemClock, random: systemRandom, ...(faults && { faults }) });
   // The store is being connected meanwhile.
   const access = await accessControl;
   const levels = new AchievedLevels();
@@ -90,6 +95,7 @@ async function main(): Promise<void> {
     clock: systemClock,
     random: systemRandom,
     log,
+    errorLog: rejections,
     keepAliveMs: rest.keepAliveMs,
   };
   if (access === null) warnOfOpenDoor(host, log);
@@ -100,10 +106,11 @@ async function main(): Promise<void> {
   const endWarmUp = warmUp.begin();
   admission.eventLoopLag.start();
   const changePorts = { store: lists.migration?.unheld ?? lists.store, clock: systemClock, random: systemRandom, copies: configuration.replicationFactor };
-  const calls = [adminState(ports, drain, counters, admission), servicesState(services), loopDelayRoute(), ...settingsRoutes(settings, process.env, changePorts)];
+  const obstacle = () => readinessObstacle(ports, drain, warmUp)?.message ?? null;
+  const monitor = gatewayMonitor({ ports, identity, lists, services, admission, counters, connections, notReadyReason: obstacle });
+  const calls = [adminState(ports, drain, counters, admission, monitor), servicesState(services), loopDelayRoute(), ...settingsRoutes(settings, process.env, changePorts)];
   const admin = adminServer([...calls, ...faultRoutes(faults && { links: faults }, log, systemClock)], { token, random: systemRandom, log });
   await admin.listen({ host: ADMIN_HOST, port: adminPort });
-  const obstacle = () => readinessObstacle(ports, drain, warmUp)?.message ?? null;
   const figures = {
     names: { role: 'gateway', node: nodeId, zone, clusterId, release },
     isReady: () => obstacle() === null,
@@ -113,6 +120,7 @@ async function main(): Promise<void> {
     services,
     store: () => lists.state(),
     tls: () => tls?.state() ?? null,
+    problems: () => monitor.status().problems,
     settings,
     migration: lists.migration,
   };
@@ -134,6 +142,8 @@ async function main(): Promise<void> {
       followingSettings.unsubscribe();
       endWarmUp();
       access?.stop();
+      monitor.stop();
+      rejections.flush();
       lists.close();
       hosted.close();
       endMetrics();

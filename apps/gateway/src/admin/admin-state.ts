@@ -1,11 +1,11 @@
 /** The state of a gateway for the admin API: identity, readiness, requests served, and the store connection. */
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute, ProcessMonitor } from '@app/admin';
 import type { GatewayPorts } from '../gateway-ports.js';
 import type { Admission } from '../http/admission.js';
 import type { Drain } from '../http/drain.js';
 import type { RequestCounters } from './request-counters.js';
 
-export function adminState({ gatewayId, release, zone, obstacle, storeState, tlsState, settings }: GatewayPorts, drain: Drain, counters: RequestCounters, admission: Admission): AdminRoute {
+export function adminState({ gatewayId, release, zone, obstacle, storeState, tlsState, settings }: GatewayPorts, drain: Drain, counters: RequestCounters, admission: Admission, monitor?: Pick<ProcessMonitor, 'status'>): AdminRoute {
   return {
     method: 'GET',
     path: 'state',
@@ -18,6 +18,7 @@ export function adminState({ gatewayId, release, zone, obstacle, storeState, tls
       /** Null as long as they have not been read. */
       settingsVersion: settings.version,
       obstacle: obstacle()?.code ?? null,
+      ...monitor?.status(),
       requests: counters.counts(),
       latencies: counters.latencies(),
       admission: admission.state(),

@@ -1,5 +1,5 @@
 /** The metrics of a gateway. docs/MONITORING.md explains those that matter. */
-import { MetricsText, processMetrics, type ProcessNames, type Sample, tlsMetrics } from '@app/admin';
+import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessProblem, type Sample, tlsMetrics } from '@app/admin';
 import type { CircuitStatistics } from '@app/circuit';
 import type { LiveSettings } from '@app/settings';
 import type { ListStoreState } from '@app/store-client';
@@ -20,12 +20,13 @@ export interface GatewayFigures {
   readonly services: Pick<ServiceLayer, 'statistics'>;
   readonly store: () => Pick<ListStoreState, 'nodes' | 'attempts' | 'circuits'>;
   readonly tls: () => TlsState | null;
+  readonly problems?: () => readonly ProcessProblem[];
   readonly settings: Pick<LiveSettings, 'version'>;
   /** Null unless lists move to another store. */
   readonly migration?: MigrationFigures | null;
 }
 
-export function gatewayMetrics({ names, isReady, counters, levels, admission, services, store, tls, settings, migration }: GatewayFigures): string {
+export function gatewayMetrics({ names, isReady, counters, levels, admission, services, store, tls, problems, settings, migration }: GatewayFigures): string {
   const text = new MetricsText();
   processMetrics(text, names);
   text.gauge('triptych_ready', 'Whether the gateway can serve requests, as /health/ready says.', Number(isReady()));
@@ -47,6 +48,7 @@ export function gatewayMetrics({ names, isReady, counters, levels, admission, se
     .counter('triptych_store_uncertain_writes_total', 'Writes that ended with an unknown outcome. Devices repeat them with a retry token.', attempts.uncertainWrites);
   circuitMetrics(text, [...ofServices, ...circuits]);
   tlsMetrics(text, tls());
+  if (problems) problemMetrics(text, problems());
   if (migration) migrationMetrics(text, migration);
   return text.toString();
 }

@@ -1,0 +1,38 @@
+/** Logs the requests that end with an error, summarized by method and error code. Successful requests never get here. */
+import { type ErrorLog, type LineLog, SummarizedLog } from '@app/admin';
+import type { ErrorCode, TriptychError } from '@app/contracts';
+import type { Clock } from '@app/time';
+import type { FastifyRequest } from 'fastify';
+
+/** A film that is not in a list is an ordinary result, and access control logs why it rejects a token. */
+const NOT_LOGGED: ReadonlySet<ErrorCode> = new Set(['ITEM_NOT_FOUND', 'AUTHENTICATION_REQUIRED']);
+/** A message may quote the request. */
+const REASON_MAX_CHARACTERS = 300;
+
+export class RejectionLog implements ErrorLog {
+  readonly #summaries: SummarizedLog;
+
+  constructor(
+    private readonly log: LineLog,
+    clock: Clock,
+  ) {
+    this.#summaries = new SummarizedLog(log, clock);
+  }
+
+  error(fields: object, message: string): void {
+    this.log.error(fields, message);
+  }
+
+  rejected({ code, message }: TriptychError, status: number, { id: traceId, method, routeOptions }: FastifyRequest): void {
+    const route = routeOptions.url;
+    // Changes of readiness have their own lines.
+    if (NOT_LOGGED.has(code) || route === '/health/ready') return;
+    const fields = { code, status, method, route, reason: message.slice(0, REASON_MAX_CHARACTERS), traceId };
+    this.#summaries.record(`${method} ${code}`, { level: status >= 500 ? 'warn' : 'info', message: 'request rejected', fields });
+  }
+
+  /** Logs the pending counts. */
+  flush(): void {
+    this.#summaries.flush();
+  }
+}

@@ -1,0 +1,104 @@
+import { TriptychError } from '@app/contracts';
+import { MemoryListStore } from '@app/list-store/testing';
+import { SeededRandom, SimClock } from '@app/time';
+import type { Subscription } from 'rxjs';
+import { describe, expect, it, vi } from 'vitest';
+import { SecretCheck } from './secret-check.js';
+
+function scene() {
+  const clock = new SimClock();
+  const random = new SeededRandom(1);
+  const store = new MemoryListStore(clock);
+  const running = new Map<string, { readonly check: SecretCheck; readonly checking: Subscription }>();
+  const kill = (gateway: string): void => {
+    running.get(gateway)?.checking.unsubscribe();
+    running.delete(gateway);
+  };
+  const start = (gateway: string, ...keyIds: string[]): void => {
+    kill(gateway);
+    const check = new SecretCheck({ gateway, keyIds, store: () => store, clock, random });
+    running.set(gateway, { check, checking: check.run().subscribe() });
+  };
+  /** Every problem that any gateway reports at any time in the next seconds. */
+  const reportedWithin = (seconds: number): string[] => {
+    const reported = new Set<string>();
+    for (let step = 0; step < 4 * seconds; step++) {
+      clock.advance(250);
+      for (const [gateway, { check }] of running) for (const { detail } of check.problems()) reported.add(`${gateway}: ${detail}`);
+    }
+    return [...reported].sort();
+  };
+  return { store, start, kill, reportedWithin, writes: vi.spyOn(store, 'write') };
+}
+
+describe('the secret check', () => {
+  it('reports a gateway with another key at every gateway, until its file is corrected', () => {
+    const { start, reportedWithin } = scene();
+    start('a', 'k1');
+    start('b', 'k1');
+    reportedWithin(60);
+    start('c', 'k2');
+    const expected = [/^a: c has another/, /^b: c has another/, /^c: a has another/, /^c: b has another/].map((text) => expect.stringMatching(text));
+    expect(reportedWithin(10)).toEqual(expected);
+    reportedWithin(600);
+    expect(reportedWithin(1)).toEqual(expected);
+    start('c', 'k1');
+    reportedWithin(2);
+    expect(reportedWithin(60)).toEqual([]);
+  });
+
+  it('reports a rotation that skips its first step, and says whose tokens are rejected', () => {
+    const { start, reportedWithin } = scene();
+    start('a', 'old');
+    start('b', 'new', 'old');
+    expect(reportedWithin(10)).toEqual([
+      'a: b has another secret file: this gateway rejects the tokens of b (key ids here: old; there: new old)',
+      'b: a has another secret file: a rejects the tokens of this gateway (key ids here: new old; there: old)',
+    ]);
+  });
+
+  it.each(['keep their names', 'get new names'])('reports nothing during a key rotation of gateways that %s', (naming) => {
+    const { start, kill, reportedWithin } = scene();
+    const nameOf = (zone: string, step: number): string => (naming === 'keep their names' ? zone : `${zone}-${step}`);
+    for (const [step, keyIds] of [['old'], ['old', 'new'], ['new', 'old'], ['new']].entries()) {
+      for (const zone of ['a', 'b', 'c']) {
+        kill(nameOf(zone, step - 1));
+        start(nameOf(zone, step), ...keyIds);
+        expect(reportedWithin(7)).toEqual([]);
+      }
+    }
+    expect(reportedWithin(60)).toEqual([]);
+  });
+
+  it('forgets a gateway that was killed, and then writes nothing more', () => {
+    const { start, kill, reportedWithin, writes } = scene();
+    start('a', 'k1');
+    start('b', 'k2');
+    expect(reportedWithin(10)).toHaveLength(2);
+    kill('b');
+    reportedWithin(20);
+    writes.mockClear();
+    start('a', 'k1');
+    expect(reportedWithin(60)).toEqual([]);
+    expect(writes).not.toHaveBeenCalled();
+  });
+
+  it('continues after failures of the store', () => {
+    const { store, start, reportedWithin } = scene();
+    store.failNext(...Array.from({ length: 9 }, () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')));
+    start('a', 'k1');
+    start('b', 'k2');
+    expect(reportedWithin(20)).toHaveLength(2);
+  });
+
+  it('still works after a thousand gateways have come and gone', () => {
+    const { start, kill, reportedWithin } = scene();
+    for (let number = 0; number < 1_000; number++) {
+      start(`pod-${number}`, 'k1');
+      kill(`pod-${number}`);
+    }
+    start('a', 'k1');
+    start('b', 'k2');
+    expect(reportedWithin(10)).toHaveLength(2);
+  });
+});

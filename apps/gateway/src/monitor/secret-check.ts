@@ -1,0 +1,122 @@
+/**
+ * Finds gateways with a secret file that does not fit this gateway's, so that one rejects the tokens and cursors of the other.
+ *
+ * Each gateway records the ids of its keys in one row of the store, and reads that row every few seconds. Key ids are no secret: every
+ * token carries one. Two files fit if each has the first key of the other, which holds at every step of a key rotation.
+ *
+ * A record may be left from a gateway that no longer runs. So while a gateway sees a record that does not fit, it keeps rewriting its own,
+ * and it reports only records that it sees change. One that stays the same is removed. Gateways that agree write nothing after their
+ * first start, and no clocks are compared.
+ */
+import type { ProcessProblem } from '@app/admin';
+import { pause } from '@app/circuit';
+import { type CallContext, type Item, type Operation, parseJson } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { KEY_IDS_ROW } from '@app/migration';
+import type { Clock, Random } from '@app/time';
+import { catchError, concat, concatMap, defer, EMPTY, ignoreElements, type Observable, repeat } from 'rxjs';
+import { z } from 'zod';
+
+export interface SecretCheckPorts {
+  readonly gateway: string;
+  /** The first is that of the signing key. */
+  readonly keyIds: readonly string[];
+  /** Asked at each call, because a migration changes it. */
+  readonly store: () => Pick<ListStore, 'list' | 'write'>;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+const KeyRecord = z.object({ keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).min(1), nonce: z.number() });
+type KeyRecord = z.output<typeof KeyRecord>;
+
+const CHECK_EVERY_MS = 5_000;
+/** While a record does not fit, or the store cannot be reached. */
+const RECHECK_EVERY_MS = 1_000;
+const CALL_TIMEOUT_MS = 1_000;
+/** A gateway whose record has not changed for this long has stopped, ms. */
+const SILENT_MS = 15_000;
+const PAGE = 500;
+/** Gateways in containers get a new name at each start. The oldest records past this number are removed, and return if they are in use. */
+const RECORDS_KEPT = 200;
+
+interface Mismatch extends KeyRecord {
+  /** When this nonce was first seen. */
+  readonly sinceMs: number;
+  readonly isRunning: boolean;
+}
+
+export class SecretCheck {
+  #mismatches = new Map<string, Mismatch>();
+  #isSettled = false;
+
+  constructor(private readonly ports: SecretCheckPorts) {}
+
+  /** Checks until it is unsubscribed. Never fails: while the store cannot be reached, the last result stands. */
+  run(): Observable<never> {
+    return defer(() => {
+      this.#isSettled = false;
+      return this.ports.store().list({ ...KEY_IDS_ROW, limit: PAGE, level: 'QUORUM' }, this.#context());
+    }).pipe(
+      concatMap(({ items }) => this.#compare(items)),
+      catchError(() => EMPTY),
+      repeat({ delay: () => pause(this.ports.clock, this.#isSettled ? CHECK_EVERY_MS : RECHECK_EVERY_MS) }),
+      ignoreElements(),
+    );
+  }
+
+  /** One for each running gateway whose keys do not fit. */
+  problems(): ProcessProblem[] {
+    const own = this.ports.keyIds;
+    return [...this.#mismatches].filter(([, { isRunning }]) => isRunning).map(([gateway, { keyIds }]) => {
+      const effects = [
+        ...(own.includes(keyIds[0]!) ? [] : [`this gateway rejects the tokens of ${gateway}`]),
+        ...(keyIds.includes(own[0]!) ? [] : [`${gateway} rejects the tokens of this gateway`]),
+      ];
+      const ids = `key ids here: ${own.join(' ')}; there: ${keyIds.join(' ')}`;
+      return { kind: 'secret', detail: `${gateway} has another secret file: ${effects.join(', and ')} (${ids})` };
+    });
+  }
+
+  /** Returns the writes that follow from the row. */
+  #compare(items: readonly Item[]): Observable<unknown> {
+    const { gateway, keyIds, clock, random } = this.ports;
+    const nowMs = clock.monotonicMs();
+    const own = items.find(({ item }) => item === gateway);
+    const others = items.filter((item) => item !== own);
+    const obsolete = others.slice(0, Math.max(0, others.length - RECORDS_KEPT)).map(({ item }) => item);
+    const before = this.#mismatches;
+    this.#mismatches = new Map();
+    for (const other of others) {
+      const record = recordIn(other);
+      if (record === null || (keyIds.includes(record.keyIds[0]!) && record.keyIds.includes(keyIds[0]!))) continue;
+      const last = before.get(other.item);
+      const mismatch = last?.nonce === record.nonce ? last : { ...record, sinceMs: nowMs, isRunning: last !== undefined };
+      if (nowMs - mismatch.sinceMs > SILENT_MS) obsolete.push(other.item);
+      else this.#mismatches.set(other.item, mismatch);
+    }
+    const isRecorded = own !== undefined && recordIn(own)?.keyIds.join() === keyIds.join();
+    this.#isSettled = isRecorded && this.#mismatches.size === 0;
+    const value = Buffer.from(JSON.stringify({ keyIds, nonce: random.fraction() }));
+    const removals = obsolete.map((item) => this.#write(item, { kind: 'remove' }));
+    return concat(this.#isSettled ? EMPTY : this.#write(gateway, { kind: 'add', value }), ...removals);
+  }
+
+  #write(item: string, operation: Operation): Observable<unknown> {
+    return defer(() => this.ports.store().write({ ...KEY_IDS_ROW, item, operation, level: 'QUORUM' }, this.#context()));
+  }
+
+  #context(): CallContext {
+    const deadlineMs = this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS;
+    return { deadlineMs, traceId: 'secret-check', priority: 'background', principal: { kind: 'service', name: 'secret-check' } };
+  }
+}
+
+/** Null if this release cannot read it. */
+function recordIn({ value }: Item): KeyRecord | null {
+  try {
+    return KeyRecord.parse(parseJson(value, 'the key ids of a gateway'));
+  } catch {
+    return null;
+  }
+}
