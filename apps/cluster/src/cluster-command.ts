@@ -11,6 +11,7 @@ import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
 import { ClusterRefused } from './cluster-refused.js';
 import { adminSocketIn, secretFilesIn } from './data-directory.js';
 import type { MemberCommand } from './member-commands.js';
+import { problemLines, readProblems } from './process-problems.js';
 import { behind, readVersions } from './settings/gateway-versions.js';
 import { runSettingsCommand, SETTINGS_USAGE } from './settings/settings-command.js';
 import { cellsOf, tableOf } from './table.js';
@@ -78,10 +79,11 @@ export async function runCommand(
   if (command === 'status' && target === undefined) {
     const status = await readStatus(socket);
     const backups = readReport(dataDirectory);
+    const problems = await readProblems(status.processes, secretFilesIn(dataDirectory).adminTokenFile);
     const lines = values.json
-      ? [JSON.stringify({ ...status, ...(Object.keys(backups).length > 0 && { backups }) }, null, 2)]
+      ? [JSON.stringify({ ...status, ...(problems.length > 0 && { problems }), ...(Object.keys(backups).length > 0 && { backups }) }, null, 2)]
       : [...statusLines(status), ...(await memberLines(socket)), ...(await featureLines(socket)), ...behind(await readVersions(status.processes, secretFilesIn(dataDirectory).adminTokenFile)), ...reportLines(backups, Date.now())];
-    lines.forEach(print);
+    [...lines, ...(values.json ? [] : problemLines(problems))].forEach(print);
     return 0;
   }
   if (command === 'history' && target === undefined) {

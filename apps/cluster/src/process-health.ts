@@ -13,6 +13,8 @@ export interface Features {
 
 /** The part of a store node's GET /admin/state that is used here. */
 interface StoreState {
+  /** Absent in older releases. */
+  readonly notReadyReason?: string | null;
   readonly storage: { readonly state: string };
   readonly store: {
     readonly damagedRows: number;
@@ -55,7 +57,7 @@ function storeObstacle(name: string, states: ReadonlyMap<string, StoreState | nu
     const hints = state.store.hints.targets[name]?.waitingCount ?? 0;
     if (hints > 0) return `${peer} still has ${hints} hints for ${name}`;
   }
-  return null;
+  return own.notReadyReason ? `${name} is not ready: ${own.notReadyReason}` : null;
 }
 
 async function gatewayObstacle(gateway: ProcessRecord): Promise<string | null> {

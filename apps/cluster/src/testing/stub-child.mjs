@@ -10,6 +10,7 @@
  * STUB_STUBBORN     names that ignore SIGTERM and the end of their supervisor
  * STUB_BEHIND       store nodes that never have all their rows
  * STUB_MEMBERSHIP   more of the `membership` in the admin state of store nodes, as JSON
+ * STUB_TROUBLED     store nodes that are not ready, because of a wrong certificate
  */
 import { appendFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -47,7 +48,8 @@ function storeState() {
     antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
     membership: { epoch: 1, phase: 'stable', members: [], ...JSON.parse(process.env.STUB_MEMBERSHIP ?? '{}') },
   };
-  return { storage: { state: 'open' }, store, peers: Object.fromEntries(peers) };
+  const trouble = asked('TROUBLED') && { notReadyReason: 'it is cut off', problems: [{ kind: 'certificate', detail: 'it has expired' }] };
+  return { storage: { state: 'open' }, store, peers: Object.fromEntries(peers), ...trouble };
 }
 const admin = createServer((request, response) => {
   const isKnown = request.url === '/admin/state';
