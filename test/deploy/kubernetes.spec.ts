@@ -87,6 +87,15 @@ describe('deploy/kubernetes', () => {
     }
   });
 
+  it('lets store nodes start and find each other while none is ready, and restarts none for not being ready', () => {
+    const service = shared.find(({ kind, metadata }) => kind === 'Service' && metadata.name === 'store');
+    expect(service?.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
+    const live = { httpGet: { path: '/health/live' } };
+    const container = { readinessProbe: { httpGet: { path: '/health/ready' } }, livenessProbe: live, startupProbe: live };
+    const store = { spec: { podManagementPolicy: 'Parallel', template: { spec: { containers: [container] } } } };
+    expect(pods.filter(({ kind }) => kind === 'StatefulSet')).toMatchObject(ZONES.map(() => store));
+  });
+
   it('gives a store node an hour to recover after a power cut', () => {
     const probes = pods.filter(({ kind }) => kind === 'StatefulSet').map(({ spec }) => spec.template.spec.containers[0].startupProbe);
     expect(probes.map((probe) => probe && [probe.httpGet.port, probe.periodSeconds * probe.failureThreshold])).toEqual(ZONES.map(() => ['metrics', 3_600]));
