@@ -110,6 +110,16 @@ groups:
           description: Start them with the right list on an empty directory. /admin/members names them.
           runbook: docs/MONITORING.md#tickets
 
+      - alert: TriptychProblem
+        expr: triptych_problems{kind=~"certificate|handshake|secret"} > 0
+        for: 5m
+        labels:
+          severity: ticket
+        annotations:
+          summary: '{{ $labels.instance }} has a {{ $labels.kind }} problem'
+          description: Its log and problems in its /admin/state say what is wrong.
+          runbook: docs/MONITORING.md#problems
+
       - alert: TriptychCertificate
         expr: triptych_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400 or triptych_tls_renewal_failed == 1
         for: 1h

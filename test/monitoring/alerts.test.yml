@@ -138,6 +138,8 @@ tests:
       - { series: 'triptych_damaged_rows{job="triptych", instance="a1"}', values: '2x600' }
       - { series: 'triptych_hints_dropped_total{job="triptych", instance="a1"}', values: '0+1x600' }
       - { series: 'triptych_membership_strangers{job="triptych", instance="a1"}', values: '1x600' }
+      - { series: 'triptych_problems{job="triptych", instance="gateway-a", kind="secret"}', values: '1x600' }
+      - { series: 'triptych_problems{job="triptych", instance="a1", kind="handshake"}', values: '0x600' }
       - { series: 'triptych_tls_certificate_expiry_timestamp_seconds{job="triptych", instance="a1"}', values: '2000000x600' }
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing", severity="ticket"})'
@@ -150,4 +152,5 @@ tests:
           - { labels: '{alertname="TriptychDamagedRows", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychHintsDropped", instance="a1"}', value: 1 }
           - { labels: '{alertname="TriptychStrangers", instance="a1"}', value: 1 }
+          - { labels: '{alertname="TriptychProblem", instance="gateway-a"}', value: 1 }
           - { labels: '{alertname="TriptychCertificate", instance="a1"}', value: 1 }
