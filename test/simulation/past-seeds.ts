@@ -2,7 +2,7 @@
  * Seeds that once failed, and why. Every `npm test` runs them. A change to the simulator changes what a seed does, so an important
  * schedule also needs a test of its own: found-schedules.spec.ts.
  */
-export const PAST_SEEDS: readonly { readonly seed: number; readonly found: string }[] = [
+export const PAST_SEEDS: readonly { readonly seed: number; readonly found: string; readonly isErratic?: true }[] = [
   { seed: 35, found: 'a node that could not start because its disk failed was never started again' },
   { seed: 331, found: 'a read at ALL failed while a restarted node was still asking its peers, before it may vote: the simulator has to retry' },
   { seed: 402, found: 'two replicas waited for each other because an old disk counted as whole before all peers knew its log position' },
@@ -22,4 +22,7 @@ export const PAST_SEEDS: readonly { readonly seed: number; readonly found: strin
   { seed: 42877, found: 'the simulator compared replicas while the last write of a device was still arriving' },
   { seed: 32707, found: 'a gateway was cut off while all the nodes it knew were replaced: out of scope, see FaultScene.mayChangeMembers' },
   { seed: 2565, found: 'a node whose join had been refused returned to the older release, and the members did not wait for it: see release-changes.ts' },
+  { seed: 36, isErratic: true, found: 'a move cancelled a pending add, and the film was lost: see uncertain-writes.spec.ts' },
+  { seed: 104, isErratic: true, found: 'a write overrode a pending add, but not what that add superseded: see uncertain-writes.spec.ts' },
+  { seed: 1001767, isErratic: true, found: 'the simulated network reported a request as never sent, although its duplicate had been applied' },
 ];

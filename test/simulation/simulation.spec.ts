@@ -11,8 +11,8 @@ describe('simulated clusters', () => {
     expect(simulate(5).traceHash).not.toBe(traceHash);
   });
 
-  it.each(PAST_SEEDS)('pass with seed $seed, which once failed: $found', { timeout: 120_000 }, ({ seed }) => {
-    expect(simulate(seed, { habits: ORDINARY }).violations).toEqual([]);
+  it.each(PAST_SEEDS)('pass with seed $seed, which once failed: $found', { timeout: 120_000 }, ({ seed, isErratic }) => {
+    expect(simulate(seed, isErratic ? {} : { habits: ORDINARY }).violations).toEqual([]);
   });
 
   it('keep their promises over 120 seeds, with every fault met', { timeout: 600_000 }, () => expectCleanSeeds(1, 120));

@@ -1,5 +1,6 @@
 /** The simulator's faults must do harm, or surviving them would prove nothing. */
 import { TriptychError } from '@app/contracts';
+import { NEVER } from 'rxjs';
 import { describe, expect, it } from 'vitest';
 import { testCluster } from './test-cluster.js';
 import { GOOD_LINK } from './sim-network.js';
@@ -79,5 +80,26 @@ describe('links', () => {
     cluster.crash('a1');
     cluster.advance(20_000);
     expect(cluster.network.openCalls).toBe(0);
+  });
+});
+
+describe('a duplicated request', () => {
+  it('is never reported as unsent once one of its copies has been handled', () => {
+    const outcomes = new Set<string>();
+    for (let seed = 1; seed <= 3; seed++) {
+      const cluster = testCluster({ seed });
+      const { network } = cluster;
+      let wasHandled = false;
+      network.degrade('a1', 'server', { ...GOOD_LINK, duplication: 1 });
+      network.up('server', () => {
+        wasHandled = true;
+        network.down('server');
+        return NEVER;
+      });
+      const call = cluster.begin(network.call('a1', 'server', 'write', {}, cluster.context(TIMEOUT_MS)));
+      cluster.advance(TIMEOUT_MS);
+      outcomes.add(`${wasHandled} ${call.error?.code}`);
+    }
+    expect([...outcomes]).toEqual(['true WIRE_CONNECTION_LOST']);
   });
 });

@@ -129,15 +129,22 @@ export class SimNetwork {
     return new Observable((subscriber) => {
       const caller = this.#handlers.get(from);
       const running: Subscription[] = [];
+      let isRefused = false;
       // A reply must not reach a process that was restarted meanwhile.
       const isOver = (): boolean => subscriber.closed || this.#handlers.get(from) !== caller;
-      const fail = (code: 'WIRE_UNREACHABLE' | 'WIRE_DEADLINE'): void => {
+      const fail = (code: 'WIRE_UNREACHABLE' | 'WIRE_CONNECTION_LOST' | 'WIRE_DEADLINE'): void => {
         if (isOver()) subscriber.unsubscribe();
         else subscriber.error(new TriptychError(code, `${from} to ${to}: ${code}`));
       };
       const deliver = (): void => {
         const handler = this.#handlers.get(to);
-        if (handler === undefined) return this.#send({ from: to, to: from, kind: 'refusal', isReply: true }, () => fail('WIRE_UNREACHABLE'));
+        if (isRefused) return;
+        if (handler === undefined) {
+          // WIRE_UNREACHABLE says that the request had no effect, which must also be true of its duplicates.
+          isRefused = running.length === 0;
+          const code = isRefused ? 'WIRE_UNREACHABLE' : 'WIRE_CONNECTION_LOST';
+          return this.#send({ from: to, to: from, kind: 'refusal', isReply: true }, () => fail(code));
+        }
         const answer = handler(pattern, payload, context).subscribe({
           next: (reply) => {
             if (this.#handlers.get(to) !== handler) return;
