@@ -1,6 +1,6 @@
 # Alerts for Prometheus. They expect the scrape job to be called triptych: docs/MONITORING.md.
 #
-# severity: page wakes somebody up, at most once for each cause: favorites fail, or the next loss could make them fail.
+# severity: page wakes somebody up, at most once for each cause: favorites fail or may be lost, or the next loss could make them fail.
 # severity: ticket can wait until the morning.
 groups:
   - name: triptych
@@ -42,6 +42,25 @@ groups:
             {{- else }}Prometheus has no targets in its job triptych.
             {{- end }}{{ end }}{{ end }}{{ end }} Until then take nothing else down.
           runbook: docs/MONITORING.md#favoritesatrisk
+
+      - alert: FavoritesLost
+        expr: count(triptych_problems{kind="data-loss"} > 0) > 0
+        labels:
+          severity: page
+        annotations:
+          summary: Several replicas lost their data at the same time, so acknowledged writes may be lost
+          description: Repair the tables from a backup. problems in /admin/state of the store nodes has the details.
+          runbook: docs/MONITORING.md#favoriteslost
+
+      - alert: MembershipChangeStuck
+        expr: count(triptych_problems{kind="stuck-change"} > 0) > 0
+        for: 1m
+        labels:
+          severity: page
+        annotations:
+          summary: A membership change makes no progress, so the next failure could stop the favorites queue
+          description: Start the nodes that change.waitingFor in /admin/members names, or cancel the change.
+          runbook: docs/MONITORING.md#membershipchangestuck
 
       - alert: TriptychInternalErrors
         expr: increase(triptych_http_internal_errors_total[10m]) > 0

@@ -127,6 +127,21 @@ tests:
                 Otherwise look for store nodes that the gateways do not reach, and for full disks.
               runbook: docs/MONITORING.md#favoritesfailing
 
+  - name: a loss of data and a stuck change each page once, however many nodes report them
+    interval: 1m
+    input_series:
+      - { series: 'up{job="triptych", instance="a1"}', values: '1x10' }
+      - { series: 'triptych_problems{job="triptych", instance="a1", kind="stuck-change"}', values: '1x10' }
+      - { series: 'triptych_problems{job="triptych", instance="b1", kind="stuck-change"}', values: '1x10' }
+      - { series: 'triptych_problems{job="triptych", instance="b1", kind="data-loss"}', values: '1x10' }
+      - { series: 'triptych_problems{job="triptych", instance="c1", kind="data-loss"}', values: '1x10' }
+    promql_expr_test:
+      - expr: 'count by (alertname, severity) (ALERTS{alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - { labels: '{alertname="FavoritesLost", severity="page"}', value: 1 }
+          - { labels: '{alertname="MembershipChangeStuck", severity="page"}', value: 1 }
+
   - name: each ticket
     interval: 1m
     input_series:

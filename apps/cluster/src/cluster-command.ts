@@ -7,6 +7,7 @@ import { ACTIONS, readClusterFeatures, readClusterMembers, readStatus, readToken
 import { BACKUP_USAGE, runBackupCommand } from './backup/backup-commands.js';
 import { readReport, reportLines } from './backup/backup-report.js';
 import { runBackup } from './backup/run-backup.js';
+import { changeLines } from './change-lines.js';
 import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
 import { ClusterRefused } from './cluster-refused.js';
 import { adminSocketIn, secretFilesIn } from './data-directory.js';
@@ -194,7 +195,7 @@ async function memberLines(socket: string): Promise<string[]> {
   const percent = (part: number): string => `${Math.abs(Math.round(100 * part))}%`;
   return [
     `epoch ${state.epoch}, ${state.members.length} ${state.members.length === 1 ? 'member' : 'members'}, created with --survive ${state.survive}`,
-    ...(state.next === null ? [] : [`in progress: ${state.history.at(-1)?.what}`]),
+    ...changeLines(state),
     ...state.imbalances.map(({ node, share, deviation }) => {
       const difference = `${percent(deviation)} ${deviation > 0 ? 'more' : 'less'} than its weight asks for`;
       return `${node} holds ${percent(share)} of all copies, ${difference}, so that copies stay in separate zones`;

@@ -1,6 +1,6 @@
 /** Reads and changes the membership of the cluster, through the admin port of any store node that answers. */
 import type { RingMember } from '@app/contracts';
-import type { HistoryEntry, MemberChange } from '@app/store';
+import type { ChangeStatus, HistoryEntry, MemberChange } from '@app/store';
 import { adminCall, type AdminCall } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';
 import { ClusterRefused } from './cluster-refused.js';
@@ -15,6 +15,8 @@ export interface MembersState {
   /** Members that are known to have adopted this epoch. */
   readonly adopted: readonly string[];
   readonly slotsLeft: Readonly<Record<string, number>>;
+  /** Absent in older releases. */
+  readonly change?: ChangeStatus | null;
   readonly imbalances: readonly { readonly node: string; readonly share: number; readonly deviation: number }[];
   readonly history: readonly HistoryEntry[];
   readonly waiting: { readonly slots: number; readonly hints: number };

@@ -32,7 +32,7 @@ const POLL_MS = 200;
 const BEGIN_TIMEOUT_MS = 30_000;
 const HANDOVER_TIMEOUT_MS = 30_000;
 /** Parts of refusals (libs/store/src/node/membership) that may succeed a moment later. */
-export const RETRYABLE = ['not known to have left', 'no majority of the members', 'has not heard of its cluster'];
+export const RETRYABLE = ['not known to have left', 'no majority of the members', 'has not heard of its cluster', 'does not respond at'];
 const isRetryable = (error: unknown): boolean =>
   error instanceof ClusterRefused && RETRYABLE.some((words) => error.message.includes(words));
 

@@ -13,6 +13,7 @@ export { processIdentity, type ProcessIdentityOptions } from './adapters/process
 export { COMMIT, decodeClientReply, encodeClientRequest, LIST, PREPARE, type MessageCodec } from './core/codec/client-messages.js';
 export { sipHash128 } from './core/codec/sip-hash.js';
 export { initialMembership, type HistoryEntry, type MemberChange, type Membership } from './core/membership/membership.js';
+export type { ChangeStatus } from './core/membership/change-progress.js';
 export type { MarkAnswer } from './core/backup/backup-messages.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';

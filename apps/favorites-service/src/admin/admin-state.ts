@@ -7,7 +7,7 @@ import type { TlsNetwork } from '@app/wire';
 export function adminState(
   configuration: StoreConfiguration,
   release: string | null,
-  { node, recovery, engine, server, peerMessages, peerCalls }: RunningNode,
+  { node, recovery, restorePoint, engine, server, peerMessages, peerCalls }: RunningNode,
   network: TlsNetwork | null,
   monitor: Pick<ProcessMonitor, 'status'>,
 ): AdminRoute {
@@ -31,6 +31,8 @@ export function adminState(
         ...monitor.status(),
         /** How the last run ended, as this one found it. */
         recovery,
+        /** Null unless the data directory was restored from a backup. */
+        restorePoint,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
         store,
         wire: { connections: server.connections, callsInFlight: server.callsInFlight, heard: peerMessages(), served: server.account(), made: peerCalls() },

@@ -1,5 +1,5 @@
 /** Connects the readiness, problems and observations of a store node to the running node. */
-import { type ConnectionLog, type LineLog, ProcessMonitor } from '@app/admin';
+import { type ConnectionLog, type HandshakeFailure, type LineLog, ProcessMonitor } from '@app/admin';
 import type { NodeId } from '@app/contracts';
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/nest';
@@ -32,7 +32,7 @@ export function storeMonitor({ running: { node, engine, server }, network, conne
       // With optional TLS the connections show whether peers mind.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
       membership: node.members.membership,
-      unavailablePeers: unavailablePeers(stats, server.callers()),
+      unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),
       isMembershipConfirmed,
       standing: stats.witness.standing,
       waitingSlots: stats.slotSync.waitingSlots,
@@ -49,11 +49,17 @@ export function storeMonitor({ running: { node, engine, server }, network, conne
 }
 
 /** Every member keeps a connection to every other, so a missing one shows a wrong address or a firewall in that direction. */
-function unavailablePeers({ peers, membership }: StoreNodeStats, callers: readonly Peer[]): Map<NodeId, string> {
+function unavailablePeers(
+  { peers, membership }: StoreNodeStats,
+  callers: readonly Peer[],
+  failures: readonly HandshakeFailure[],
+): Map<NodeId, string> {
   const connected = new Set(callers.filter(({ role }) => role === 'store').map(({ name }) => name));
   const unavailable = new Map<NodeId, string>();
   for (const peer of Object.keys(peers) as NodeId[]) {
-    if (peers[peer]!.state === 'down') unavailable.set(peer, 'is unreachable');
+    const failure = failures.find((each) => each.peer === peer && each.direction === 'outgoing');
+    if (failure !== undefined) unavailable.set(peer, `fails the handshake (${failure.reason})`);
+    else if (peers[peer]!.state === 'down') unavailable.set(peer, 'is unreachable');
     else if (membership.gossip.strangers.includes(peer)) unavailable.set(peer, 'has another list of members');
     else if (!connected.has(peer)) unavailable.set(peer, 'has not connected to this node');
   }

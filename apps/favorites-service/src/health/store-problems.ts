@@ -7,6 +7,24 @@ export function storeProblems(stats: StoreNodeStats, certificateProblem: string 
   const details: Readonly<Record<string, string | null>> = {
     certificate: certificateProblem,
     members: strangers.length === 0 ? null : `TRIPTYCH_MEMBERS differed when this node and ${strangers.join(', ')} were bootstrapped`,
+    'stuck-change': stuckChange(stats),
+    'data-loss': dataLoss(stats),
   };
   return Object.entries(details).flatMap(([kind, detail]) => (detail === null ? [] : [{ kind, detail }]));
+}
+
+function stuckChange({ membership: { change } }: StoreNodeStats): string | null {
+  if (change?.isStuck !== true) return null;
+  const { what, waitingFor, stalledForMs } = change;
+  const cause = waitingFor.length > 0 ? `${waitingFor.join(', ')} to fetch rows` : 'a majority of the members to complete it';
+  const stalled = `the membership change "${what}" has made no progress for ${Math.round(stalledForMs / 1_000)} s, waiting for ${cause}`;
+  return `${stalled}. Fault tolerance is reduced until the change completes or is cancelled`;
+}
+
+function dataLoss({ slotSync: { possibleLoss } }: StoreNodeStats): string | null {
+  if (possibleLoss === null) return null;
+  const { nodes, slotCount, detectedAtMs } = possibleLoss;
+  const cause = `${nodes.join(', ')} lost their data at the same time (detected at ${new Date(detectedAtMs).toISOString()})`;
+  const effect = `In ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
+  return `${cause}. ${effect}. Repair the tables from a backup, then dismiss this report with DELETE /admin/possible-loss`;
 }

@@ -1,0 +1,18 @@
+import { testCluster } from '@app/store/testing';
+import { expect, it } from 'vitest';
+import { storeProblems } from './store-problems.js';
+
+it('a membership change becomes a problem when its new node has been away for a minute, and stops being one when it is cancelled', () => {
+  const cluster = testCluster();
+  const problems = () => storeProblems(cluster.node('c1').stats(), null);
+  const answer = cluster.beginChange({ kind: 'join', member: cluster.memberOf(cluster.newNode('b')) });
+  cluster.clock.runUntil(() => answer() !== null, 5_000);
+  cluster.crash('b2');
+  cluster.advance(50_000);
+  expect(problems()).toEqual([]);
+  cluster.advance(15_000);
+  expect(problems()).toEqual([{ kind: 'stuck-change', detail: expect.stringMatching(/"b2 joins zone-b.* 6\d s, waiting for b2 to fetch rows/) }]);
+  cluster.node('a1').members.cancelChange(5_000, () => {});
+  cluster.advance(5_000);
+  expect(problems()).toEqual([]);
+});
