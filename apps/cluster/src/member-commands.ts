@@ -3,12 +3,12 @@
  * after it has delivered its hints. A change that cannot complete waits until `cancel`.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { userName } from '@app/config';
 import { nodeId, type RingMember } from '@app/contracts';
 import type { MemberChange } from '@app/store';
 import type { ProcessRecord } from './cluster-file.js';
 import { ClusterRefused } from './cluster-refused.js';
 import { requestChange, cancelChange, hasLeft, readMembers, type MembersState, type StoreNodes } from './member-admin.js';
-import { userName } from './user-name.js';
 
 export type MemberCommand = {
   /** Other members that will never come back: the change does not wait for them. */

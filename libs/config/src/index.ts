@@ -28,3 +28,4 @@ export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
 export { tracingOf } from './tracing.js';
 export { unlessAborted } from './unless-aborted.js';
 export { answerHelp, usageOfProcess } from './usage.js';
+export { userName } from './user-name.js';

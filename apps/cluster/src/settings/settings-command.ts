@@ -3,13 +3,12 @@
  * (libs/settings), so any gateway can take a change, through the same admin calls that other clusters use.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import { readTime, TIME_EXPECTED } from '@app/config';
+import { readTime, TIME_EXPECTED, userName } from '@app/config';
 import type { ChangedSettings, DescribedChange, DescribedSetting } from '@app/settings';
 import { adminCall, type AdminCall } from '../admin-call.js';
 import type { ClusterRecord } from '../cluster-file.js';
 import { ClusterRefused } from '../cluster-refused.js';
 import { tableOf } from '../table.js';
-import { userName } from '../user-name.js';
 import { behind, type GatewayVersion, latestOf, readVersions } from './gateway-versions.js';
 
 export const SETTINGS_USAGE = `  settings [NAME]                              settings that apply to all gateways, and who changed them
