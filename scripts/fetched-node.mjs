@@ -42,8 +42,19 @@ const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 export function cacheDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }) {
   if (TRIPTYCH_CACHE) return path.resolve(TRIPTYCH_CACHE);
   // The XDG specification ignores relative paths.
-  const caches = XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homedir(), '.cache');
-  return path.join(caches, 'triptych');
+  if (XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME)) return path.join(XDG_CACHE_HOME, 'triptych');
+  const home = homeDirectory();
+  if (home === null) throw new SetupRefused('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE.');
+  return path.join(home, '.cache', 'triptych');
+}
+
+/** Null if HOME is unset and the uid has no passwd entry. */
+function homeDirectory() {
+  try {
+    return homedir();
+  } catch {
+    return null;
+  }
 }
 
 /**
@@ -109,7 +120,7 @@ async function copyNpmSettings(project) {
   for (let at = process.cwd(); ; at = path.dirname(at)) {
     const settings = path.join(at, '.npmrc');
     const isProject = existsSync(path.join(at, 'package.json')) || existsSync(path.join(at, 'node_modules'));
-    if (isProject && existsSync(settings) && settings !== path.join(homedir(), '.npmrc')) copyFileSync(settings, path.join(project, '.npmrc'));
+    if (isProject && existsSync(settings) && at !== homeDirectory()) copyFileSync(settings, path.join(project, '.npmrc'));
     if (isProject || at === path.dirname(at)) return;
   }
 }

@@ -22,9 +22,19 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 </project>
 `;
 
+/** @throws CassandraRefused for a user without a home directory, unless a variable names the cache */
 export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment): string {
-  const caches = XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homedir(), '.cache');
-  return path.join(TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches, 'triptych'), `cassandra-${CASSANDRA_VERSION}`);
+  const caches = (): string => (XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache'));
+  return path.join(TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches(), 'triptych'), `cassandra-${CASSANDRA_VERSION}`);
+}
+
+/** `homedir` throws if HOME is unset and the uid has no passwd entry. */
+function homeDirectory(): string {
+  try {
+    return homedir();
+  } catch {
+    throw new CassandraRefused('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE');
+  }
 }
 
 /** The directory with the jars: 83 MB, fetched if they are not there. @throws CassandraRefused without Maven, or if it fails */
