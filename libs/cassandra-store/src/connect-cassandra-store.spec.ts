@@ -62,3 +62,52 @@ it('uses a keyspace with too few copies, and says how to add one', async () => {
   expect(warnings).toEqual([expect.stringContaining("has 2 of 3 copies")]);
   expect(warnings[0]).toContain("ALTER KEYSPACE films WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': '3', 'us': '3'} and then \"nodetool repair --full films\"");
 });
+
+const SIMPLE = 'org.apache.cassandra.locator.SimpleStrategy';
+const BY_RACK = { class: 'org.apache.cassandra.locator.NetworkTopologyStrategy', eu: '3' };
+
+it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
+  ['nothing if both keyspaces are spread over racks', { films: BY_RACK, system_auth: BY_RACK }, true, []],
+  [
+    'the default system_auth',
+    { films: BY_RACK, system_auth: { class: SIMPLE, replication_factor: '1' } },
+    true,
+    [/system_auth has 1 of 3 copies and uses SimpleStrategy.* \{'class': 'NetworkTopologyStrategy', 'eu': '3'\}.*repair --full system_auth/],
+  ],
+  ['one copy of system_auth', { films: BY_RACK, system_auth: { ...BY_RACK, eu: '1', us: '2' } }, true, [/1 of 3 copies, .*'eu': '3', 'us': '2'/]],
+  [
+    'SimpleStrategy in both keyspaces',
+    { films: { class: SIMPLE, replication_factor: '3' }, system_auth: { class: SIMPLE, replication_factor: '3' } },
+    true,
+    [/films uses SimpleStrategy/, /system_auth uses SimpleStrategy/],
+  ],
+  ['nothing without a password', { films: BY_RACK, system_auth: { class: SIMPLE, replication_factor: '1' } }, false, []],
+  ['nothing if the role may not look', { films: BY_RACK, system_auth: new Error('Unauthorized') }, true, []],
+  ['nothing if system_auth is hidden', { films: BY_RACK }, true, []],
+])('starts, and warns about %s', async (_, keyspaces, hasPassword, expected) => {
+  const rowsFor = (query: string, replication: object | Error | undefined): Record<string, unknown>[] => {
+    if (replication instanceof Error) throw replication;
+    if (query.includes('.columns')) return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+    return query.includes('.keyspaces') && replication !== undefined ? [{ replication }] : [];
+  };
+  const session: CqlSession = {
+    execute: async ({ query, parameters: [name] }) => ({ rows: rowsFor(query, keyspaces[name as string]), hasMore: false, coordinator: null, isHedged: false }),
+    batch: () => Promise.reject(new Error('nothing is written')),
+    nodes: () => [{ address: '10.0.0.1', rack: 'zone-a', isUp: true }],
+    close: async () => {},
+  };
+  const warnings: string[] = [];
+  const connection = connectCassandraStore({
+    ...{ contactPoints: [], datacenter: 'eu', rack: 'zone-a', keyspace: 'films', createsSchema: false, replicationFactor: 3 },
+    ...(hasPassword && { credentials: { user: 'films', password: 'secret' } }),
+    tables: [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow: 10 }],
+    clock: new SimClock(),
+    open: async () => session,
+    warn: (text) => warnings.push(text),
+  });
+  await turns();
+  expect(connection.obstacle()).toBeNull();
+  expect(warnings).toEqual(expected.map((message) => expect.stringMatching(message)));
+  expect(connection.state().warning).toBe(warnings.join('\n') || null);
+  connection.close();
+});

@@ -11,7 +11,7 @@ import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-sessio
 import { faultOf } from './faults.js';
 import type { ListTable } from './list-table.js';
 import { createSchema, readDurability, readRemovalsKeptMs, readReplication, readSchemaProblem } from './prepare-keyspace.js';
-import { copiesIn, copiesMissing } from './replication.js';
+import { copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
 import { whenConnected } from './when-connected.js';
 
 export interface CassandraConnectionOptions extends CqlSessionOptions {
@@ -46,7 +46,7 @@ export interface CassandraState {
   readonly nodes: readonly CassandraNode[];
   /** When nodes write to their disks: `periodic` loses the last seconds if all of them end at once. Null: not known. */
   readonly commitLogSync: string | null;
-  /** What the operator should change although lists can be read and written; null: nothing. */
+  /** What the operator should change although lists can be read and written, one line for each cause; null: nothing. */
   readonly warning: string | null;
   readonly attempts: CellCounts & { readonly uncertainWrites: number };
   /** None: the driver itself avoids nodes that fail. */
@@ -92,10 +92,17 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       const replication = await readReplication(session, keyspace);
       const copies = copiesIn(replication, options.datacenter);
       if (copies === 0) throw new TriptychError('STORE_TABLE_UNKNOWN', `Cassandra: the keyspace ${keyspace} has no copies in the data centre ${options.datacenter}`);
-      const warning = copiesMissing(keyspace, replication, options.datacenter, replicationFactor);
+      // A role that may not read this can still use its own keyspace.
+      const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
+      const warnings = [
+        copiesMissing(keyspace, replication, options.datacenter, replicationFactor),
+        racksIgnored(keyspace, replication, options.datacenter),
+        loginsAtRisk(logins, options.datacenter, replicationFactor),
+      ].filter((text) => text !== null);
+      const warning = warnings.join('\n') || null;
       found = { copies, warning, removalsKeptMs: await readRemovalsKeptMs(session, keyspace), commitLogSync: await readDurability(session) };
       cells = new CqlCells(session, keyspace);
-      if (warning !== null) warn(warning);
+      for (const text of warnings) warn(text);
     } catch (error) {
       failure = error instanceof TriptychError ? error : faultOf(error, 'read');
       if (!isClosed) cancelRetry = clock.after(RETRY_MS, () => void connect());

@@ -1,4 +1,4 @@
-/** How many copies of each list a keyspace has, and what to do if there are too few. Pure. */
+/** How many copies of each list a keyspace has, and what to do if there are too few or they ignore the racks. Pure. */
 
 /** As Cassandra has it: the class of its strategy, and the copies in each data centre. */
 export type Replication = Readonly<Record<string, string>>;
@@ -16,12 +16,45 @@ export function copiesMissing(keyspace: string, replication: Replication, datace
   const copies = copiesIn(replication, datacenter);
   if (copies >= wanted) return null;
   const changed = { ...replication, [datacenter in replication ? datacenter : EVERYWHERE]: String(copies + 1) };
-  const options = Object.entries(changed).map(([name, value]) => `${textOf(name)}: ${textOf(value)}`);
   return (
     `Cassandra: the keyspace ${keyspace} has ${copies} of ${wanted} copies of each list, so lists fail when a zone is lost. Add one copy at a time, with ` +
-    `ALTER KEYSPACE ${keyspace} WITH replication = {${options.join(', ')}} and then "nodetool repair --full ${keyspace}" on every node, and restart the gateways. ` +
+    `${change(keyspace, changed)}, and restart the gateways. ` +
     `If it is meant to have ${copies}, set TRIPTYCH_REPLICATION_FACTOR=${copies}`
   );
+}
+
+/** For the operator; null unless the keyspace uses SimpleStrategy. */
+export function racksIgnored(keyspace: string, replication: Replication, datacenter: string): string | null {
+  if (!isSimple(replication)) return null;
+  return (
+    `Cassandra: the keyspace ${keyspace} uses SimpleStrategy, which ignores racks, so one zone can hold several copies of a list. ` +
+    `Change it with ${change(keyspace, byRack(replication, datacenter, copiesIn(replication, datacenter)))}. ` +
+    'This can move copies to other nodes, so stop the gateways until the repair has ended'
+  );
+}
+
+/** For the operator; null if logins survive the loss of a zone, or if the replication of system_auth is unknown (empty). */
+export function loginsAtRisk(replication: Replication, datacenter: string, wanted: number): string | null {
+  if (Object.keys(replication).length === 0) return null;
+  const copies = copiesIn(replication, datacenter);
+  const faults = [...(copies < wanted ? [`has ${copies} of ${wanted} copies`] : []), ...(isSimple(replication) ? ['uses SimpleStrategy'] : [])];
+  if (faults.length === 0) return null;
+  return (
+    `Cassandra: the keyspace system_auth ${faults.join(' and ')}, so all logins and calls can fail when a node or zone is lost. ` +
+    `Change it with ${change('system_auth', byRack(replication, datacenter, Math.max(copies, wanted)))}`
+  );
+}
+
+const isSimple = (replication: Replication): boolean => replication['class']?.endsWith('SimpleStrategy') === true;
+
+const byRack = (replication: Replication, datacenter: string, copies: number): Replication => ({
+  ...(isSimple(replication) ? { class: 'NetworkTopologyStrategy' } : replication),
+  [datacenter]: String(copies),
+});
+
+function change(keyspace: string, replication: Replication): string {
+  const options = Object.entries(replication).map(([name, value]) => `${textOf(name)}: ${textOf(value)}`);
+  return `ALTER KEYSPACE ${keyspace} WITH replication = {${options.join(', ')}} and then "nodetool repair --full ${keyspace}" on every node`;
 }
 
 const textOf = (text: string): string => `'${text.replaceAll("'", "''")}'`;
