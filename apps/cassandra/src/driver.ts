@@ -8,6 +8,7 @@ import type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions } from
 import { closeLostConnections } from './close-lost-connections.js';
 import { NearestReplicas } from './nearest-replicas.js';
 import { HedgeWithinBudget, RetryInTime } from './repeat-policies.js';
+import { tlsOptionsOf } from './tls-options.js';
 
 /** After this time, ms, another coordinator is asked as well. */
 const HEDGE_AFTER_MS = 200;
@@ -32,7 +33,7 @@ export async function openCqlSession({ contactPoints, datacenter, rack, credenti
     contactPoints: contactPoints.map(({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`)),
     protocolOptions: { port: contactPoints[0]!.port },
     ...(credentials && { credentials: { username: credentials.user, password: credentials.password } }),
-    ...(tls && { sslOptions: { rejectUnauthorized: true, ...(tls.ca !== undefined && { ca: [tls.ca] }) } }),
+    ...(tls && { sslOptions: tlsOptionsOf(tls, contactPoints.map(({ host }) => host)) }),
     policies: {
       loadBalancing: nearest,
       speculativeExecution: new HedgeWithinBudget(HEDGE_AFTER_MS),

@@ -52,8 +52,15 @@ export interface CqlSessionOptions {
   /** Coordinators in this rack are preferred. */
   readonly rack: string;
   readonly credentials?: { readonly user: string; readonly password: string };
-  /** Absent: no TLS. The authorities to trust, in PEM; undefined: those of the system. */
-  readonly tls?: { readonly ca: string | undefined };
+  /** Absent: no TLS. */
+  readonly tls?: {
+    /** The authorities to trust, in PEM; undefined: those of Node. */
+    readonly ca: string | undefined;
+    /** The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact point. */
+    readonly serverName?: string;
+    /** A client certificate and its key, in PEM. */
+    readonly client?: { readonly cert: string; readonly key: string };
+  };
 }
 
 /** Settles once one of the contact points has answered. */

@@ -32,7 +32,20 @@ describe('the settings of Cassandra', () => {
     expect(cassandraConfiguration(environment)).toMatchObject({ createsSchema: true, credentials: { user: 'triptych', password: 'pass word ' }, tls: { ca: 'PEM' } });
   });
 
+  it('name the expected server and a client certificate', () => {
+    const environment = {
+      TRIPTYCH_CASSANDRA_TLS: 'on',
+      TRIPTYCH_CASSANDRA_SERVER_NAME: 'nodes.test',
+      TRIPTYCH_CASSANDRA_CERT: fileWith('client.crt', 'CERT'),
+      TRIPTYCH_CASSANDRA_KEY: fileWith('client.key', 'KEY'),
+    };
+    expect(cassandraConfiguration(environment).tls).toEqual({ serverName: 'nodes.test', client: { cert: 'CERT', key: 'KEY' } });
+  });
+
   it.each([
+    [{ TRIPTYCH_CASSANDRA_SERVER_NAME: 'nodes.test' }, 'expected on, because TRIPTYCH_CASSANDRA_SERVER_NAME is set'],
+    [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_SERVER_NAME: '10.0.0.1' }, 'expected a DNS name'],
+    [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CERT: '/none' }, 'TRIPTYCH_CASSANDRA_KEY is not set'],
     [{ TRIPTYCH_CASSANDRA_USER: 'ann' }, 'TRIPTYCH_CASSANDRA_PASSWORD_FILE is not set: expected the file with the password of TRIPTYCH_CASSANDRA_USER'],
     [{ TRIPTYCH_CASSANDRA_CA: '/none' }, 'TRIPTYCH_CASSANDRA_TLS is not set: expected on, because TRIPTYCH_CASSANDRA_CA is set'],
     [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CA: '/none' }, 'TRIPTYCH_CASSANDRA_CA is "/none": expected a file that can be read'],

@@ -1,5 +1,6 @@
 /** Which engine keeps the lists, and how to reach a Cassandra. */
 import { readFileSync } from 'node:fs';
+import { isIP } from 'node:net';
 import { z } from 'zod';
 import { type Address, addresses, file, oneOf, someText } from './values.js';
 import { variable } from './variable.js';
@@ -17,7 +18,12 @@ export const cassandraVariables = {
   TRIPTYCH_CASSANDRA_PASSWORD_FILE: file.optional(),
   TRIPTYCH_CASSANDRA_TLS: oneOf('off', 'on').default('off'),
   TRIPTYCH_CASSANDRA_CA: file.optional(),
+  TRIPTYCH_CASSANDRA_SERVER_NAME: variable('a DNS name', (text) => (/^[\w.-]+$/.test(text) && isIP(text) === 0 ? text : undefined)).optional(),
+  TRIPTYCH_CASSANDRA_CERT: file.optional(),
+  TRIPTYCH_CASSANDRA_KEY: file.optional(),
 };
+
+const NEED_TLS = ['TRIPTYCH_CASSANDRA_CA', 'TRIPTYCH_CASSANDRA_SERVER_NAME', 'TRIPTYCH_CASSANDRA_CERT', 'TRIPTYCH_CASSANDRA_KEY'] as const;
 
 export interface CassandraSettings {
   readonly datacenter: string;
@@ -25,13 +31,21 @@ export interface CassandraSettings {
   /** Create keyspace and tables that are missing. */
   readonly createsSchema: boolean;
   readonly credentials?: { readonly user: string; readonly password: string };
-  /** Absent: no TLS. `ca`: the authorities to trust, in PEM; undefined: those of the system. */
-  readonly tls?: { readonly ca: string | undefined };
+  /** Absent: no TLS. */
+  readonly tls?: {
+    /** The authorities to trust, in PEM; undefined: those of Node. */
+    readonly ca: string | undefined;
+    /** The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact point. */
+    readonly serverName?: string;
+    /** A client certificate and its key, in PEM. */
+    readonly client?: { readonly cert: string; readonly key: string };
+  };
 }
 
 /** Reads the files that the variables name. */
 export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>>, context: z.RefinementCtx): CassandraSettings {
   const { TRIPTYCH_CASSANDRA_USER: user, TRIPTYCH_CASSANDRA_PASSWORD_FILE: passwordFile, TRIPTYCH_CASSANDRA_CA: ca } = read;
+  const { TRIPTYCH_CASSANDRA_SERVER_NAME: serverName, TRIPTYCH_CASSANDRA_CERT: cert, TRIPTYCH_CASSANDRA_KEY: key } = read;
   const refuse = (name: keyof typeof cassandraVariables, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
   const textOf = (name: keyof typeof cassandraVariables, at: string): string => {
     try {
@@ -43,14 +57,22 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
   };
   if (user !== undefined && passwordFile === undefined) refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the file with the password of TRIPTYCH_CASSANDRA_USER');
   if (user === undefined && passwordFile !== undefined) refuse('TRIPTYCH_CASSANDRA_USER', 'the user whose password is in TRIPTYCH_CASSANDRA_PASSWORD_FILE');
-  if (ca !== undefined && read.TRIPTYCH_CASSANDRA_TLS === 'off') refuse('TRIPTYCH_CASSANDRA_TLS', 'on, because TRIPTYCH_CASSANDRA_CA is set');
+  const needsTls = NEED_TLS.find((name) => read[name] !== undefined);
+  if (needsTls !== undefined && read.TRIPTYCH_CASSANDRA_TLS === 'off') refuse('TRIPTYCH_CASSANDRA_TLS', `on, because ${needsTls} is set`);
+  if (cert !== undefined && key === undefined) refuse('TRIPTYCH_CASSANDRA_KEY', 'the file with the key of TRIPTYCH_CASSANDRA_CERT');
+  if (cert === undefined && key !== undefined) refuse('TRIPTYCH_CASSANDRA_CERT', 'the file with the certificate of TRIPTYCH_CASSANDRA_KEY');
+  const tlsOf = (): NonNullable<CassandraSettings['tls']> => ({
+    ca: ca === undefined ? undefined : textOf('TRIPTYCH_CASSANDRA_CA', ca),
+    ...(serverName !== undefined && { serverName }),
+    ...(cert && key && { client: { cert: textOf('TRIPTYCH_CASSANDRA_CERT', cert), key: textOf('TRIPTYCH_CASSANDRA_KEY', key) } }),
+  });
   const password = user === undefined || passwordFile === undefined ? '' : textOf('TRIPTYCH_CASSANDRA_PASSWORD_FILE', passwordFile).replace(/\r?\n$/, '');
   return {
     datacenter: read.TRIPTYCH_CASSANDRA_DATACENTER,
     keyspace: read.TRIPTYCH_CASSANDRA_KEYSPACE,
     createsSchema: read.TRIPTYCH_CASSANDRA_SCHEMA === 'create',
     ...(user !== undefined && { credentials: { user, password } }),
-    ...(read.TRIPTYCH_CASSANDRA_TLS === 'on' && { tls: { ca: ca === undefined ? undefined : textOf('TRIPTYCH_CASSANDRA_CA', ca) } }),
+    ...(read.TRIPTYCH_CASSANDRA_TLS === 'on' && { tls: tlsOf() }),
   };
 }
 

@@ -5,6 +5,7 @@
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
+import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 
 /** `never`: no answer. `lost`: the connection breaks. */
 export type FakeAnswer = 'done' | 'unavailable' | 'overloaded' | 'never' | 'lost';
@@ -55,14 +56,18 @@ export class FakeNode {
   registrationCount = 0;
   readonly #sockets = new Set<Socket>();
   readonly #prepared = new Map<string, string>();
-  readonly #server: Server = createServer((socket) => this.#serve(socket));
+  readonly #server: Server;
 
   constructor(
     readonly address: string,
     readonly rack: string,
     private readonly datacenter: string,
     private readonly peers: () => readonly FakeNode[],
-  ) {}
+    tls?: TlsOptions,
+  ) {
+    const serve = (socket: Socket): void => this.#serve(socket);
+    this.#server = tls === undefined ? createServer(serve) : createTlsServer(tls, serve);
+  }
 
   get connectionCount(): number {
     return this.#sockets.size;
@@ -169,8 +174,8 @@ export interface FakeCassandra {
 }
 
 /** All nodes of a cluster have the same port. */
-export async function fakeCassandra(datacenter = 'eu'): Promise<FakeCassandra> {
-  const nodes = ['a', 'b', 'c'].map((zone, at): FakeNode => new FakeNode(`127.0.0.${at + 1}`, `zone-${zone}`, datacenter, () => nodes.filter((node) => node !== nodes[at])));
+export async function fakeCassandra(datacenter = 'eu', tls?: TlsOptions): Promise<FakeCassandra> {
+  const nodes = ['a', 'b', 'c'].map((zone, at): FakeNode => new FakeNode(`127.0.0.${at + 1}`, `zone-${zone}`, datacenter, () => nodes.filter((node) => node !== nodes[at]), tls));
   const close = (): void => nodes.forEach((node) => node.close());
   try {
     const port = await nodes[0]!.listen(0);
@@ -179,7 +184,7 @@ export async function fakeCassandra(datacenter = 'eu'): Promise<FakeCassandra> {
   } catch (error) {
     close();
     // Somebody else has the port on another address.
-    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return fakeCassandra(datacenter);
+    if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return fakeCassandra(datacenter, tls);
     throw error;
   }
 }

@@ -1,0 +1,35 @@
+/**
+ * TLS to the nodes. The driver reaches every node by its address, so by itself it sends no name and accepts only certificates that list that
+ * address.
+ */
+import { isIP } from 'node:net';
+import { checkServerIdentity, type ConnectionOptions, createSecureContext, type PeerCertificate } from 'node:tls';
+import type { CqlSessionOptions } from '@app/cassandra-store';
+
+/**
+ * With `serverName`, every certificate must have that name. Otherwise it must have the address of its node or the name of a contact point.
+ * @throws Error if the client certificate or its key cannot be used
+ */
+export function tlsOptionsOf({ ca, serverName, client }: NonNullable<CqlSessionOptions['tls']>, hosts: readonly string[]): ConnectionOptions {
+  try {
+    if (client !== undefined) createSecureContext(client);
+  } catch (error) {
+    throw new Error(`the client certificate or its key cannot be used: ${(error as Error).message}`, { cause: error });
+  }
+  const common: ConnectionOptions = { rejectUnauthorized: true, ...(ca !== undefined && { ca: [ca] }), ...client };
+  if (serverName !== undefined) return { ...common, servername: serverName };
+  const names = [...new Set(hosts.filter((host) => isIP(host) === 0))];
+  return {
+    ...common,
+    ...(names.length === 1 && { servername: names[0]! }),
+    // Node passes the name that was sent, if any. The address is among the options of the connection, which are `this`.
+    checkServerIdentity(this: ConnectionOptions | undefined, sent: string, certificate: PeerCertificate): Error | undefined {
+      const expected = [this?.host ?? sent, ...names];
+      if (expected.some((name) => checkServerIdentity(name, certificate) === undefined)) return undefined;
+      return new Error(
+        `the certificate is for ${certificate.subjectaltname ?? String(certificate.subject.CN)}, not for ${expected.join(' or ')}: ` +
+          'set the expected name with TRIPTYCH_CASSANDRA_SERVER_NAME, or with servername in the URL of a table',
+      );
+    },
+  };
+}
