@@ -1,6 +1,7 @@
 import type { CallContext } from '@app/contracts';
 import { firstValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
+import { imported } from '../testing/imported.js';
 import { COLUMNS, TableOfMembers } from '../testing/table-of-members.js';
 import { type CassandraOptions, cassandraSource } from './cassandra-source.js';
 
@@ -84,6 +85,36 @@ describe('a table of one’s own in Cassandra', () => {
     ['with a user that is no id', () => { table.columns = [['user', 'partition_key', 'blob'], ['film', 'clustering', 'text']]; return open(); }, /of type blob, which cannot be the id of a user/],
   ])('is refused %s', async (_, opening, message) => {
     await expect(opening()).rejects.toThrow(message);
+  });
+
+  it.each([
+    ['db/shop/favorites?tls=true', /tls: expected on or off/],
+    ['db/shop/favorites?ssl=on', /unknown parameter "ssl"/],
+    ['db/shop/favorites?tls=on&tls=off', /has the parameter tls twice/],
+    ['db/shop/favorites?datacenter=', /datacenter has no value/],
+    ['db/shop/favorites?servername=db', /servername needs TLS/],
+    ['db/shop/favorites?tls=on&cert=client.crt', /cert and key/],
+    ['db/shop/favorites?tls=on&ca=/no/such/file', /ca cannot be read: ENOENT/],
+    [':secret@db/shop/favorites', /a password but no user/],
+  ])('is not contacted with the URL cassandra://%s', async (url, message) => {
+    await expect(open({}, `cassandra://${url}`)).rejects.toThrow(message);
+    expect(table.opened).toBeNull();
+  });
+
+  it('is reached with the TLS settings of the URL', async () => {
+    await open({}, 'cassandra://db/shop/favorites?tls=on&servername=nodes.test');
+    expect(table.opened?.tls).toEqual({ serverName: 'nodes.test' });
+  });
+
+  it.each([
+    [['device', 'regular', 'frozen<gadget>'], '', /the column "device" is of type frozen<gadget>/],
+    [['rating', 'regular', 'int'], '', /choose with --table ratings or --table favorites/],
+    [['rank', 'regular', 'int'], '--order dates', /--order has no effect/],
+    [['other', 'regular', 'int'], '--column date=nope', /--column date=NAME/],
+  ])('is not misread with the column %j and "%s"', async (column, options, message) => {
+    table.columns = [...COLUMNS, column];
+    const importing = imported('cassandra://db/shop/favorites', `--undated 2020-01-01 ${options}`, { openCql: async () => table });
+    await expect(importing).rejects.toThrow(message);
   });
 
   it('names the list that cannot be read', async () => {

@@ -1,15 +1,19 @@
 /** Lists in a table of one's own in Cassandra as a source to copy from. It only reads. A user whose last film was removed is gone from the table. */
-import { type CqlSession, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
+import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';
 import { CassandraTable } from './cassandra-table.js';
 import type { NamedColumns } from './columns.js';
-import { datedItemsOf, type ListOptions } from './film-list.js';
+import { datedItemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
 import { type ListTable, recordOf, type RecordOptions } from './film-record.js';
 import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
 import { quoted, SourceRefused } from './source-refused.js';
+import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
+import { rejectUnclearTable } from './table-choice.js';
 import { TimeZone } from './time-zone.js';
 
-export interface CassandraOptions extends Omit<ListOptions, 'undatedMs'>, Omit<RecordOptions, 'timeZone'> {
+export interface CassandraOptions extends Omit<ListOptions, 'undatedMs' | 'table'>, Omit<RecordOptions, 'timeZone' | 'table'> {
+  /** Default: favorites, if the table has no seconds and no stars. */
+  readonly table?: ListTable | undefined;
   readonly columns?: NamedColumns | undefined;
   /** Of dates in texts that do not say theirs. Default: UTC. */
   readonly timeZone?: string | undefined;
@@ -19,27 +23,29 @@ export interface CassandraOptions extends Omit<ListOptions, 'undatedMs'>, Omit<R
 
 const CQL_PORT = 9042;
 const AT_ONCE = 8;
+const FORM: UrlForm = {
+  expected:
+    'this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, with ?datacenter=NAME if that is not datacenter1',
+  parameters: ['datacenter', 'tls'],
+  tlsSwitch: 'tls=on',
+};
 
 /**
  * @param url cassandra://user:password@host:port/keyspace/table?datacenter=NAME, with `tls=on` for TLS. No message shows it
  * @throws SourceRefused if the table cannot be used
  */
 export async function cassandraSource(url: string, options: CassandraOptions, open: OpenCqlSession): Promise<LiveSource> {
-  const { host, port, keyspace, table, credentials, datacenter, isEncrypted } = placeOf(url);
+  const { keyspace, table, connection } = placeOf(url);
   let session: CqlSession;
   try {
-    session = await open({
-      contactPoints: [{ host, port }],
-      datacenter,
-      rack: '',
-      ...(credentials.user !== '' && { credentials }),
-      ...(isEncrypted && { tls: { ca: undefined } }),
-    });
+    session = await open(connection);
   } catch (error) {
     throw new SourceRefused(`Cassandra cannot be reached: ${(error as Error).message}`);
   }
   try {
     const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
+    if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
+    if (options.order !== undefined && content.columns.order !== undefined) throw orderWithoutEffect();
     return await liveSource(new KeptInCassandra(session, content, table, options));
   } catch (error) {
     await session.close();
@@ -47,24 +53,23 @@ export async function cassandraSource(url: string, options: CassandraOptions, op
   }
 }
 
-function placeOf(url: string) {
-  try {
-    const { hostname, port, username, password, pathname, searchParams, hash } = new URL(url);
-    const [keyspace = '', table = '', ...more] = pathname.slice(1).split('/').map(decodeURIComponent);
-    if (hostname === '' || keyspace === '' || table === '' || more.length > 0 || hash !== '') throw new Error('incomplete');
-    return {
-      host: hostname.replace(/^\[(.*)\]$/, '$1'),
-      port: Number(port || CQL_PORT),
-      keyspace,
-      table,
-      credentials: { user: decodeURIComponent(username), password: decodeURIComponent(password) },
-      datacenter: searchParams.get('datacenter') ?? 'datacenter1',
-      isEncrypted: searchParams.get('tls') === 'on',
-    };
-  } catch {
-    // Its message would show the password.
-    throw new SourceRefused('this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, with ?datacenter=NAME if that is not datacenter1. In the password, write / as %2F, ? as %3F, # as %23, @ as %40 and % as %25');
-  }
+function placeOf(text: string): { readonly keyspace: string; readonly table: string; readonly connection: CqlSessionOptions } {
+  const url = readUrl(text, FORM);
+  const { host, port = CQL_PORT, user, password, parameters } = url;
+  const [keyspace = '', table = '', ...more] = url.path;
+  if (keyspace === '' || table === '' || more.length > 0) throw malformedUrl(FORM);
+  if (user === '' && password !== '') throw new SourceRefused('the URL has a password but no user');
+  const tlsMode = parameters.get('tls') ?? 'off';
+  if (tlsMode !== 'on' && tlsMode !== 'off') throw new SourceRefused(`the URL parameter tls: expected on or off, not ${quoted(tlsMode)}`);
+  const tls = tlsOf(url, tlsMode === 'on', FORM);
+  const connection: CqlSessionOptions = {
+    contactPoints: [{ host, port }],
+    datacenter: parameters.get('datacenter') ?? 'datacenter1',
+    rack: '',
+    ...(user !== '' && { credentials: { user, password } }),
+    ...(tls && { tls }),
+  };
+  return { keyspace, table, connection };
 }
 
 class KeptInCassandra implements LiveLists {
@@ -84,7 +89,7 @@ class KeptInCassandra implements LiveLists {
   }
 
   get table(): ListTable {
-    return this.options.table;
+    return this.options.table ?? 'favorites';
   }
 
   async *users(): AsyncGenerator<readonly string[]> {
@@ -113,9 +118,10 @@ class KeptInCassandra implements LiveLists {
 
   async #read(user: string): Promise<Item[]> {
     const texts = await this.content.filmsOf(user);
+    const options = { ...this.options, table: this.table };
     try {
-      const records = texts.map((each, at) => recordOf(each, at + 1, { ...this.options, timeZone: this.#timeZone }));
-      return datedItemsOf(records, { ...this.options, order: this.options.order ?? 'dates' }, ({ line }) => `row ${line}`);
+      const records = texts.map((each, at) => recordOf(each, at + 1, { ...options, timeZone: this.#timeZone }));
+      return datedItemsOf(records, { ...options, order: options.order ?? 'dates' }, ({ line }) => `row ${line}`);
     } catch (error) {
       if (!(error instanceof SourceRefused)) throw error;
       throw new SourceRefused(`the list of ${quoted(user)}: ${error.message}`);

@@ -3,11 +3,11 @@ import type { CqlRows, CqlSession, CqlStatement } from '@app/cassandra-store';
 import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
 import type { FieldTexts } from './film-record.js';
+import { unambiguous } from './number-text.js';
+import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { quoted, SourceRefused } from './source-refused.js';
 
 const TIMEOUT_MS = 10_000;
-/** More than a list can have. */
-const FILMS_MAX = 20_000;
 const USERS_PAGE = 1_000;
 
 export interface UserPage {
@@ -19,13 +19,15 @@ export interface UserPage {
 /** A user's id goes back to Cassandra as what it was. */
 const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = { int: Number, smallint: Number, tinyint: Number, bigint: BigInt };
 const TEXTS = new Set(['text', 'varchar', 'ascii', 'uuid', 'timeuuid']);
+/** Types whose values have no faithful text: collections, tuples, user-defined types and blobs. */
+const isOpaque = (type: string): boolean => !/^(?:text|varchar|ascii|(?:time)?uuid|\w*int|float|double|decimal|date|time|timestamp|counter|inet)$/.test(type);
 
 export class CassandraTable {
   private constructor(
     private readonly session: CqlSession,
     /** With its keyspace, quoted. */
     private readonly name: string,
-    private readonly columns: Readonly<Partial<Record<Field, string>>>,
+    readonly columns: Readonly<Partial<Record<Field, string>>>,
     private readonly userType: string,
   ) {}
 
@@ -37,7 +39,10 @@ export class CassandraTable {
     if (known.length === 0) throw new SourceRefused(`there is no table ${quoted(table)} in the keyspace ${quoted(keyspace)}`);
     const names = known.map((column) => column.name);
     const places = columnsOf(names, named);
-    if (places === null) throw new SourceRefused(`the table has the columns ${names.join(', ')}: say which are the user and the film with --column user=NAME --column film=NAME`);
+    if (places === null) {
+      const options = Object.keys({ user: 0, film: 0, ...named }).map((field) => `--column ${field}=NAME`);
+      throw new SourceRefused(`the table has the columns ${names.join(', ')}: say which to use with ${options.join(' ')}`);
+    }
     const columns = Object.fromEntries(FIELDS.flatMap((field) => (places[field] === undefined ? [] : [[field, names[places[field]]!]])));
     const keys = known.filter(({ kind }) => kind === 'partition_key');
     const [user] = keys;
@@ -45,6 +50,8 @@ export class CassandraTable {
       throw new SourceRefused(`the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected the user alone, ${quoted(columns['user']!)}. Copy the table to a file (COPY ... TO in cqlsh), and migrate from that`);
     }
     if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS)) throw new SourceRefused(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
+    const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
+    if (opaque !== undefined) throw new SourceRefused(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected a text, a number or a date`);
     return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
   }
 
@@ -58,7 +65,7 @@ export class CassandraTable {
     const user = identifier(this.columns.user!);
     const query = `SELECT DISTINCT ${user}, TOKEN(${user}) AS place FROM ${this.name} WHERE TOKEN(${user}) > ? AND TOKEN(${user}) <= ?`;
     const { rows, hasMore } = await ask(this.session, { query, parameters: [after, to] }, USERS_PAGE);
-    return { users: rows.map((row) => textOf(row[this.columns.user!])!), next: hasMore ? String(rows.at(-1)!['place']) : null };
+    return { users: rows.map((row) => textOf(row[this.columns.user!])), next: hasMore ? String(rows.at(-1)!['place']) : null };
   }
 
   /** The films of a user in the order of the table. */
@@ -66,17 +73,19 @@ export class CassandraTable {
     const names = Object.values(this.columns).map(identifier).join(', ');
     const query = `SELECT ${names} FROM ${this.name} WHERE ${identifier(this.columns.user!)} = ?`;
     const id = (WHOLE_NUMBERS[this.userType] ?? String)(user);
-    const { rows, hasMore } = await ask(this.session, { query, parameters: [id] }, FILMS_MAX);
-    if (hasMore) throw new SourceRefused(`the list of ${quoted(user)} has more than ${FILMS_MAX} rows`);
-    return rows.map((row) => Object.fromEntries(Object.entries(this.columns).flatMap(([field, name]) => [[field, textOf(row[name])]].filter(([, text]) => text !== undefined))) as FieldTexts);
+    const { rows, hasMore } = await ask(this.session, { query, parameters: [id] }, LIST_MAX_ENTRIES);
+    if (hasMore) throw new SourceRefused(`the list of ${quoted(user)} has more than ${LIST_MAX_ENTRIES} rows`);
+    const fields = Object.entries(this.columns) as [Field, string][];
+    return rows.map((row) => Object.fromEntries(fields.map(([field, name]) => [field, fieldText(field, row[name])])));
   }
 }
 
-/** Dates as ISO 8601. Undefined for a cell without a value. */
-function textOf(value: unknown): string | undefined {
-  if (value === null || value === undefined) return undefined;
-  return value instanceof Date ? value.toISOString() : String(value as string);
-}
+/** Dates as ISO 8601. Empty for a cell without a value. */
+const textOf = (value: unknown): string => (value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string));
+
+/** The point of a float or a decimal is the decimal sign, whatever `--decimal` says about texts. */
+const fieldText = (field: Field, value: unknown): string =>
+  typeof value !== 'string' && (field === 'order' || field === 'seconds' || field === 'stars') ? unambiguous(textOf(value)) : textOf(value);
 
 const identifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 

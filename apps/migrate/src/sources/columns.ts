@@ -25,10 +25,11 @@ const FIELD_OF = new Map(FIELDS.flatMap((field) => NAMES[field].split(' ').map((
 const plainName = (name: string): string => name.normalize('NFKD').replaceAll(/[^\p{L}\p{N}]/gu, '').toLowerCase();
 
 /**
- * Null if these are not the names of columns: those of user and film are needed, and all that the user names.
+ * Null if these are not the names of columns.
+ * @param needed the fields that must have a column. Default: user, film, and all that the user names
  * @throws SourceRefused if two columns could have the same meaning
  */
-export function columnsOf(names: readonly string[], named: NamedColumns): Columns | null {
+export function columnsOf(names: readonly string[], named: NamedColumns, needed?: readonly Field[]): Columns | null {
   const plain = names.map(plainName);
   const found = new Map<Field, readonly number[]>();
   for (const field of FIELDS) {
@@ -39,8 +40,8 @@ export function columnsOf(names: readonly string[], named: NamedColumns): Column
   for (const field of FIELDS) {
     if (!found.has(field)) found.set(field, plain.flatMap((name, at) => (FIELD_OF.get(name) === field && !taken.has(at) ? [at] : [])));
   }
-  const isMissing = (field: Field): boolean => found.get(field)!.length === 0 && (named[field] !== undefined || field === 'user' || field === 'film');
-  if (FIELDS.some(isMissing)) return null;
+  const wanted = needed ?? FIELDS.filter((field) => named[field] !== undefined || field === 'user' || field === 'film');
+  if (wanted.some((field) => found.get(field)!.length === 0)) return null;
   const columns: Columns = {};
   for (const [field, places] of found) {
     if (places.length > 1) throw unclear(field, places.map((at) => names[at]!));

@@ -44,7 +44,7 @@ describe('a date', () => {
     ['31/4/2024', null],
     ['2024-01-05 25:00', null],
     ['13:04', null],
-    ['24-01-05', null],
+    ['24-01-05', '2005-01-24T00:00:00'],
     ['12', null],
     ['soon', null],
     ['Jan 2024', null],
@@ -53,7 +53,7 @@ describe('a date', () => {
   it('has the day or the month first', () => {
     expect([at('1/2/2024'), at('1/2/2024', 'month-first')]).toEqual(['2024-02-01T00:00:00', '2024-01-02T00:00:00']);
     expect([at('13/2/2024', 'month-first'), at('1-13-2024')]).toEqual([null, null]);
-    expect(at('1.2.2024', 'month-first')).toBe('2024-02-01T00:00:00');
+    expect(at('1.2.2024', 'month-first')).toBe('2024-01-02T00:00:00');
   });
 });
 

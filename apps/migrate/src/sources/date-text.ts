@@ -3,7 +3,8 @@
  * zone of this machine for the one that was meant, and 2024-02-30 for March.
  */
 
-export type DayOrder = 'day-first' | 'month-first';
+export const DAY_ORDERS = ['day-first', 'month-first', 'year-first'] as const;
+export type DayOrder = (typeof DAY_ORDERS)[number];
 
 export interface WrittenDate {
   /** Ms since 1970. Without a zone: as if the clock had shown UTC. */
@@ -14,11 +15,13 @@ export interface WrittenDate {
 const ISO = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? ?(?:(Z|UTC)|([+-])(\d\d):?(\d\d)?)?$/i;
 const COMPACT = /^(\d{4})(\d\d)(\d\d)(?:T?(\d\d)(\d\d)(\d\d)(Z)?)?$/i;
 const TIME = /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
+const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
 
-/** Null: no date, or not in this order. @param order decides what 1/2/2024 means */
+/** Null: no date, or not in this order. @param order decides what 1/2/2024, 1.2.24 and 24-01-02 mean */
 export function dateOf(text: string, order: DayOrder): WrittenDate | null {
+  if (text.length > DATE_MAX_LENGTH) return null;
   const iso = ISO.exec(text);
   if (iso !== null) {
     const [, year, month, day, hour = '0', minute = '0', second = '0', fraction = '', utc, sign, zoneHour, zoneMinute] = iso;
@@ -31,7 +34,9 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
     return at(dayOf(Number(year), Number(month), Number(day)), timeOf(Number(hour), minute, second, ''), utc !== undefined);
   }
   if (/^\d+(?:[.,]\d+)?(?:e\+?\d+)?$/i.test(text)) return ofNumber(text);
-  const plain = text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase().replace(/\([^)]*\)$/, '').replace(/(?<=\d)t(?=\d)/, ' ').trim();
+  const lower = text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
+  // The name of a zone in brackets can be ignored only after its offset.
+  const plain = lower.replace(/(?<=[+-]\d\d:?\d\d ?|utc ?|gmt ?)\([^)]*\)$/, '').replace(/(?<=\d)t(?=\d)/, ' ').trim();
   const time = TIME.exec(plain);
   if (time === null) return at(dayIn(plain, order), 0, false);
   const [all, hour, minute = '', second = '0', fraction = '', half, utc, sign, zoneHour, zoneMinute] = time;
@@ -42,6 +47,7 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
 function at(dayMs: number | null, timeMs: number | null, isUtc: boolean, sign?: string, zoneHour?: string, zoneMinute = '0'): WrittenDate | null {
   if (dayMs === null || timeMs === null) return null;
   if (sign === undefined) return { ms: dayMs + timeMs, hasZone: isUtc };
+  if (Number(zoneHour) > 14 || Number(zoneMinute) > 59) return null;
   const offsetMs = (Number(zoneHour) * 60 + Number(zoneMinute)) * MINUTE_MS;
   return { ms: dayMs + timeMs + (sign === '-' ? offsetMs : -offsetMs), hasZone: true };
 }
@@ -63,38 +69,48 @@ function dayOf(year: number, month: number, day: number): number | null {
 }
 
 const YEAR_FIRST = /^(\d{4})([-/.])(\d{1,2})\2(\d{1,2})\.?$/;
-const YEAR_LAST = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d\d)$/;
+const ANY_ORDER = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{1,2})$/;
 
 /** The day in a text without the time. */
 function dayIn(text: string, order: DayOrder): number | null {
   const words = text.split(/[\s,]+/).filter((word) => word !== '' && !IGNORED.has(word.replace(/\.$/, '')));
   const [only = ''] = words;
-  if (words.length > 1 || /[a-z]/.test(only)) return dayInWords(words.flatMap((word) => word.split(/[-/.]/)).filter((word) => word !== ''));
+  if (words.length > 1 || /[a-z]/.test(only)) return dayInWords(words.flatMap((word) => word.split(/[-/.]/)).filter((word) => word !== ''), order);
   const yearFirst = YEAR_FIRST.exec(only);
   if (yearFirst !== null) return dayOf(Number(yearFirst[1]), Number(yearFirst[3]), Number(yearFirst[4]));
-  const yearLast = YEAR_LAST.exec(only);
-  if (yearLast === null) return null;
-  const [, first, sign, second, year = ''] = yearLast;
-  // 24-01-05 may begin with the year.
-  if (sign === '-' && year.length === 2) return null;
-  const isDayFirst = sign === '.' || order === 'day-first';
-  return dayOf(yearOf(year), Number(isDayFirst ? second : first), Number(isDayFirst ? first : second));
+  const numbers = ANY_ORDER.exec(only);
+  if (numbers === null) return null;
+  const [, first = '', , second, third = ''] = numbers;
+  if (order !== 'year-first') {
+    const [day, month] = order === 'day-first' ? [first, second] : [second, first];
+    return third.length === 1 ? null : dayOf(yearOf(third), Number(month), Number(day));
+  }
+  return first.length === 2 && third.length <= 2 ? dayOf(yearOf(first), Number(second), Number(third)) : null;
 }
 
-/** "5 Jan 2024", "January 5th 2024", "5-Jan-24". */
-function dayInWords(words: readonly string[]): number | null {
+/** "5 Jan 2024", "January 5th 2024", "5-Jan-24"; with the year first also "24-Jan-05". */
+function dayInWords(words: readonly string[], order: DayOrder): number | null {
   const months = words.filter((word) => MONTHS.has(word));
   const numbers = words.filter((word) => !MONTHS.has(word)).map((word) => word.replace(/^(\d{1,2})(?:st|nd|rd|th|er|o)$/, '$1'));
   const [first = '', second = ''] = numbers;
   if (months.length !== 1 || numbers.length !== 2 || !numbers.every((number) => /^(?:\d{1,2}|\d{4})$/.test(number))) return null;
-  const [day, year] = first.length === 4 ? [second, first] : [first, second];
-  return dayOf(yearOf(year), MONTHS.get(months[0]!)!, Number(day));
+  const isYearFirst = first.length === 4 || (order === 'year-first' && second.length <= 2);
+  const [day, year] = isYearFirst ? [second, first] : [first, second];
+  return year.length === 1 || day.length > 2 ? null : dayOf(yearOf(year), MONTHS.get(months[0]!)!, Number(day));
 }
 
 const yearOf = (digits: string): number => (digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900));
 
-/** The unit of a time since 1970, told by its size, in ms: from 2001 on for seconds. */
-const UNITS: readonly (readonly [from: number, unitMs: number])[] = [[1e18, 1e-6], [1e15, 1e-3], [1e12, 1], [1e9, 1e3]];
+/**
+ * The unit of a time since 1970, told by its size, and the power of ten that makes it ms. Seconds begin in March 1973, because smaller numbers
+ * are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, above 202401051304 and the ticks of .NET.
+ */
+const UNITS: readonly (readonly [from: number, below: number, power: number])[] = [
+  [1e8, 1e10, 3],
+  [3.15e11, 1e13, 0],
+  [3.15e14, 1e16, -3],
+  [7e17, 1e19, -6],
+];
 /** Days of spreadsheets count from 30 December 1899. These are 2000 to 2099. */
 const [FIRST_SHEET_DAY, LAST_SHEET_DAY, SHEET_DAY_OF_1970] = [36_526, 73_050, 25_569];
 
@@ -104,8 +120,10 @@ function ofNumber(text: string): WrittenDate | null {
   // "1.70446E+12" has lost its end.
   const [digits = '', exponent] = text.toLowerCase().split('e');
   if (exponent !== undefined && digits.replace(/\D/, '').length <= Number(exponent)) return null;
-  const unit = UNITS.find(([from]) => value >= from && value < from * 10);
-  return unit === undefined ? null : { ms: Math.floor(value * unit[1]), hasZone: true };
+  const unit = UNITS.find(([from, below]) => value >= from && value < below);
+  if (unit === undefined) return null;
+  // Multiplying would round: 1086567890.123 * 1000 can be less than 1086567890123.
+  return { ms: Math.floor(Number(`${digits.replace(',', '.')}e${Number(exponent ?? 0) + unit[2]}`)), hasZone: true };
 }
 
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'pt', 'nl', 'sv', 'da', 'nb', 'fi', 'pl', 'cs', 'tr'];

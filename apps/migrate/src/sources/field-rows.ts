@@ -1,10 +1,10 @@
 /** What the readers of CSV and of JSON have in common. */
 import type { Field, NamedColumns } from './columns.js';
+import type { Escapes } from './csv-records.js';
 import type { FieldTexts } from './film-record.js';
-import { SourceRefused } from './source-refused.js';
+import { quoted, SourceRefused } from './source-refused.js';
 
 export interface FieldRow {
-  /** Latin-1 for CSV, whatever the file has: see `textOf`. */
   readonly texts: FieldTexts;
   /** From 1. */
   readonly line: number;
@@ -13,6 +13,8 @@ export interface FieldRow {
 export interface FieldRows {
   /** How the file names its fields. */
   readonly names: Readonly<Partial<Record<Field, string>>>;
+  /** How the rows read so far were changed or interpreted, in lines for the user. */
+  notes(): readonly string[];
   /** Errors: SourceRefused. */
   rows(): AsyncIterable<FieldRow>;
 }
@@ -23,7 +25,19 @@ export interface TableOptions {
   readonly header?: readonly string[] | undefined;
   /** The user has said which date the films get. */
   readonly isUndated?: boolean;
+  /** Default: as the file shows. */
+  readonly escapes?: Escapes | undefined;
+  readonly exactIds?: boolean | undefined;
 }
+
+/** Whether dates under an unknown name are rejected: the user has not said where the dates come from. */
+export const asksForDate = ({ isUndated, columns }: TableOptions): boolean => isUndated !== true && columns.date === undefined;
+
+export const unknownDates = (what: 'column' | 'key', name: string): SourceRefused =>
+  new SourceRefused(
+    `the ${what} ${quoted(name)} has dates, but its name is unknown: use it with --column date=NAME, ` +
+      'or say which date all films get: --undated 2024-12-31',
+  );
 
 /** Adds the place to what is refused. */
 export function within<T>(file: { readonly name: string }, line: number, read: () => T): T {

@@ -1,6 +1,7 @@
 /** The options for a file of lists, and the source that it becomes. */
 import type { ListStore, TableScan } from '@app/list-store';
 import type { NamedColumns } from './columns.js';
+import type { Escapes } from './csv-records.js';
 import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
 
@@ -12,6 +13,10 @@ export interface FileOptions extends Pick<ListOptions, 'order' | 'takesLatest' |
   readonly columns?: NamedColumns | undefined;
   /** The names of the columns, for a file that has none. */
   readonly header?: readonly string[] | undefined;
+  /** Of a CSV file. Default: as the file shows. */
+  readonly escapes?: Escapes | undefined;
+  /** Stops the reading with an error. */
+  readonly signal?: AbortSignal | undefined;
   /** Of a file that is neither UTF-8 nor marked, such as windows-1252. */
   readonly encoding?: string | undefined;
   /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */

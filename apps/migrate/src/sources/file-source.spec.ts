@@ -106,7 +106,7 @@ describe('a file is refused, with the place and what helps:', () => {
     ['two columns for the film', 'user,film,movie id\nann,a,b\n', /line 1: the columns "film" and "movie id" could both be the film: choose one with --column film=NAME/],
     ['no header', 'ann,a\nbob,b\n', /^FILE has no header with columns for user, film\. It begins with "ann,a"\. .*--header user,film,date$/],
     ['a column that does not exist', CSV, /no header with columns for user, film, device/, { columns: { device: 'TV' } }],
-    ['ratings or favorites', 'user,film,rating\nann,a,5\n', /it can be a file of ratings or of favorites: choose with --table ratings or --table favorites/],
+    ['ratings or favorites', 'user,film,rating\nann,a,5\n', /it can hold ratings or favorites: choose with --table ratings or --table favorites/],
     ['several errors', 'user,film,date\nann,The Thing,2022-01-01\n,b,2022-01-01\nann,c,soon\nann,1.5,\n', /^FILE, line 2: the film "The Thing" cannot be an id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/],
     ['many errors', `user,film\n${'ann,x y\n'.repeat(9)}`, /^(FILE, line \d: .*\n){5}The rest was not checked\.$/],
     ['a rounded id', 'user,film\n1.23457E+12,a\n', /line 2: the user "1.23457E\+12" is a number that a spreadsheet has rounded/],

@@ -20,15 +20,15 @@ const GZIP_RATIO = 8;
 
 /** @throws SourceRefused with the line, the value and the cause, for each of the first errors */
 export async function fileSource(name: string, options: FileOptions): Promise<FileSource> {
-  const file = await openText(name, options.encoding);
-  const naming = { columns: options.columns ?? {}, header: options.header, isUndated: options.undatedMs !== undefined };
+  const file = await openText(name, options.encoding, options.signal);
+  const naming = { ...options, columns: options.columns ?? {}, isUndated: options.undatedMs !== undefined };
   const rows = /[[{]/.test(file.firstCharacter) ? jsonTable(file, naming) : await csvTable(file, naming);
   const groupCount = Math.ceil((file.sizeBytes * (file.isGzipped ? GZIP_RATIO : 1)) / GROUP_BYTES);
   const scratch = new GroupedScratch(Math.min(Math.max(groupCount, 1), GROUPS_MAX));
   try {
     const { table, reading } = await sortRows(file, rows, scratch, options);
     const undatedMs = options.undatedMs ?? Math.floor(Math.min(file.modifiedMs, options.nowMs));
-    return new SortedLists(file.name, scratch, reading, { ...options, table, undatedMs });
+    return await new SortedLists(file.name, scratch, reading, { ...options, table, undatedMs }).checked(options.signal);
   } catch (error) {
     scratch.close();
     throw error;

@@ -82,6 +82,9 @@ function inOrder(films: FilmRecord[], { table, order, undatedMs }: ListOptions, 
   );
 }
 
+export const orderWithoutEffect = (): SourceRefused =>
+  new SourceRefused('--order has no effect, because the films have positions: remove the option, or the column of the positions');
+
 /** Changes with the items. */
 export function versionOf(items: readonly Item[]): string {
   const content = items.map(({ item, value, writtenAtMs }) => `${item}\t${writtenAtMs}\t${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1')}`).join('\n');

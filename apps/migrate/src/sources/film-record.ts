@@ -2,7 +2,7 @@
 import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
 import type { Field } from './columns.js';
-import { dateOf, type DayOrder } from './date-text.js';
+import { type OrderOptions, readDate } from './date-order.js';
 import { type DecimalSign, numberOf } from './number-text.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import type { TimeZone } from './time-zone.js';
@@ -24,10 +24,8 @@ export interface FilmRecord {
 
 export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
 
-export interface RecordOptions {
+export interface RecordOptions extends OrderOptions {
   readonly table: ListTable;
-  /** What 1/2/2024 means. */
-  readonly dates?: DayOrder | undefined;
   /** Of dates that do not say theirs. Default: UTC. */
   readonly timeZone?: TimeZone | undefined;
   /** What 1,234 means. */
@@ -43,12 +41,22 @@ export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name
 
 const DEVICE_MAX_LENGTH = 128;
 /** Clocks differ; stores take dates up to a minute ahead. */
-const AHEAD_MAX_MS = 60_000;
+export const AHEAD_MAX_MS = 60_000;
 /** How databases and programs write that there is nothing. */
 const NOTHING = /^(?:null|\(null\)|\\n|nan|n\/a|#n\/a|none|nil|undefined|-|0000-00-00(?: 00:00:00)?)$/i;
 
-/** Without what surrounds it: spaces, also invisible ones, and the signs that keep a spreadsheet from changing an id (="007" and '007). */
-const bare = (text: string): string => (/^[!-~](?:.*[!-~])?$/.test(text) ? text : text.replaceAll(/^[\s\0\u200B-\u200D\u2060\uFEFF]+|[\s\0\u200B-\u200D\u2060\uFEFF]+$/g, ''));
+export const isPlaceholder = (text: string): boolean => NOTHING.test(text);
+
+const PADDING = /[\s\0\u200B-\u200D\u2060\uFEFF]/;
+
+/** Without the spaces around it, including invisible ones. One regular expression would take quadratic time. */
+export function bare(text: string): string {
+  let [start, end] = [0, text.length];
+  while (start < end && PADDING.test(text[start]!)) start++;
+  while (start < end && PADDING.test(text[end - 1]!)) end--;
+  return text.slice(start, end);
+}
+
 const given = (text: string | undefined): string | undefined => {
   const content = text === undefined ? '' : bare(text);
   return content === '' || NOTHING.test(content) ? undefined : content;
@@ -56,15 +64,6 @@ const given = (text: string | undefined): string | undefined => {
 
 /** Whether nothing is in it. */
 export const isEmpty = (texts: FieldTexts): boolean => Object.values(texts).every((text) => bare(text) === '');
-
-/** The order of day and month that a date shows; 'either' if it could have both, and null if it is clear without. */
-export function dayOrderOf(text: string): DayOrder | 'either' | null {
-  if (!/(?<!\d)\d{1,2}([/-])\d{1,2}\1\d/.test(text)) return null;
-  const [dayFirst, monthFirst] = [dateOf(bare(text), 'day-first'), dateOf(bare(text), 'month-first')];
-  if (dayFirst === null) return monthFirst === null ? null : 'month-first';
-  if (monthFirst === null) return 'day-first';
-  return dayFirst.ms === monthFirst.ms ? null : 'either';
-}
 
 /** @throws SourceRefused with the value, and without the place */
 export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {
@@ -78,10 +77,9 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
   };
 }
 
-function idOf(what: 'user' | 'film', text: string | undefined, { exactIds }: RecordOptions): string {
-  const content = exactIds ? bare(text ?? '') : given(text);
-  if (content === undefined || content === '') throw new SourceRefused(`no ${what}${text === undefined || bare(text) === '' ? '' : `, but ${quoted(text)} (--exact-ids if this is one)`}`);
-  const id = content.replace(/^="(.*)"$/, '$1').replace(/^'/, '');
+function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: RecordOptions): string {
+  if (id === undefined || id === '') throw new SourceRefused(`no ${what}`);
+  if (!exactIds && NOTHING.test(id)) throw new SourceRefused(`no ${what}, but ${quoted(id)} (--exact-ids if this is one)`);
   if (!ID_PATTERN.test(id)) {
     const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
     const cause = isRounded ? 'is a number that a spreadsheet has rounded: export it again as text' : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
@@ -91,16 +89,13 @@ function idOf(what: 'user' | 'film', text: string | undefined, { exactIds }: Rec
   return id;
 }
 
-function momentOf(text: string | undefined, { dates, timeZone, nowMs }: RecordOptions): number | null {
+function momentOf(text: string | undefined, options: RecordOptions): number | null {
   if (text === undefined) return null;
-  const date = dateOf(text, dates ?? 'day-first');
-  if (date === null) {
-    const other = dates !== undefined && dayOrderOf(text) !== null;
-    throw new SourceRefused(`the date ${quoted(text)} ${other ? `does not have the ${dates === 'day-first' ? 'day' : 'month'} first, as others do` : 'is unknown: expected one like 2024-12-31T23:59:59Z'}`);
-  }
+  const { timeZone, nowMs } = options;
+  const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
+  const date = readDate(text, options, wallMs);
   const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.momentOf(date.ms);
   if (ms < 0) throw new SourceRefused(`the date ${quoted(text)} is before 1970`);
-  const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
   if (ms > wallMs + AHEAD_MAX_MS) throw new SourceRefused(`the date ${quoted(text)} is in the future: the clock of this machine shows ${new Date(wallMs).toISOString()}`);
   return ms;
 }
@@ -120,7 +115,7 @@ function numberIn(what: string, text: string, decimal: DecimalSign | undefined):
 const CLOCK = /^(\d{1,2}):([0-5]\d):([0-5]\d)$/;
 
 function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string | number | null {
-  if (table === 'favorites') return deviceOf(given(texts.device));
+  if (table === 'favorites') return deviceOf(texts.device || undefined);
   const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
   const text = given(texts[what]);
   if (text === undefined) throw new SourceRefused(`no ${what}${texts[what] === undefined ? `: say which column has them with --column ${what}=NAME` : ''}`);

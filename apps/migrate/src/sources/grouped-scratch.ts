@@ -9,6 +9,8 @@ import type { FilmRecord } from './film-record.js';
 import { SourceRefused } from './source-refused.js';
 
 const BLOCK_CHARACTERS = 1 << 15;
+/** 64 MiB. A group is read into memory, and usually has 2 MiB. */
+const GROUP_MAX_BLOCKS = 2_048;
 
 interface Group {
   lines: string[];
@@ -32,9 +34,12 @@ export class GroupedScratch {
     return this.#groups.length;
   }
 
-  /** @param line without a line end   @throws SourceRefused when the disk is full */
+  /** @param line without a line end   @throws SourceRefused when the disk or the group is full */
   add(groupIndex: number, line: string): void {
     const group = this.#groups[groupIndex]!;
+    if (group.blocks.length === GROUP_MAX_BLOCKS) {
+      throw new SourceRefused('a few users have more than 64 MiB of rows: remove repeated rows, or unpack the file if it is gzipped');
+    }
     group.lines.push(line);
     group.characters += line.length + 1;
     if (group.characters >= BLOCK_CHARACTERS) this.#write(group);

@@ -1,118 +1,75 @@
-/** Reads objects in JSON: one a line, or those of an array, however it was laid out. */
+/** Reads the fields of JSON objects, from a file or from Redis. */
 import { type Columns, columnsOf, type Field, type NamedColumns } from './columns.js';
-import { type FieldRow, type FieldRows, type TableOptions, within } from './field-rows.js';
+import { looksLikeDate } from './date-order.js';
+import { asksForDate, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
 import type { FieldTexts } from './film-record.js';
+import { JsonNumber, type JsonObject, jsonRecords } from './json-records.js';
+import { unambiguous } from './number-text.js';
 import { quoted, SourceRefused } from './source-refused.js';
-import { type TextFile, textOf, unreadable } from './text-file.js';
+import type { TextFile } from './text-file.js';
 
-type JsonObject = Readonly<Record<string, unknown>>;
-
-const LINE_MAX_CHARACTERS = 1 << 26;
-const OBJECT_MAX_LINES = 1_000;
-
-export function jsonTable(file: TextFile, { columns: named }: TableOptions): FieldRows {
-  const shapes = new ObjectShapes(named);
-  function* rowsIn(text: string, line: number): Generator<FieldRow> {
-    for (const object of within(file, line, () => objectsIn(text))) yield { line, texts: within(file, line, () => shapes.textsOf(object)) };
-  }
+/** @throws SourceRefused for options of CSV */
+export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
+  const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
+  if (misplaced !== undefined) throw new SourceRefused(`--${misplaced} is for CSV only, and ${file.name} is JSON`);
+  const shapes = new ObjectShapes(options.columns, asksForDate(options));
   return {
-    names: named,
+    names: options.columns,
+    notes: () => [],
     async *rows() {
-      let line = 0;
-      /** Lines of an object that has not ended. */
-      let open: string[] = [];
-      for await (const bytes of linesOf(file)) {
-        line++;
-        const text = within(file, line, () => textOf(bytes));
-        const start = line - open.length;
-        if (open.length > 0 || /^\s*\[?\s*\{[^}]*$/.test(text)) open.push(text);
-        if (open.length > 0 && !/^\s*\}/.test(text) && open.length < OBJECT_MAX_LINES) continue;
-        const whole = open.length > 0 ? open.join('\n') : text;
-        // An inner object has ended.
-        if (open.length > 1 && open.length < OBJECT_MAX_LINES && parsed(whole.replace(/^\s*\[|,\s*$/g, '')) === undefined) continue;
-        open = [];
-        yield* rowsIn(whole, start);
-      }
-      // The last object can end on the line of the array.
-      if (open.length > 0) yield* rowsIn(open.join('\n'), line - open.length + 1);
+      for await (const { object, line } of jsonRecords(file)) yield { line, texts: within(file, line, () => shapes.textsOf(object)) };
+      const missing = missingKey(options.columns, [shapes]);
+      if (missing !== null) throw new SourceRefused(`no record of ${file.name} has ${missing}`);
     },
   };
 }
 
-async function* linesOf(file: TextFile): AsyncGenerator<string> {
-  /** Of a line that is not yet complete. */
-  let pieces: string[] = [];
-  let length = 0;
-  try {
-    for await (const chunk of file.stream()) {
-      let text = (chunk as Buffer).toString('latin1');
-      // A line end can be cut in two.
-      if (pieces.at(-1)?.endsWith('\r')) text = pieces.pop()! + text;
-      const lines = text.split(/\r\n|\n|\r(?=[^])/);
-      if (lines.length > 1) {
-        yield pieces.join('') + lines[0]!;
-        yield* lines.slice(1, -1);
-        [pieces, length] = [[], 0];
-      }
-      pieces.push(lines.at(-1)!);
-      length += lines.at(-1)!.length;
-      if (length > LINE_MAX_CHARACTERS) throw new SourceRefused(`${file.name} has a line of more than 64 MB: write one object a line, for instance with jq -c '.[]'`);
-    }
-  } catch (error) {
-    throw unreadable(file.name, error);
-  }
-  yield pieces.join('');
+/** Describes a key that the user has named and no object so far has had; null if there is none. */
+export function missingKey(named: NamedColumns, readers: readonly ObjectShapes[]): string | null {
+  const missing = Object.entries(named).find(([, name]) => !readers.some(({ matched }) => matched.has(name)));
+  return missing === undefined ? null : `the key ${quoted(missing[1])} of --column ${missing[0]}`;
 }
 
-/** @throws SourceRefused for anything else */
-export function objectsIn(line: string): readonly JsonObject[] {
-  let text = line.trim();
-  if (text.startsWith('[') && !text.endsWith(']')) text = text.slice(1);
-  else if (text.endsWith(']') && !text.startsWith('[')) text = text.slice(0, -1);
-  text = text.replace(/^,|,$/g, '').trim();
-  if (text === '') return [];
-  const value = parsed(text);
-  const objects = Array.isArray(value) ? value : [value];
-  if (objects.every((one) => typeof one === 'object' && one !== null && !Array.isArray(one))) return objects as JsonObject[];
-  throw new SourceRefused(`${quoted(line)} is no JSON object: expected one a line, such as {"user":"ann","film":"alien-1979"}. For JSON over several lines: jq -c '.[]' FILE`);
-}
-
-/** Undefined if it is no JSON. Numbers too long for a double stay texts: they are ids. */
-function parsed(text: string): unknown {
-  const exact = (_: string, value: unknown, context: { readonly source: string }): unknown =>
-    typeof value === 'number' && !Number.isSafeInteger(value) ? context.source : value;
-  try {
-    return /\d{16}/.test(text) ? JSON.parse(text, exact as (key: string, value: unknown) => unknown) : JSON.parse(text);
-  } catch {
-    return undefined;
-  }
-}
+const SHAPES_CACHED = 1_000;
+const CACHED_SHAPE_MAX_LENGTH = 10_000;
 
 /** Reads the fields of objects, most of which have the same keys. */
 export class ObjectShapes {
+  /** The names in `named` that an object has had. */
+  readonly matched = new Set<string>();
   readonly #known = new Map<string, Columns>();
 
-  constructor(private readonly named: NamedColumns) {}
+  /** @param rejectsUnknownDates of an object without a key for the date */
+  constructor(
+    private readonly named: NamedColumns,
+    private readonly rejectsUnknownDates = false,
+  ) {}
 
-  /** @throws SourceRefused if it has no user or film, or if their keys are unclear */
+  /** @throws SourceRefused if it has no user or film, or if its keys are unclear */
   textsOf(given: JsonObject): FieldTexts {
     const object: JsonObject = isExported(given) ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) } : given;
     const keys = Object.keys(object);
+    const columns = this.#columnsOf(keys);
+    if (this.rejectsUnknownDates && columns.date === undefined) {
+      const used = Object.values(columns);
+      const dated = keys.find((key, at) => !used.includes(at) && hasDate(object[key]));
+      if (dated !== undefined) throw unknownDates('key', dated);
+    }
     const texts: Partial<Record<Field, string>> = {};
-    for (const [field, at] of Object.entries(this.#columnsOf(keys)) as [Field, number][]) texts[field] = textIn(object[keys[at]!], keys[at]!, field);
+    for (const [field, at] of Object.entries(columns) as [Field, number][]) texts[field] = textIn(object[keys[at]!], keys[at]!, field);
     return texts;
   }
 
   #columnsOf(keys: readonly string[]): Columns {
-    const shape = keys.join('\0');
+    const shape = JSON.stringify(keys);
     const known = this.#known.get(shape);
     if (known !== undefined) return known;
     // An object may lack what others have.
-    const named = Object.fromEntries(Object.entries(this.named).filter(([field, name]) => field === 'user' || field === 'film' || keys.includes(name)));
-    const columns = columnsOf(keys, named);
+    const columns = columnsOf(keys, this.named, ['user', 'film']);
     if (columns === null) throw new SourceRefused(`no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: say what they are called, such as --column user=customer`);
-    if (this.#known.size === 1_000) this.#known.clear();
-    this.#known.set(shape, columns);
+    for (const [field, name] of Object.entries(this.named)) if (field in columns) this.matched.add(name);
+    if (this.#known.size === SHAPES_CACHED) this.#known.clear();
+    if (shape.length <= CACHED_SHAPE_MAX_LENGTH) this.#known.set(shape, columns);
     return columns;
   }
 }
@@ -120,13 +77,24 @@ export class ObjectShapes {
 /** Whether it is an item of a table that was exported from a backup of ours. */
 const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
-/** MongoDB exports {"$date": ...}, {"$oid": ...} and {"$numberLong": ...}, and our API {"addedFrom": {"device": ...}}. */
+function hasDate(value: unknown): boolean {
+  if (typeof value === 'string' || typeof value === 'number') return looksLikeDate(String(value));
+  return typeof value === 'object' && value !== null && Object.values(value).some(hasDate);
+}
+
+/** In which MongoDB exports a single value. */
+const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
+
+/** Our API has {"addedFrom": {"device": ...}}. */
 function textIn(value: unknown, key: string, field: Field): string {
   if (typeof value === 'string') return value;
-  if (typeof value === 'number') return String(value);
   if (value === null || value === undefined) return '';
+  if (typeof value === 'number' || value instanceof JsonNumber) {
+    const source = value instanceof JsonNumber ? value.source : String(value);
+    return field === 'user' || field === 'film' || field === 'device' ? source : unambiguous(String(Number(source)));
+  }
   if (typeof value === 'object') {
-    const inner = Object.entries(value).find(([name]) => name === field || name.startsWith('$'));
+    const inner = Object.entries(value).find(([name]) => name === field || WRAPPER.test(name));
     if (inner !== undefined) return textIn(inner[1], key, field);
   }
   throw new SourceRefused(`${quoted(key)} is ${quoted(JSON.stringify(value))}: expected a text or a number`);

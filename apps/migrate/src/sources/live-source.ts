@@ -23,6 +23,8 @@ export interface LiveLists {
   users(): AsyncIterable<readonly string[]>;
   /** The lists of users, empty where there is none. @throws SourceRefused for lists that cannot be read */
   read(users: readonly string[]): Promise<readonly (readonly Item[])[]>;
+  /** Why an option is wrong unless a later list uses it; null once every option was used. */
+  unusedOption?(): SourceRefused | null;
   /** Whether a user has a list, readable or not. */
   has(user: string): Promise<boolean>;
   close(): void;
@@ -45,14 +47,20 @@ const PAGE_LISTS = 200;
 /** So many lists show whether most are still there. */
 const SAMPLE = 20;
 
-/** Reads the first lists, so that what all have in common is refused before anything is copied. @throws SourceRefused */
+/**
+ * Reads the first lists, so that what all have in common is rejected before anything is copied. It reads more while an option is unused.
+ * @throws SourceRefused
+ */
 export async function liveSource(lists: LiveLists): Promise<LiveSource> {
+  let unused: SourceRefused | null = null;
   for await (const users of lists.users()) {
-    if (users.length === 0) continue;
-    await lists.read(users.slice(0, PAGE_LISTS));
-    return new ReadInRounds(lists, new Set(users).size);
+    for (let at = 0; at < users.length; at += PAGE_LISTS) {
+      await lists.read(users.slice(at, at + PAGE_LISTS));
+      unused = lists.unusedOption?.() ?? null;
+      if (unused === null) return new ReadInRounds(lists, new Set(users).size);
+    }
   }
-  throw new SourceRefused(`there are no lists in ${lists.place}`);
+  throw unused ?? new SourceRefused(`there are no lists in ${lists.place}`);
 }
 
 interface Round {

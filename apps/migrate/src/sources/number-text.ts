@@ -2,6 +2,7 @@
 
 export type DecimalSign = 'comma' | 'point';
 
+const NUMBER_MAX_LENGTH = 100;
 const PLAIN = /^[+-]?\d+$/;
 const EXPONENT = /^[+-]?\d+(?:[.,]\d+)?e[+-]?\d+$/i;
 const GROUPED = /^[+-]?\d{1,3}(?:([.,])\d{3})(?:\1\d{3})*(?:(?!\1)[.,]\d+)?$/;
@@ -10,6 +11,7 @@ const LOOSE_GROUPS = /(?<=\d)[\s'’](?=\d{3}(?!\d))/g;
 
 /** Null: no number. 'ambiguous': "1.234" is 1234 in German and 1.234 in English, so `decimal` has to be known. */
 export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguous' | null {
+  if (text.length > NUMBER_MAX_LENGTH) return null;
   if (PLAIN.test(text)) return Number(text);
   const compact = text.normalize('NFKC').trim().replaceAll(LOOSE_GROUPS, '');
   if (PLAIN.test(compact) || EXPONENT.test(compact)) return Number(compact.replace(',', '.'));
@@ -21,5 +23,8 @@ export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguo
   if (decimal === undefined) return 'ambiguous';
   return sign === (decimal === 'comma' ? ',' : '.') ? decimalOf(compact) : Number(compact.replace(sign, ''));
 }
+
+/** For a number that a program wrote, whose point is always the decimal sign: 1.234 becomes 1.2340, which `numberOf` reads in one way. */
+export const unambiguous = (text: string): string => (/^-?\d+\.\d{3}$/.test(text) ? `${text}0` : text);
 
 const decimalOf = (text: string): number | null => (/^[+-]?\d*[.,]?\d+$|^[+-]?\d+[.,]$/.test(text) ? Number(text.replace(',', '.')) : null);

@@ -56,6 +56,7 @@ describe('a source on the command line', () => {
     ['FILE --dates european', '--dates "european" is unknown: expected day-first or month-first'],
     ['FILE --column customer=a', '--column "customer=a": expected FIELD=NAME, where FIELD is user, film, date, order, device, seconds, stars'],
     ['FILE --undated yesterday', '--undated "yesterday" is no date: expected one like 2024-12-31'],
+    ['postgres://ann:secret@db/shop', 'postgres:// is not supported: expected a file, redis://, rediss:// or cassandra://'],
     ['FILE --key x', '--key is for Redis only'],
     ['redis://127.0.0.1 --order dates', '--order is for files only'],
     ['redis://127.0.0.1', 'say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}'],

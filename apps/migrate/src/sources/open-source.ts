@@ -4,14 +4,15 @@ import type { Clock } from '@app/time';
 import { counted } from '../counted.js';
 import { type Field, FIELDS, type NamedColumns } from './columns.js';
 import type { KnownGenre } from './catalog-genres.js';
-import { dateOf } from './date-text.js';
+import { DAY_ORDERS, dateOf } from './date-text.js';
 import type { FileSource } from './file-options.js';
 import { fileSource } from './file-source.js';
-import type { ListTable } from './film-record.js';
+import { AHEAD_MAX_MS, type ListTable } from './film-record.js';
 import { cassandraSource } from './cassandra-source.js';
 import type { LiveSource } from './live-source.js';
 import { redisSource } from './redis-source.js';
 import { quoted, SourceRefused } from './source-refused.js';
+import { chosenTable } from './table-choice.js';
 
 /** For `parseArgs` of node:util. */
 export const SOURCE_OPTIONS = {
@@ -19,6 +20,7 @@ export const SOURCE_OPTIONS = {
   column: { type: 'string', multiple: true },
   header: { type: 'string' },
   encoding: { type: 'string' },
+  escapes: { type: 'string' },
   dates: { type: 'string' },
   'time-zone': { type: 'string' },
   decimal: { type: 'string' },
@@ -35,7 +37,8 @@ export const SOURCE_USAGE = `  --table favorites | bookmarks | ratings      what
   --column FIELD=NAME                          the column of ${FIELDS.join(', ')}
   --header NAME,NAME                           the columns of a file without a header
   --encoding windows-1252                      of a file that is not Unicode
-  --dates day-first | month-first              what 1/2/2024 means
+  --escapes backslash | none                   whether \\" and \\\\ in CSV are escapes, as cqlsh writes them
+  --dates day-first | month-first | year-first what 04/03/24 and 04.03.24 mean
   --time-zone Europe/Berlin                    of dates that do not say theirs; default UTC
   --decimal comma | point                      what 1,234 means
   --order rows | dates                         the order of lists without positions
@@ -44,7 +47,7 @@ export const SOURCE_USAGE = `  --table favorites | bookmarks | ratings      what
   --exact-ids                                  take ids as they are, even 1.0 and null
   --key favorites:{user}                       the keys of lists in Redis
   --scores order                               the scores of sorted sets are no dates
-  --skip-other-keys                            pass over keys whose user cannot be an id`;
+  --skip-other-keys                            skip keys whose user cannot be an id`;
 
 type Values = { readonly [Name in keyof typeof SOURCE_OPTIONS]?: (typeof SOURCE_OPTIONS)[Name] extends { multiple: true } ? readonly string[] : (typeof SOURCE_OPTIONS)[Name]['type'] extends 'boolean' ? boolean : string };
 
@@ -57,7 +60,7 @@ export interface OpenedSource {
   readonly reading: readonly string[];
 }
 
-const FILE_ONLY = ['header', 'encoding'] as const;
+const FILE_ONLY = ['header', 'encoding', 'escapes'] as const;
 const REDIS_ONLY = ['key', 'scores', 'skip-other-keys'] as const;
 
 export interface SourcePorts {
@@ -65,38 +68,55 @@ export interface SourcePorts {
   readonly genreOf?: KnownGenre;
   /** For a table in Cassandra. */
   readonly openCql?: OpenCqlSession;
+  /** Stops the reading of a file with an error. */
+  readonly signal?: AbortSignal;
+  /** For what is noticed while the lists are read. */
+  readonly print?: (line: string) => void;
 }
 
+const [REDIS, CASSANDRA] = [/^rediss?:/i, /^cassandra:/i];
+
+/** Whether the source is Redis or Cassandra, and not a file. */
+export const isServer = (from: string): boolean => REDIS.test(from) || CASSANDRA.test(from);
+
 /** @param from a file, or the URL of a Redis server or of a table in Cassandra   @throws SourceRefused */
-export async function openSource(from: string, values: Values, { clock, genreOf, openCql }: SourcePorts): Promise<OpenedSource> {
-  const isRedis = /^rediss?:/i.test(from);
-  const isCassandra = /^cassandra:/i.test(from);
+export async function openSource(from: string, values: Values, ports: SourcePorts): Promise<OpenedSource> {
+  const { clock, genreOf, openCql, signal, print } = ports;
+  const isRedis = REDIS.test(from);
+  const isCassandra = CASSANDRA.test(from);
+  // As the name of a file, the URL would appear in messages with its password.
+  const scheme = isRedis || isCassandra ? undefined : /^[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
+  if (scheme !== undefined) throw new SourceRefused(`${scheme} is not supported: expected a file, redis://, rediss:// or cassandra://`);
   const misplaced = [...(isRedis ? ['order' as const] : REDIS_ONLY), ...(isRedis || isCassandra ? FILE_ONLY : [])].find((name) => values[name] !== undefined);
   if (misplaced !== undefined) throw new SourceRefused(`--${misplaced} is for ${REDIS_ONLY.some((name) => name === misplaced) ? 'Redis' : 'files'} only`);
-  const table = choice(values, 'table', ['favorites', 'bookmarks', 'ratings']);
+  const columns = columnsIn(values.column ?? []);
+  const order = choice(values, 'order', ['rows', 'dates']);
+  const table = chosenTable(choice(values, 'table', ['favorites', 'bookmarks', 'ratings']), columns, order !== undefined);
   const common = {
     nowMs: () => clock.wallMs(),
     genreOf,
-    columns: columnsIn(values.column ?? []),
-    dates: choice(values, 'dates', ['day-first', 'month-first']),
+    columns,
+    dates: choice(values, 'dates', DAY_ORDERS),
     timeZone: values['time-zone'],
     decimal: choice(values, 'decimal', ['comma', 'point']),
     takesLatest: choice(values, 'duplicates', ['latest']) !== undefined,
-    undatedMs: values.undated === undefined ? undefined : dayIn(values.undated),
+    undatedMs: values.undated === undefined ? undefined : dayIn(values.undated, clock.wallMs()),
     exactIds: values['exact-ids'],
   };
   if (isRedis) {
     if (values.key === undefined) throw new SourceRefused('say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}');
+    if (columns.user !== undefined) throw new SourceRefused('--column user is not for Redis: the user is a part of the key');
     const scores = choice(values, 'scores', ['order']);
-    const source = await redisSource(from, { ...common, table: table ?? 'favorites', key: values.key, scores, skipsOthers: values['skip-other-keys'] });
+    const source = await redisSource(from, { ...common, table: table ?? 'favorites', key: values.key, scores, skipsOthers: values['skip-other-keys'], print });
     return { source, table: table ?? 'favorites', keepsExtra: false, reading: source.reading };
   }
   if (isCassandra) {
     if (openCql === undefined) throw new SourceRefused('this program cannot reach Cassandra');
-    const source = await cassandraSource(from, { ...common, table: table ?? 'favorites', order: choice(values, 'order', ['rows', 'dates']) }, openCql);
+    const source = await cassandraSource(from, { ...common, table, order }, openCql);
     return { source, table: table ?? 'favorites', keepsExtra: false, reading: source.reading };
   }
-  const source = await fileSource(from, { ...common, nowMs: clock.wallMs(), table, header: values.header?.split(','), encoding: values.encoding, order: choice(values, 'order', ['rows', 'dates']) });
+  const format = { header: values.header?.split(','), encoding: values.encoding, escapes: choice(values, 'escapes', ['backslash', 'none']) };
+  const source = await fileSource(from, { ...common, ...format, nowMs: clock.wallMs(), table, order, signal });
   return { source, table: source.table, keepsExtra: true, reading: [`${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`, ...source.reading] };
 }
 
@@ -108,17 +128,19 @@ function choice<T extends string>(values: Values, name: keyof Values, known: rea
 
 function columnsIn(texts: readonly string[]): NamedColumns {
   return Object.fromEntries(
-    texts.map((text) => {
+    texts.map((text, index) => {
       const at = text.indexOf('=');
       const field = text.slice(0, at);
       if (at === -1 || at === text.length - 1 || !FIELDS.includes(field as Field)) throw new SourceRefused(`--column ${quoted(text)}: expected FIELD=NAME, where FIELD is ${FIELDS.join(', ')}`);
+      if (texts.slice(0, index).some((other) => other.startsWith(`${field}=`))) throw new SourceRefused(`--column ${field} is given twice`);
       return [field, text.slice(at + 1)];
     }),
   );
 }
 
-function dayIn(text: string): number {
+function dayIn(text: string, nowMs: number): number {
   const date = /^\d{4}-/.test(text) ? dateOf(text, 'day-first') : null;
   if (date === null || date.ms < 0) throw new SourceRefused(`--undated ${quoted(text)} is no date: expected one like 2024-12-31`);
+  if (date.ms > nowMs + AHEAD_MAX_MS) throw new SourceRefused(`--undated ${quoted(text)} is in the future`);
   return date.ms;
 }

@@ -2,13 +2,17 @@
 import type { Item } from '@app/contracts';
 import { datedItemsOf, type ListOptions } from './film-list.js';
 import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
-import { ObjectShapes, objectsIn } from './json-rows.js';
+import { objectIn } from './json-records.js';
+import { missingKey, ObjectShapes } from './json-rows.js';
 import type { NamedColumns } from './columns.js';
+import { unambiguous } from './number-text.js';
+import { LIST_MAX_ENTRIES, RECORD_MAX_BYTES, tooLarge } from './record-limits.js';
+import { quoted, SourceRefused } from './source-refused.js';
 
 export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
   /** The names of fields in values that are JSON. */
   readonly columns?: NamedColumns | undefined;
-  /** What the scores of a sorted set are besides the order. Default: a date from 1e9 on, or else the seconds or stars. */
+  /** What the scores of a sorted set are besides the order. Default: a date from 1e8 on, or else the seconds or stars. */
   readonly scores?: 'order' | undefined;
   /** The date of films that have none, ms since 1970. Without it such lists are refused. */
   readonly undatedMs?: number | undefined;
@@ -16,8 +20,8 @@ export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order
 
 export type RedisType = 'list' | 'set' | 'zset' | 'hash';
 
-/** Of a date in seconds since 1970: 2001. */
-const FIRST_DATE_SCORE = 1e9;
+/** Of a date in seconds since 1970: March 1973. */
+const FIRST_DATE_SCORE = 1e8;
 const [USER, FILM] = ['\u0001user', '\u0001film'];
 
 export class RedisLists {
@@ -29,12 +33,23 @@ export class RedisLists {
     this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM });
   }
 
+  /** Describes a key of `columns` that no entry so far has had; null if there is none. */
+  get missingKey(): string | null {
+    return missingKey(this.options.columns ?? {}, [this.#members, this.#values]);
+  }
+
   /**
    * @param content the members of a list or a set; members and scores of a sorted set, or fields and values of a hash, in turn
    * @throws SourceRefused without the key
    */
   itemsOf(user: string, type: RedisType, content: readonly string[]): Item[] {
+    const entryCount = type === 'list' || type === 'set' ? content.length : content.length / 2;
+    if (entryCount > LIST_MAX_ENTRIES) throw new SourceRefused(`it has more than ${LIST_MAX_ENTRIES} entries`);
+    if (content.some((entry) => Buffer.byteLength(entry) > RECORD_MAX_BYTES)) throw tooLarge();
     const records = this.#texts(user, type, content).map((texts, at) => recordOf(texts, at + 1, this.options));
+    // ioredis puts U+FFFD in the place of bytes that it cannot decode.
+    const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
+    if (damaged !== undefined) throw new SourceRefused(`the device ${quoted(String(damaged.value))} is not UTF-8`);
     // Redis keeps no order of sets and hashes, so it must not decide that of films with the same date.
     const isUnordered = type === 'set' || type === 'hash';
     if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
@@ -47,19 +62,19 @@ export class RedisLists {
     if (type === 'zset') return pairs.map(([member, score]) => ({ ...this.#scoreTexts(score), ...this.#memberTexts(user, member) }));
     return pairs.map(([film, value]) => {
       if (!value.startsWith('{')) return { user, film, ...this.#valueTexts(value) };
-      return this.#values.textsOf({ [USER]: user, [FILM]: film, ...objectsIn(value)[0] });
+      return this.#values.textsOf({ [USER]: user, [FILM]: film, ...objectIn(value) });
     });
   }
 
   #memberTexts(user: string, member: string): FieldTexts {
-    return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectsIn(member)[0] }) : { user, film: member };
+    return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectIn(member) }) : { user, film: member };
   }
 
   /** Newest first is often kept as a negative date. */
   #scoreTexts(score: string): FieldTexts {
     const size = Math.abs(Number(score));
     if (this.options.scores === 'order') return {};
-    return size >= FIRST_DATE_SCORE ? { date: String(size) } : this.options.table === 'favorites' ? {} : this.#valueTexts(score);
+    return size >= FIRST_DATE_SCORE ? { date: String(size) } : this.options.table === 'favorites' ? {} : this.#valueTexts(unambiguous(score));
   }
 
   #valueTexts(value: string): FieldTexts {

@@ -4,8 +4,10 @@
  */
 import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Redis } from 'ioredis';
+import { counted } from '../counted.js';
 import type { ListTable } from './film-record.js';
 import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
+import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { KeyPattern } from './redis-key.js';
 import { connectRedis } from './redis-connection.js';
 import { type RedisListOptions, RedisLists, type RedisType } from './redis-list.js';
@@ -18,6 +20,8 @@ export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
   readonly key: string;
   /** Passes over keys whose user cannot be an id: they are no lists. Default: refuse them. */
   readonly skipsOthers?: boolean | undefined;
+  /** Is told of skipped keys, and of a database that can no longer be selected. */
+  readonly print?: ((line: string) => void) | undefined;
   /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
@@ -31,7 +35,7 @@ const SCAN_COUNT = 1_000;
 export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
   const lists = new RedisLists({ ...options, timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) });
   const pattern = new KeyPattern(options.key);
-  const redis = await connectRedis(url);
+  const redis = await connectRedis(url, options.print);
   try {
     return await liveSource(new KeptInRedis(redis, pattern, lists, options));
   } catch (error) {
@@ -42,6 +46,8 @@ export async function redisSource(url: string, options: RedisOptions): Promise<L
 
 class KeptInRedis implements LiveLists {
   readonly reading: readonly string[] = [];
+  /** As reported last. */
+  #skippedCount = 0;
 
   constructor(
     private readonly redis: Redis,
@@ -64,6 +70,7 @@ class KeptInRedis implements LiveLists {
 
   async *users(): AsyncGenerator<string[]> {
     let cursor = '0';
+    const skipped = new Set<string>();
     do {
       const [next, keys] = await answered(this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT));
       const users = keys.map((key) => this.pattern.userOf(key));
@@ -71,9 +78,20 @@ class KeptInRedis implements LiveLists {
       if (other !== undefined && this.options.skipsOthers !== true) {
         throw new SourceRefused(`the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`);
       }
+      for (const user of users) if (!ID_PATTERN.test(user)) skipped.add(user);
       yield other === undefined ? users : users.filter((user) => ID_PATTERN.test(user));
       cursor = next;
     } while (cursor !== '0');
+    const [example] = skipped;
+    if (example !== undefined && skipped.size !== this.#skippedCount) {
+      this.options.print?.(`skipped ${counted(skipped.size, 'key')} whose user cannot be an id, such as ${quoted(this.pattern.keyOf(example))}`);
+    }
+    this.#skippedCount = skipped.size;
+  }
+
+  unusedOption(): SourceRefused | null {
+    const { missingKey } = this.lists;
+    return missingKey === null ? null : new SourceRefused(`no entry in ${this.place} has ${missingKey}`);
   }
 
   async has(user: string): Promise<boolean> {
@@ -117,10 +135,11 @@ class KeptInRedis implements LiveLists {
   }
 }
 
+/** A range is inclusive, so it ends with the first entry that is too many. */
 const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
-  list: (key) => ['lrange', key, '0', '-1'],
+  list: (key) => ['lrange', key, '0', String(LIST_MAX_ENTRIES)],
   set: (key) => ['smembers', key],
-  zset: (key) => ['zrange', key, '0', '-1', 'WITHSCORES'],
+  zset: (key) => ['zrange', key, '0', String(LIST_MAX_ENTRIES), 'WITHSCORES'],
   hash: (key) => ['hgetall', key],
 };
 const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? COMMANDS[type as RedisType](key) : ['type', key]);

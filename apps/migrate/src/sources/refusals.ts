@@ -8,14 +8,14 @@ export class Refusals {
   readonly #messages: string[] = [];
   #all: SourceRefused | null = null;
 
-  /** @throws SourceRefused with all messages, once there are enough */
-  collect(read: () => void): void {
+  /** @returns undefined if `read` is rejected   @throws SourceRefused with all messages, once there are enough */
+  collect<T>(read: () => T): T | undefined {
     try {
-      read();
+      return read();
     } catch (error) {
       if (!(error instanceof SourceRefused) || error === this.#all) throw error;
       this.#messages.push(error.message);
-      if (this.#messages.length < SHOWN) return;
+      if (this.#messages.length < SHOWN) return undefined;
       this.#all = new SourceRefused([...this.#messages, 'The rest was not checked.'].join('\n'));
       throw this.#all;
     }

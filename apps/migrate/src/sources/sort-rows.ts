@@ -1,11 +1,14 @@
 /** Reads all rows of a file, checks them, and sorts them into groups of users. */
+import { dependsOnOrder, isDotted, ordersOf } from './date-order.js';
+import { DAY_ORDERS, type DayOrder } from './date-text.js';
 import { type FieldRow, type FieldRows, within } from './field-rows.js';
 import type { FileOptions } from './file-options.js';
 import { groupOf } from './film-list.js';
-import { dayOrderOf, type FieldTexts, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
+import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
 import { encodeRecord, type GroupedScratch } from './grouped-scratch.js';
 import { Refusals } from './refusals.js';
-import { quoted, SourceRefused } from './source-refused.js';
+import { quoted } from './source-refused.js';
+import { rejectUnclearTable } from './table-choice.js';
 import { TimeZone } from './time-zone.js';
 
 export interface SortedRows {
@@ -13,6 +16,12 @@ export interface SortedRows {
   /** How the rows were understood, in lines for the user. */
   readonly reading: readonly string[];
 }
+
+const MEANINGS: Readonly<Record<DayOrder, string>> = {
+  'day-first': '1/2/2024 means 1 February',
+  'month-first': '1/2/2024 means 2 January',
+  'year-first': '24/01/02 means 2 January 2024',
+};
 
 type Named = { readonly name: string };
 
@@ -23,10 +32,8 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
   try {
     for await (const row of rows.rows()) {
       await sorter.learnDates(row);
-      refusals.collect(() => {
-        const record = sorter.recordOf(row);
-        scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record));
-      });
+      const record = refusals.collect(() => sorter.recordOf(row));
+      if (record !== undefined) within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
     }
   } catch (error) {
     // What cannot be read ends the reading, and is shown with what was refused before.
@@ -40,17 +47,17 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
 
 class RowSorter implements SortedRows {
   #terms: RecordOptions;
-  readonly #table: ListTable | undefined;
   #hasDates = false;
-  #orderShown = '';
+  /** What dates with three numbers mean, for the user. */
+  #meaning: string | undefined;
 
   constructor(
     private readonly file: Named,
     private readonly rows: FieldRows,
     private readonly options: FileOptions,
   ) {
-    this.#table = givenTable(options);
-    this.#terms = { ...options, table: this.#table ?? 'favorites', timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) };
+    this.#meaning = options.dates && MEANINGS[options.dates];
+    this.#terms = { ...options, table: options.table ?? 'favorites', timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) };
   }
 
   get table(): ListTable {
@@ -59,10 +66,10 @@ class RowSorter implements SortedRows {
 
   get reading(): readonly string[] {
     const names = Object.entries(this.rows.names).map(([field, name]) => `${field} = ${quoted(name.trim())}`);
-    const { dates } = this.#terms;
     return [
       ...(names.length > 0 ? [`columns: ${names.join(', ')}`] : []),
-      ...(dates === undefined ? [] : [`1/2/2024 means ${dates === 'day-first' ? '1 February' : '2 January'}${this.#orderShown}`]),
+      ...this.rows.notes(),
+      ...(this.#meaning === undefined ? [] : [this.#meaning]),
       ...(this.#hasDates ? [`dates without a time zone: ${this.options.timeZone ?? 'UTC'}`] : []),
     ];
   }
@@ -72,30 +79,24 @@ class RowSorter implements SortedRows {
     return within(this.file, line, () => recordOf(texts, line, this.#terms));
   }
 
-  /** Before the first date with day and month as numbers, looks for one in the file that shows their order. */
-  async learnDates({ texts, line }: FieldRow): Promise<void> {
-    if (this.#table === undefined) refuseUnclearTable(this.file, texts);
+  /** At the first date with three numbers, reads the dates of the file until they allow only one order. */
+  async learnDates({ texts }: FieldRow): Promise<void> {
+    if (this.options.table === undefined) rejectUnclearTable(this.file.name, texts);
     const { date } = texts;
     if (date === undefined) return;
     this.#hasDates = true;
-    if (this.#terms.dates !== undefined || dayOrderOf(date) === null) return;
+    if (this.#terms.dates !== undefined || this.#terms.possibleOrders !== undefined || !dependsOnOrder(date)) return;
+    let possibleOrders: readonly DayOrder[] = DAY_ORDERS;
+    if (isDotted(date)) this.#meaning = '1.2.2024 means 1 February';
     for await (const row of this.rows.rows()) {
-      const order = dayOrderOf(row.texts.date ?? '');
-      if (order === null || order === 'either') continue;
-      this.#terms = { ...this.#terms, dates: order };
-      this.#orderShown = ` (line ${row.line}: ${quoted(row.texts.date!)})`;
-      return;
+      const text = bare(row.texts.date ?? '');
+      const left = dependsOnOrder(text) ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order)) : [];
+      // A date that fits no order is rejected when its turn comes.
+      if (left.length > 0) possibleOrders = left;
+      if (left.length !== 1) continue;
+      this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;
+      break;
     }
-    throw new SourceRefused(`${this.file.name}, line ${line}: the date ${quoted(date)} can have the day or the month first, and no other date in the file shows which: choose with --dates day-first or --dates month-first`);
+    this.#terms = { ...this.#terms, possibleOrders };
   }
-}
-
-function givenTable({ table, columns = {} }: FileOptions): ListTable | undefined {
-  return table ?? (columns.seconds === undefined ? (columns.stars === undefined ? undefined : 'ratings') : 'bookmarks');
-}
-
-function refuseUnclearTable({ name }: Named, { seconds, stars }: FieldTexts): void {
-  if (seconds === undefined && stars === undefined) return;
-  const other = seconds === undefined ? 'ratings' : 'bookmarks';
-  throw new SourceRefused(`${name} has ${seconds === undefined ? 'stars' : 'seconds'}, so it can be a file of ${other} or of favorites: choose with --table ${other} or --table favorites`);
 }

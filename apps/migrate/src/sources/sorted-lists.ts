@@ -1,10 +1,11 @@
 /** The lists of a file, after its rows were sorted into groups. */
+import { setImmediate } from 'node:timers/promises';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply, TableScanReply, TableScanRequest } from '@app/list-store';
 import { defer, type Observable, of } from 'rxjs';
 import { counted } from '../counted.js';
 import type { FileSource } from './file-options.js';
-import { filmsOf, groupOf, isInPart, itemsOf, type ListOptions, pageOf, versionOf } from './film-list.js';
+import { filmsOf, groupOf, isInPart, itemsOf, type ListOptions, orderWithoutEffect, pageOf, versionOf } from './film-list.js';
 import type { FilmRecord, ListTable } from './film-record.js';
 import { decodeRecord, type GroupedScratch } from './grouped-scratch.js';
 import { Refusals } from './refusals.js';
@@ -15,36 +16,44 @@ const GROUPS_CACHED = 8;
 
 export class SortedLists implements FileSource {
   readonly table: ListTable;
-  readonly reading: readonly string[];
-  readonly lists: number;
-  readonly films: number;
+  lists = 0;
+  films = 0;
   /** Those used last, at the end. */
   readonly #groups = new Map<number, ReadonlyMap<string, readonly Item[]>>();
 
-  /** Checks all lists. @throws SourceRefused for the first errors together */
   constructor(
     private readonly name: string,
     private readonly scratch: GroupedScratch,
-    reading: readonly string[],
+    public reading: readonly string[],
     private readonly options: ListOptions,
   ) {
+    this.table = options.table;
+  }
+
+  /** Checks and counts all lists. Call it once. @throws SourceRefused for the first errors together, or the reason of the signal */
+  async checked(signal?: AbortSignal): Promise<this> {
     const refusals = new Refusals();
-    let [lists, films, undated] = [0, 0, 0];
-    for (let group = 0; group < scratch.groupCount; group++) {
+    let [undated, unplaced] = [0, 0];
+    for (let group = 0; group < this.scratch.groupCount; group++) {
+      // This takes minutes for a large file, and signals are handled only between turns of the event loop.
+      await setImmediate();
+      signal?.throwIfAborted();
       for (const records of this.#recordsIn(group).values()) {
         refusals.collect(() => {
           const list = this.#filmsOf(records);
-          lists++;
-          films += list.length;
+          this.lists++;
+          this.films += list.length;
           for (const { atMs } of list) if (atMs === null) undated++;
+          if (list[0]!.order === null) unplaced++;
         });
       }
     }
     refusals.raise();
-    if (films === 0) throw new SourceRefused(`${name} has no films`);
-    this.table = options.table;
-    [this.lists, this.films] = [lists, films];
-    this.reading = undated === 0 ? reading : [...reading, `date of ${counted(undated, 'film')} without one: ${new Date(options.undatedMs).toISOString()}`];
+    if (this.films === 0) throw new SourceRefused(`${this.name} has no films`);
+    if (this.options.order !== undefined && unplaced === 0) throw orderWithoutEffect();
+    const undatedAt = new Date(this.options.undatedMs).toISOString();
+    if (undated > 0) this.reading = [...this.reading, `date of ${counted(undated, 'film')} without one: ${undatedAt}`];
+    return this;
   }
 
   list({ table, row, limit, after }: ListRequest): Observable<ListReply> {

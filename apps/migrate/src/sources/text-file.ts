@@ -5,8 +5,8 @@
  * tells whether they are UTF-8. So a file of another code page is only refused if it matters.
  */
 import { createReadStream } from 'node:fs';
-import { open } from 'node:fs/promises';
-import { pipeline, type Readable, Transform } from 'node:stream';
+import { open, stat } from 'node:fs/promises';
+import { addAbortSignal, pipeline, type Readable, Transform } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { quoted, SourceRefused } from './source-refused.js';
 
@@ -34,8 +34,8 @@ const FOREIGN: readonly (readonly [start: string, help: string])[] = [
 ];
 const SAMPLE_BYTES = 4_096;
 
-/** @param encoding of a file without a byte-order mark, as in the Encoding Standard   @throws SourceRefused */
-export async function openText(file: string, encoding?: string): Promise<TextFile> {
+/** @param encoding as in the Encoding Standard   @param signal makes all streams of the file fail   @throws SourceRefused */
+export async function openText(file: string, encoding?: string, signal?: AbortSignal): Promise<TextFile> {
   const { start, stats } = await startOf(file).catch((error: unknown) => {
     throw new SourceRefused(`${file} cannot be read: ${(error as Error).message}`);
   });
@@ -45,20 +45,22 @@ export async function openText(file: string, encoding?: string): Promise<TextFil
   const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
   const raw = (): Readable => {
     const source = createReadStream(file, { highWaterMark: 1 << 18 });
-    return isGzipped ? through(source, createGunzip({ chunkSize: 1 << 18 })) : source;
+    const unpacked = isGzipped ? through(source, createGunzip({ chunkSize: 1 << 18 })) : source;
+    return signal === undefined ? unpacked : addAbortSignal(signal, unpacked);
   };
   const sample = isGzipped ? await firstChunk(raw(), file) : start;
-  const { name, markBytes } = encodingOf(sample, encoding);
+  const { name, markBytes } = encodingOf(file, sample, encoding);
   const stream = (): Readable => through(raw(), name === null ? withoutMark(markBytes) : decoding(name, markBytes, file));
   const text = (await firstChunk(stream(), file)).toString('latin1');
   return { name: file, sizeBytes: stats.size, isGzipped, firstCharacter: /\S/.exec(text)?.[0] ?? '', modifiedMs: stats.mtimeMs, stream };
 }
 
 async function startOf(file: string) {
+  const stats = await stat(file);
+  // Opening a named pipe would wait for a writer.
+  if (!stats.isFile()) return { start: Buffer.alloc(0), stats };
   const handle = await open(file);
   try {
-    const stats = await handle.stat();
-    if (!stats.isFile()) return { start: Buffer.alloc(0), stats };
     const { buffer, bytesRead } = await handle.read(Buffer.alloc(SAMPLE_BYTES), 0, SAMPLE_BYTES, 0);
     return { start: buffer.subarray(0, bytesRead), stats };
   } finally {
@@ -75,22 +77,37 @@ async function firstChunk(stream: Readable, file: string): Promise<Buffer> {
   }
 }
 
-export const unreadable = (file: string, error: unknown): Error => {
+/** The bytes of `stream` as Latin-1. The last chunk is empty. @throws SourceRefused */
+export async function* chunksOf(file: Pick<TextFile, 'name' | 'stream'>): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
+  try {
+    for await (const bytes of file.stream()) yield { chunk: (bytes as Buffer).toString('latin1'), isLast: false };
+  } catch (error) {
+    throw unreadable(file.name, error);
+  }
+  yield { chunk: '', isLast: true };
+}
+
+export const lineEndsIn = (text: string): number => text.match(/\r\n|\n|\r/g)?.length ?? 0;
+
+const unreadable = (file: string, error: unknown): Error => {
   if (error instanceof SourceRefused) return error;
   const { code, message } = error as NodeJS.ErrnoException;
   return new SourceRefused(code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`);
 };
 
+const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [['efbbbf', 'utf-8'], ['fffe', 'utf-16le'], ['feff', 'utf-16be']];
+
 /** `name` is null for UTF-8, and for what may be UTF-8. */
-function encodingOf(sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
-  if (sample[0] === 0xef && sample[1] === 0xbb && sample[2] === 0xbf) return { name: null, markBytes: 3 };
-  if (sample[0] === 0xff && sample[1] === 0xfe) return { name: 'utf-16le', markBytes: 2 };
-  if (sample[0] === 0xfe && sample[1] === 0xff) return { name: 'utf-16be', markBytes: 2 };
-  if (asked !== undefined) {
-    const label = labelOf(asked);
-    if (label === null) throw new SourceRefused(`--encoding ${quoted(asked)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`);
-    return { name: label === 'utf-8' ? null : label, markBytes: 0 };
+function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
+  const label = asked === undefined ? undefined : labelOf(asked);
+  if (label === null) throw new SourceRefused(`--encoding ${quoted(asked!)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`);
+  const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
+  // The byte order of UTF-16 is always that of the mark.
+  if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
+    throw new SourceRefused(`${file} is marked as ${marked}, not as ${label}: remove --encoding`);
   }
+  const known = marked ?? label;
+  if (known !== undefined) return { name: known === 'utf-8' ? null : known, markBytes: mark.length / 2 };
   // Mostly ASCII, so every other byte of UTF-16 is 0.
   const zeros = (first: number): number => sample.filter((byte, at) => byte === 0 && at % 2 === first).length;
   if (zeros(1) > sample.length / 4) return { name: 'utf-16le', markBytes: 0 };

@@ -1,0 +1,54 @@
+/** Decides what a date such as 04/03/24 means: by the user's option, by the other dates of its file, or not at all. */
+import { DAY_ORDERS, dateOf, type DayOrder, type WrittenDate } from './date-text.js';
+import { quoted, SourceRefused } from './source-refused.js';
+
+export interface OrderOptions {
+  /** The user's choice, which always wins. */
+  readonly dates?: DayOrder | undefined;
+  /** The orders that the dates of the whole file allow. Default: all. */
+  readonly possibleOrders?: readonly DayOrder[] | undefined;
+}
+
+const THREE_NUMBERS = /(?<!\d)\d{1,2}([-/.])\d{1,2}\1\d/;
+const DAY_MS = 86_400_000;
+
+/** Whether its day, month and year are numbers, the first of which could be any of them. */
+export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text);
+/** Such dates have the day first unless the user says otherwise. */
+export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
+
+/** The orders in which the text is a date. 31/01/24 does not begin with a year while 2031 is in the future. @param nowMs ms since 1970 */
+export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
+  DAY_ORDERS.filter((order) => {
+    const date = dateOf(text, order);
+    return date !== null && (order !== 'year-first' || date.ms <= nowMs + DAY_MS);
+  });
+
+/** @throws SourceRefused if it is not a date, or if it has several meanings. The year comes first only if the user says so */
+export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: OrderOptions, nowMs: number): WrittenDate {
+  const rejected = (cause: string): SourceRefused => new SourceRefused(`the date ${quoted(text)} ${cause}`);
+  const unknown = (): SourceRefused => rejected('is unknown: expected one like 2024-12-31T23:59:59Z');
+  if (dates !== undefined || !dependsOnOrder(text)) {
+    const date = dateOf(text, dates ?? 'day-first');
+    if (date !== null) return date;
+    throw dates !== undefined && ordersOf(text, nowMs).length > 0 ? rejected(`does not have ${partOf(dates)} first, as --dates says`) : unknown();
+  }
+  const valid = ordersOf(text, nowMs);
+  if (valid.length === 0) throw unknown();
+  const fitting = valid.filter((order) => possibleOrders.includes(order));
+  if (fitting.length === 0) throw rejected(`does not have ${possibleOrders.map(partOf).join(' or ')} first, as others do`);
+  const likely = isDotted(text) && valid.includes('day-first') ? fitting.filter((order) => order !== 'month-first') : fitting;
+  const readings = likely.map((order) => dateOf(text, order)!);
+  if (likely[0] !== undefined && likely[0] !== 'year-first' && readings.every(({ ms }) => ms === readings[0]!.ms)) return readings[0]!;
+  const choices = fitting.length > 1 ? fitting : valid;
+  throw rejected(`can have ${choices.map(partOf).join(' or ')} first: choose with ${choices.map((order) => `--dates ${order}`).join(' or ')}`);
+}
+
+const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`;
+
+/** Whether a value of an unknown column is probably a date. Numbers of fewer than 8 digits are usually not days of a spreadsheet. */
+export function looksLikeDate(value: string): boolean {
+  const text = value.trim();
+  if (!/\d\d/.test(text) || /^\d{1,7}(?:[.,]\d+)?$/.test(text)) return false;
+  return (dependsOnOrder(text) ? DAY_ORDERS : (['day-first'] as const)).some((order) => dateOf(text, order) !== null);
+}
