@@ -3,7 +3,7 @@ import { appendFileSync, writeFileSync } from 'node:fs';
 import { FILM_TABLES } from '@app/contracts';
 import { checkPart, type CheckPorts, type ComparedList, ComparedRows, mendLists, partsOf } from '@app/migration';
 import { systemClock } from '@app/time';
-import { from, lastValueFrom, mergeMap, reduce, tap } from 'rxjs';
+import { from, fromEvent, lastValueFrom, mergeMap, type Observable, reduce, takeUntil, tap } from 'rxjs';
 import { context } from './connection.js';
 import { copied } from './copy-lists.js';
 import { type Pace, turnsOf } from './pace.js';
@@ -19,17 +19,24 @@ export interface CheckRequest {
   /** Where the differences go, a JSON object a line. */
   readonly report: string;
   readonly isMending: boolean;
+  readonly ending: AbortSignal;
   readonly print: (line: string) => void;
 }
 
-/** @returns how many lists differ, or could not be compared, and are not mended */
-export async function checkLists({ source, target, pace, workers, report, isMending, print }: CheckRequest): Promise<number> {
+/** @returns how many lists differ, or could not be compared, and are not mended   @throws the reason of `ending` */
+export async function checkLists({ source, target, pace, workers, report, isMending, ending, print }: CheckRequest): Promise<number> {
+  const unlessEnded = async <T>(work$: Observable<T>): Promise<T> => {
+    ending.throwIfAborted();
+    const result = await lastValueFrom(work$.pipe(takeUntil(fromEvent(ending, 'abort'))), { defaultValue: null });
+    ending.throwIfAborted();
+    return result!;
+  };
   const ports: CheckPorts = { source: copied(source), target: comparedCopy(target), context, clock: systemClock, turn: turnsOf(pace, systemClock), atOnce: workers };
   writeFileSync(report, '');
   let [partsDone, printedMs] = [0, systemClock.monotonicMs()];
   const parts = partsOf(FILM_TABLES.map(({ name }) => name), PARTS);
   const compared = new ComparedRows();
-  const found = await lastValueFrom(
+  const found = await unlessEnded(
     from(parts).pipe(
       mergeMap((part) => checkPart(ports, part, compared), workers),
       tap(() => {
@@ -49,7 +56,7 @@ export async function checkLists({ source, target, pace, workers, report, isMend
   const items = different.reduce((sum, { difference }) => sum + (difference === null ? 0 : difference.missing.length + difference.extra.length + difference.changed.length + difference.misplaced.length), 0);
   print(`${lists} lists compared: ${different.length === 0 ? 'all are equal' : `${different.length} differ, in ${items} items: see ${report}`}`);
   if (!isMending || different.length === 0) return different.length;
-  const left = await lastValueFrom(mendLists({ source, target, context, clock: systemClock, atOnce: workers }, different.map(({ key }) => key)));
+  const left = await unlessEnded(mendLists({ source, target, context, clock: systemClock, atOnce: workers }, different.map(({ key }) => key)));
   print(left === 0 ? 'all are mended' : `${left} are still different: their users change them, or a store did not answer. Check again`);
   return left;
 }

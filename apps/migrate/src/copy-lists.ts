@@ -42,7 +42,7 @@ export interface CopyRequest {
   readonly print: (line: string) => void;
 }
 
-/** @returns whether the last round had everything */
+/** @returns whether the last round that ended had copied everything */
 export async function copyLists(request: CopyRequest): Promise<boolean> {
   const { source, target, progress, keepsExtra = false, tables = FILM_TABLES.map(({ name }) => name), partsOfEach = PARTS, restMs = REST_MS, triesMax = Infinity, printsAge = false, clock = systemClock, pace, workers, isOnce, ending, print } = request;
   const ports: Parameters<typeof copyRound>[0] = { source: copied(source), target, context: request.context ?? context, keepsExtra, clock, progress: progress.parts, turn: turnsOf(pace, clock), atOnce: workers };
@@ -50,9 +50,10 @@ export async function copyLists(request: CopyRequest): Promise<boolean> {
   const ended$ = fromEvent(ending, 'abort');
   let isFirst = progress.state().coveredMs === null;
   let failed = 0;
+  let isDone = false;
   for (;;) {
     // Also while the source was being opened, which can take minutes.
-    if (ending.aborted) return false;
+    if (ending.aborted) return isDone;
     const beganMs = clock.wallMs();
     let printedMs = clock.monotonicMs();
     const say = (round: CopyRound): void => {
@@ -61,8 +62,8 @@ export async function copyLists(request: CopyRequest): Promise<boolean> {
       print(`${round.partsDone} of ${round.parts} parts, ${textOf(round)}`);
     };
     const round = await lastValueFrom(copyRound(ports, parts, workers).pipe(tap(say), takeUntil(ended$)), { defaultValue: null });
-    if (round === null || ending.aborted) return false;
-    const isDone = isComplete(round);
+    if (round === null || ending.aborted) return isDone;
+    isDone = isComplete(round);
     if (isDone) progress.saveState({ coveredMs: beganMs });
     linesOf(round, isFirst).forEach(print);
     isFirst = false;
@@ -72,7 +73,6 @@ export async function copyLists(request: CopyRequest): Promise<boolean> {
     failed = isDone ? 0 : failed + 1;
     if (failed === triesMax) return false;
     await lastValueFrom(merge(pause(clock, restMs), ended$).pipe(take(1)));
-    if (ending.aborted) return isDone;
   }
 }
 

@@ -76,6 +76,16 @@ describe('lists that devices go on using', () => {
     expect(said.at(-1)).toBe('one that was left: favorites of 2 (a list holds at most 1 items)');
   });
 
+  it.each([
+    ['with 1 before they were all copied once', 0.001, 1],
+    ['with 0 after that', Infinity, 0],
+  ])('are followed until a signal, which ends the command %s', async (_, perSecond, code) => {
+    begin(true, { perSecond });
+    await pass(10_000);
+    ending.abort();
+    expect(await running).toBe(code);
+  });
+
   it('are followed for hours', async () => {
     begin(true);
     await pass(10_000);

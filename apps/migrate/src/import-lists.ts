@@ -1,5 +1,6 @@
 /** `migrate from SOURCE`: adds the lists of a file, a Redis server or a table in Cassandra to the store that serves. */
 import { cassandraDriverIn, type OpenCqlSession } from '@app/cassandra-store';
+import { unlessAborted } from '@app/config';
 import type { ListStore } from '@app/list-store';
 import { repeat, systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
@@ -7,7 +8,7 @@ import { BUILD, context as ownContext } from './connection.js';
 import { copyLists, type CopyRequest } from './copy-lists.js';
 import type { CopyState } from './progress-files.js';
 import { catalogGenres } from './sources/catalog-genres.js';
-import { openSource } from './sources/open-source.js';
+import { isServer, type OpenedSource, openSource } from './sources/open-source.js';
 import { SourceRefused } from './sources/source-refused.js';
 
 const PARTS = 16;
@@ -25,19 +26,27 @@ export interface ImportRequest extends Pick<CopyRequest, 'clock' | 'context' | '
   readonly openCql?: OpenCqlSession;
 }
 
-/** @param values of the options of the source   @returns the exit code   @throws SourceRefused */
+/** @param values of the options of the source   @returns the exit code: 0 if the last round that ended had copied everything   @throws SourceRefused */
 export async function importLists(from: string, values: Parameters<typeof openSource>[1], { target, follows, openCql = (options) => cassandraDriverIn(BUILD)(options), ...request }: ImportRequest): Promise<number> {
   const { clock = systemClock, context = ownContext } = request;
+  if (follows && !isServer(from)) throw new SourceRefused('--follow is for Redis and Cassandra: a file is copied once');
   const genres$ = catalogGenres(target, context);
-  const genreOf = await lastValueFrom(genres$);
-  const { source, table, keepsExtra, reading } = await openSource(from, values, { clock, genreOf, openCql });
+  let opened: OpenedSource;
+  try {
+    const { ending: signal, print } = request;
+    const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
+    opened = await unlessAborted(openSource(from, values, { clock, genreOf, openCql, signal, print }), signal);
+  } catch (error) {
+    if (request.ending.aborted) return 1;
+    throw error;
+  }
+  const { source, table, keepsExtra, reading } = opened;
   // If this fails, the next time will do.
   const stop = repeat(clock, () => GENRES_EVERY_MS, () => void genres$.subscribe({ error: () => {} }));
   try {
-    if (follows && keepsExtra) throw new SourceRefused('--follow is for Redis and Cassandra: a file is copied once');
     reading.forEach(request.print);
     const isComplete = await copyLists({ ...request, source, target, keepsExtra, progress: inMemory(), tables: [table], partsOfEach: PARTS, restMs: REST_MS, triesMax: follows ? Infinity : TRIES, isOnce: !follows, printsAge: follows });
-    return isComplete || (follows && request.ending.aborted) ? 0 : 1;
+    return isComplete ? 0 : 1;
   } finally {
     stop();
     source.close();

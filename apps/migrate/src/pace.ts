@@ -18,8 +18,8 @@ export function paceOf(rate: string | undefined, between: string | undefined): P
   const perSecond = rate === undefined ? Infinity : Number(rate);
   if (!(perSecond > 0)) throw new MigrateRefused(`--rate is ${JSON.stringify(rate)}: expected a number of lists a second`);
   if (between === undefined) return { perSecond, between: null };
-  const [from, to] = between.split('-').map(minuteOf);
-  if (from === undefined || to === undefined || from === null || to === null || from === to) {
+  const [from, to, ...more] = between.split('-').map(minuteOf);
+  if (from === undefined || to === undefined || from === null || to === null || from === to || more.length > 0) {
     throw new MigrateRefused(`--between is ${JSON.stringify(between)}: expected two times of the day, such as 22:00-06:00`);
   }
   return { perSecond, between: { from, to } };
