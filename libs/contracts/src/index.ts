@@ -6,4 +6,5 @@ export * from './film-tables.js';
 export * from './ids.js';
 export { parseJson } from './json-text.js';
 export * from './store-messages.js';
+export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
