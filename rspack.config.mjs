@@ -39,6 +39,8 @@ const GLOBALS = 'const { Buffer, performance, process } = globalThis;';
  * not imported, because an import reads every export, and those of `node:http` load all of undici.
  */
 function outside({ request, dependencyType, context }, callback) {
+  // The AWS SDK is a bundle of its own, which only backups in buckets load.
+  if (request === './s3/sdk-bucket.js') return callback(null, '../cluster/sdk-bucket.js', 'import');
   // `#name` is a package's name for a file of its own.
   if (/^[.#]/.test(request) || request.startsWith('@app/') || path.isAbsolute(request)) return callback();
   const type = dependencyType === 'commonjs' ? 'node-commonjs' : 'module-import';

@@ -51,6 +51,7 @@ function buildRecord(hash) {
 /** The programs that exist: output name and source file, both relative. */
 function programs() {
   const sources = { 'apps/tracing/tracing': 'apps/tracing/src/tracing.ts', 'apps/cassandra/driver': 'apps/cassandra/src/driver.ts', 'apps/sim/run': 'test/simulation/run.ts', 'apps/bench/run': 'bench/run.ts', 'apps/bench/hello': 'bench/hello.ts', 'apps/bench/messages-alone': 'bench/messages-alone.ts', 'apps/bench/noisy-load': 'bench/noisy-load.ts', 'apps/bench/redis-app': 'bench/redis-app.ts', 'apps/bench/cassandra-app': 'bench/cassandra-app.ts', 'apps/bench/fill-store': 'bench/fill-store.ts' };
+  sources['apps/cluster/sdk-bucket'] = 'apps/cluster/src/backup/s3/sdk-bucket.ts';
   for (const file of sourceFiles()) if (/^examples\/[^/]+\.ts$/.test(file)) sources[`apps/${file.slice(0, -'.ts'.length)}`] = file;
   for (const app of readdirSync(path.join(root, 'apps'))) {
     // These run in a browser and are built separately.

@@ -8,10 +8,9 @@ import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { BucketStorage } from '../../apps/cluster/src/backup/bucket-storage.js';
-import { S3Bucket } from '../../apps/cluster/src/backup/s3-bucket.js';
-import { s3Settings } from '../../apps/cluster/src/backup/s3-settings.js';
-import { download, upload } from '../../apps/cluster/src/backup/s3-transfer.js';
+import { SdkBucket } from '../../apps/cluster/src/backup/s3/sdk-bucket.js';
 import { OneNodeCluster } from '../../apps/cluster/src/backup/testing/one-node-cluster.js';
+import { isolatedAwsEnvironment } from '../../apps/cluster/src/backup/testing/s3-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually } from '../support/local-cluster.js';
 
@@ -23,19 +22,19 @@ describe.skipIf(lacks('s3', PROGRAM === undefined ? 'versitygw is not installed'
   const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-s3-'));
   let server: ChildProcess;
   let ended: Promise<unknown>;
-  let bucket: S3Bucket;
+  let bucket: SdkBucket;
 
   beforeAll(async () => {
     const port = await freePort();
-    mkdirSync(path.join(scratch, 'objects'));
+    mkdirSync(path.join(scratch, 'objects', BUCKET), { recursive: true });
     const [id, secret] = ['test', randomBytes(16).toString('hex')];
     server = spawn(PROGRAM!, ['--port', `127.0.0.1:${port}`, 'posix', path.join(scratch, 'objects')], { env: { ...process.env, ROOT_ACCESS_KEY: id, ROOT_SECRET_KEY: secret }, stdio: 'ignore' });
     ended = once(server, 'exit');
-    const environment = { AWS_ENDPOINT_URL: `http://127.0.0.1:${port}`, AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret };
-    for (const [name, value] of Object.entries({ AWS_SESSION_TOKEN: '', AWS_ENDPOINT_URL_S3: '', ...environment })) vi.stubEnv(name, value);
-    bucket = new S3Bucket(s3Settings(BUCKET, environment));
-    await eventually(async () => (await fetch(environment.AWS_ENDPOINT_URL).catch(() => null)) !== null, 60_000, 'the S3 server listens');
-    await bucket.send({ method: 'PUT', key: '' });
+    const endpoint = `http://127.0.0.1:${port}`;
+    const environment = { ...isolatedAwsEnvironment(endpoint), AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret };
+    for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
+    await eventually(async () => (await fetch(endpoint).catch(() => null)) !== null, 60_000, 'the S3 server listens');
+    bucket = await SdkBucket.open(BUCKET, () => {});
   });
   afterAll(async () => {
     vi.unstubAllEnvs();
@@ -48,18 +47,26 @@ describe.skipIf(lacks('s3', PROGRAM === undefined ? 'versitygw is not installed'
     const [file, copy] = [path.join(scratch, 'file'), path.join(scratch, 'copy')];
     const content = randomBytes(21 * 1024 * 1024 + 5);
     writeFileSync(file, content);
-    for (let i = 0; i < 2; i++) await upload(bucket, 'a b/ü&+(1)', file);
+    for (let i = 0; i < 2; i++) await bucket.upload('a b/ü&+(1)', file);
     expect([...(await bucket.list('a b/'))]).toEqual([['a b/ü&+(1)', content.length]]);
-    await download(bucket, 'a b/ü&+(1)', content.length, copy);
+    await bucket.download('a b/ü&+(1)', content.length, copy);
     expect(readFileSync(copy).equals(content)).toBe(true);
   });
 
   it('lets only one of two runs add a moment', async () => {
-    const storage = BucketStorage.at(`s3://${BUCKET}/twice`);
+    const storage = new BucketStorage(`s3://${BUCKET}/twice`);
     await storage.write('moment', Buffer.from('one'), { isNew: true });
     await storage.write('moment', Buffer.from('one'), { isNew: true }); // a repeated request
     await expect(storage.write('moment', Buffer.from('two'), { isNew: true })).rejects.toThrow('another backup');
     expect(await storage.read('moment')).toEqual(Buffer.from('one'));
+  });
+
+  it('names the region of a bucket that is in another one, and uses it', async () => {
+    const warnings: string[] = [];
+    vi.stubEnv('AWS_REGION', 'eu-test-1');
+    const elsewhere = await SdkBucket.open(BUCKET, (line) => warnings.push(line)).finally(() => vi.stubEnv('AWS_REGION', ''));
+    expect((await elsewhere.list('nothing/')).size).toBe(0);
+    expect(warnings).toEqual([expect.stringContaining('AWS_REGION=us-east-1')]);
   });
 
   it('has backups that are continued, pruned and restored', async () => {

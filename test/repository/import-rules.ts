@@ -81,6 +81,7 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/admin\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
   [/^@opentelemetry\//, /^apps\/tracing\//],
+  [/^@(aws-sdk|smithy)\//, /^apps\/cluster\/src\/backup\/s3\//],
   [/^jose$/, /^apps\/gateway\/src\/access\/|^apps\/cluster\/src\/local-issuer\.ts$/],
   [/^cassandra-driver$/, /^apps\/cassandra\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],

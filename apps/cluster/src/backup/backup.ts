@@ -17,7 +17,7 @@ import { orRefuse, type BackupReader, type BackupStorage } from './backup-storag
 import { encodeMoment, type Moment } from './moment.js';
 import { foldersOf, planPruning, replacedFolders, unusedFolders } from './pruning.js';
 import { findMoments, momentFiles, runOf, type DamagedMoment, type FoundMoments, type NumberedMoment } from './read-moments.js';
-import { isBucket } from './s3-settings.js';
+import { isBucket } from './bucket-location.js';
 import { storageAt } from './storage-at.js';
 
 const SECRET_FILE = 'cluster.secret';

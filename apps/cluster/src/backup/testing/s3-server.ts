@@ -1,12 +1,37 @@
 /** A server that speaks as much S3 as backups need, on 127.0.0.1 and in memory. It can throttle, refuse, break off, and lose its answers. */
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { devNull } from 'node:os';
 import { buffer } from 'node:stream/consumers';
 
-/** `throttle`: 503 SlowDown. `refuse`: 403. `break`: the connection ends in the middle of the answer. `lose`: it is carried out, but not answered. */
-export type Fault = 'throttle' | 'refuse' | 'break' | 'lose';
+export interface CannedResponse {
+  readonly status: number;
+  readonly body?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+/**
+ * `throttle`: 503 SlowDown. `refuse`: 403. `stall`: no response. A canned response replaces the request. With the others, the request takes
+ * effect, and the connection is closed before the response (`lose`), or is closed (`break`) or goes silent (`trail-off`) in its middle.
+ */
+export type Fault = 'throttle' | 'refuse' | 'stall' | 'break' | 'lose' | 'trail-off' | CannedResponse;
+
+/** @param more further XML elements */
+export const s3Error = (status: number, code: string, message: string = `${code} of a test`, more: string = ''): CannedResponse => ({
+  status,
+  body: `<?xml version="1.0"?><Error><Code>${code}</Code><Message>${message}</Message>${more}</Error>`,
+});
+
+/** Keeps the SDK away from the credentials of this machine, from its metadata service, and from AWS. */
+export const isolatedAwsEnvironment = (endpoint: string): Record<string, string> => ({
+  ...Object.fromEntries(Object.keys(process.env).flatMap((name) => (name.startsWith('AWS_') ? [[name, '']] : []))),
+  AWS_ENDPOINT_URL: endpoint,
+  AWS_EC2_METADATA_DISABLED: 'true',
+  AWS_CONFIG_FILE: devNull,
+  AWS_SHARED_CREDENTIALS_FILE: devNull,
+});
 
 interface StoredObject {
   readonly bytes: Buffer;
@@ -23,13 +48,15 @@ interface Upload {
 /** Small, so that tests see more than one page. */
 const LISTED_AT_ONCE = 3;
 
+const escaped = (text: string): string => text.replaceAll('&', '&amp;');
+
 export class S3Server {
   readonly objects = new Map<string, StoredObject>();
   readonly uploads = new Map<string, Upload>();
   /** `PUT a1-000001/log-1` and so on. */
   readonly requests: string[] = [];
   /** Decides about each request, given as in `requests`. */
-  faultFor: (request: string) => Fault | null = () => null;
+  faultFor: (request: string, headers: IncomingHttpHeaders) => Fault | null = () => null;
 
   private constructor(private readonly server: Server) {}
 
@@ -44,7 +71,8 @@ export class S3Server {
   /** The variables that lead to it. */
   get environment(): Record<string, string> {
     const { port } = this.server.address() as AddressInfo;
-    return { AWS_ENDPOINT_URL: `http://127.0.0.1:${port}`, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret', AWS_REGION: 'eu-test-1' };
+    const isolated = isolatedAwsEnvironment(`http://127.0.0.1:${port}`);
+    return { ...isolated, AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret', AWS_REGION: 'eu-test-1' };
   }
 
   async stop(): Promise<void> {
@@ -54,22 +82,29 @@ export class S3Server {
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const url = new URL(request.url!, 'http://s3');
-    const [, bucket, ...path] = url.pathname.split('/').map(decodeURIComponent);
+    const virtualHost = request.headers.host?.startsWith('films.') ? '/films' : '';
+    const [, bucket, ...path] = (virtualHost + url.pathname).split('/').map(decodeURIComponent);
     const key = path.join('/');
     const body = await buffer(request);
     const line = `${request.method} ${key}${url.searchParams.has('uploadId') ? '?part' : url.searchParams.has('uploads') ? '?uploads' : ''}`;
     this.requests.push(line);
-    const fault = this.faultFor(line);
-    const refuse = (status: number, code: string): void => void response.writeHead(status).end(`<Error><Code>${code}</Code><Message>${code} of a test</Message></Error>`);
+    const fault = this.faultFor(line, request.headers);
+    const respond = (canned: CannedResponse): void => void response.writeHead(canned.status, canned.headers).end(canned.body);
+    const refuse = (status: number, code: string): void => respond(s3Error(status, code));
+    if (fault === 'stall') return;
+    if (fault !== null && typeof fault === 'object') return respond(fault);
     if (fault === 'throttle') return refuse(503, 'SlowDown');
     if (fault === 'refuse') return refuse(403, 'AccessDenied');
     if (!request.headers.authorization?.includes('Credential=id/')) return refuse(403, 'InvalidAccessKeyId');
     if (createHash('sha256').update(body).digest('hex') !== request.headers['x-amz-content-sha256']) return refuse(400, 'XAmzContentSHA256Mismatch');
+    const md5 = request.headers['content-md5'];
+    if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64')) return refuse(400, 'BadDigest');
     if (bucket !== 'films') return refuse(404, 'NoSuchBucket');
     const [status, answer, headers = {}] = this.#answer(request, key, url.searchParams, body);
     if (fault === 'lose') return void response.destroy();
     response.writeHead(status, { ...headers, 'content-length': answer.length });
     if (fault === 'break') response.write(answer.subarray(0, answer.length / 2), () => response.destroy());
+    else if (fault === 'trail-off') response.write(answer.subarray(0, answer.length / 2));
     else response.end(request.method === 'HEAD' ? undefined : answer);
   }
 
@@ -86,14 +121,14 @@ export class S3Server {
         }
         if (request.headers['if-none-match'] === '*' && this.objects.has(key)) return [412, Buffer.from('<Error><Code>PreconditionFailed</Code></Error>')];
         this.objects.set(key, { bytes: body, metadata });
-        return [200, Buffer.alloc(0)];
+        return [200, Buffer.alloc(0), { etag: '"whole"' }];
       case 'POST': {
         if (upload === undefined) {
           const id = randomUUID();
           this.uploads.set(id, { key, metadata, parts: new Map() });
           return xml(`<R><UploadId>${id}</UploadId></R>`);
         }
-        const tags = [...body.toString().matchAll(/<PartNumber>(\d+)<\/PartNumber><ETag>&quot;(\d+)&quot;<\/ETag>/g)];
+        const tags = [...body.toString().matchAll(/<ETag>(?:&quot;|")(\d+)(?:&quot;|")<\/ETag>/g)];
         this.objects.set(key, { bytes: Buffer.concat(tags.map(([, number]) => upload.parts.get(Number(number))!)), metadata: upload.metadata });
         this.uploads.delete(query.get('uploadId')!);
         return xml('<R/>');
@@ -103,18 +138,23 @@ export class S3Server {
         else this.uploads.delete(query.get('uploadId')!);
         return [204, Buffer.alloc(0)];
       default:
-        if (query.has('uploads')) return xml([...this.uploads].map(([id, one]) => `<Upload><Key>${one.key}</Key><UploadId>${id}</UploadId></Upload>`).join(''));
+        if (query.has('uploads')) return xml(`<R>${this.#unfinished()}</R>`);
         return key === '' ? xml(this.#page(query)) : this.#object(request, key);
     }
+  }
+
+  #unfinished(): string {
+    const elements = [...this.uploads].map(([id, { key }]) => `<Upload><Key>${escaped(key)}</Key><UploadId>${id}</UploadId></Upload>`);
+    return elements.join('');
   }
 
   #page(query: URLSearchParams): string {
     const after = query.get('continuation-token') ?? '';
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(query.get('prefix') ?? '') && key > after).sort();
     const page = keys.slice(0, LISTED_AT_ONCE);
-    const contents = page.map((key) => `<Contents><Key>${key.replaceAll('&', '&amp;')}</Key><Size>${this.objects.get(key)!.bytes.length}</Size></Contents>`);
+    const contents = page.map((key) => `<Contents><Key>${escaped(key)}</Key><Size>${this.objects.get(key)!.bytes.length}</Size></Contents>`);
     const isTruncated = keys.length > page.length;
-    return `<R>${contents.join('')}<IsTruncated>${isTruncated}</IsTruncated>${isTruncated ? `<NextContinuationToken>${page.at(-1)}</NextContinuationToken>` : ''}</R>`;
+    return `<R>${contents.join('')}<IsTruncated>${isTruncated}</IsTruncated>${isTruncated ? `<NextContinuationToken>${escaped(page.at(-1)!)}</NextContinuationToken>` : ''}</R>`;
   }
 
   #object({ headers }: IncomingMessage, key: string): [number, Buffer, Record<string, string>?] {

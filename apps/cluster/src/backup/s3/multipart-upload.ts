@@ -1,0 +1,69 @@
+/** Uploads a large object in parts, so that little memory is needed and a broken connection costs one part. */
+import { createHash } from 'node:crypto';
+import {
+  AbortMultipartUploadCommand,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  ListMultipartUploadsCommand,
+  UploadPartCommand,
+} from '@aws-sdk/client-s3';
+import { eachAtMost } from '../each-at-most.js';
+import type { BucketConnection } from './bucket-connection.js';
+import { notS3, unlessNotFound, type BucketFailure } from './bucket-failure.js';
+
+export type Metadata = Readonly<Record<string, string>>;
+
+export interface Parts {
+  readonly count: number;
+  /** @param index from 0 */
+  read(index: number): Promise<Uint8Array>;
+}
+
+/** Each needs the memory of a part. */
+export const PARTS_AT_ONCE = 3;
+/** Some servers are silent while they join the parts. */
+const COMPLETION_PATIENCE = 6;
+
+/** A bucket with Object Lock rejects uploads without it. */
+export const contentMd5 = (bytes: Uint8Array): string => createHash('md5').update(bytes).digest('base64');
+
+/** The caller must check what is stored afterwards, since a lost upload looks like one that an earlier attempt completed. */
+export async function uploadParts(connection: BucketConnection, key: string, parts: Parts, metadata: Metadata): Promise<void> {
+  await abortUnfinished(connection, key);
+  const object = { Bucket: connection.bucket, Key: key };
+  const start = new CreateMultipartUploadCommand({ ...object, Metadata: metadata });
+  const { UploadId } = await connection.send(`POST ${key}`, (client) => client.send(start));
+  if (UploadId === undefined) throw notS3(`no upload id for ${key}`);
+  try {
+    const uploaded = await eachAtMost(PARTS_AT_ONCE, parts.count, async (index) => {
+      const [Body, PartNumber] = [await parts.read(index), index + 1];
+      const command = new UploadPartCommand({ ...object, UploadId, PartNumber, Body, ContentMD5: contentMd5(Body) });
+      const { ETag } = await connection.send(`PUT ${key}, part ${PartNumber}`, (client) => client.send(command));
+      if (ETag === undefined) throw notS3(`no ETag for a part of ${key}`);
+      return { PartNumber, ETag };
+    });
+    const complete = new CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload: { Parts: uploaded } });
+    await connection.send(`POST ${key}`, (client) => client.send(complete), COMPLETION_PATIENCE).catch(unlessNotFound);
+  } catch (error) {
+    // The parts would be stored, and paid for, until somebody removes them. If this fails as well, the next run does it.
+    await abort(connection, key, UploadId).catch(() => {});
+    throw error;
+  }
+}
+
+/** Removes what an interrupted run has left, where the server allows it. A lifecycle rule removes the rest. */
+async function abortUnfinished(connection: BucketConnection, key: string): Promise<void> {
+  try {
+    const command = new ListMultipartUploadsCommand({ Bucket: connection.bucket, Prefix: key });
+    const { Uploads = [] } = await connection.send(`list the uploads of ${key}`, (client) => client.send(command));
+    for (const { Key, UploadId } of Uploads) if (Key === key && UploadId !== undefined) await abort(connection, key, UploadId);
+  } catch (error) {
+    const failure = error as BucketFailure;
+    if (failure.details.status !== 403 && !failure.isNotImplemented && !failure.isNotFound) throw failure;
+  }
+}
+
+async function abort(connection: BucketConnection, key: string, uploadId: string): Promise<void> {
+  const command = new AbortMultipartUploadCommand({ Bucket: connection.bucket, Key: key, UploadId: uploadId });
+  await connection.send(`abort the upload of ${key}`, (client) => client.send(command)).catch(unlessNotFound);
+}
