@@ -40,7 +40,11 @@ const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 
 /** `TRIPTYCH_CACHE`, or `triptych` in the user's cache directory. @param {NodeJS.ProcessEnv} environment */
 export function cacheDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }) {
-  if (TRIPTYCH_CACHE) return path.resolve(TRIPTYCH_CACHE);
+  // A short form of libs/config/src/locations.ts, which cannot be imported before the pinned Node is there.
+  if (TRIPTYCH_CACHE && /^([^/]*:|~[^/]|[$\s])/.test(TRIPTYCH_CACHE)) {
+    throw new SetupRefused(`TRIPTYCH_CACHE is ${JSON.stringify(TRIPTYCH_CACHE)}: expected a local path.`);
+  }
+  if (TRIPTYCH_CACHE) return path.resolve(TRIPTYCH_CACHE.replace(/^~/, () => homedir()));
   // The XDG specification ignores relative paths.
   if (XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME)) return path.join(XDG_CACHE_HOME, 'triptych');
   const home = homeDirectory();

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { buildIfChanged } from './build.mjs';
+import { cacheDirectory } from './fetched-node.mjs';
 import { runProgram } from './run-program.mjs';
 import { environment, orRefuse, pinnedNode, root, setUp } from './setup.mjs';
 
@@ -22,5 +23,6 @@ await orRefuse(async () => {
     await setUp();
     await buildIfChanged();
   }
-  runProgram(pinnedNode, [file, ...programArguments], environment);
+  const cache = environment.TRIPTYCH_CACHE && { TRIPTYCH_CACHE: cacheDirectory(environment) };
+  runProgram(pinnedNode, [file, ...programArguments], { ...environment, ...cache });
 });

@@ -47,6 +47,7 @@ await orRefuse(async () => {
     ...process.env,
     // Named in messages and usage texts.
     TRIPTYCH_COMMAND: 'npx triptych',
+    TRIPTYCH_CACHE: cache,
     // Compiled code is shared by all processes, which saves about a third of the CPU of a start.
     NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(cache, 'compiled'),
   }, watchesUs);

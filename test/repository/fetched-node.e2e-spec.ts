@@ -20,6 +20,8 @@ it('is the Node of the checkout, with the hash that npm recorded there', () => {
 it('is kept in the cache directory of the XDG specification, or where TRIPTYCH_CACHE says', () => {
   expect(cacheDirectory({})).toBe(path.join(homedir(), '.cache/triptych'));
   expect(cacheDirectory({ XDG_CACHE_HOME: '/var/caches' })).toBe('/var/caches/triptych');
+  expect(cacheDirectory({ TRIPTYCH_CACHE: '~/cache' })).toBe(path.join(homedir(), 'cache'));
+  expect(() => cacheDirectory({ TRIPTYCH_CACHE: 's3://cache' })).toThrow('expected a local path');
   expect(cacheDirectory({ XDG_CACHE_HOME: 'relative' })).toBe(path.join(homedir(), '.cache/triptych'));
   expect(cacheDirectory({ XDG_CACHE_HOME: '/var/caches', TRIPTYCH_CACHE: '/var/triptych' })).toBe('/var/triptych');
 });

@@ -69,3 +69,7 @@ it('refuses a directory of another cluster, and one without the key', () => {
   rmSync(at('ca.key'));
   expect(() => run('store/b1')).toThrow('ca.key is missing');
 });
+
+it.each(['', 's3://films/keys', '~ann/keys'])('--dir %j is rejected', (text) => {
+  expect(() => runCommand([`--dir=${text}`], NOW_MS, () => {})).toThrow(`--dir is ${JSON.stringify(text)}: expected a local path`);
+});

@@ -1,8 +1,7 @@
 /** `npm run certificates -- ROLE/NAME ...`: makes and renews the certificates of a cluster on several machines. */
-import path from 'node:path';
 import { parseArgs } from 'node:util';
 import { CertificatesRefused, makeCertificates } from '@app/certificates';
-import { commandTo } from '@app/config';
+import { commandTo, localPath } from '@app/config';
 
 const USAGE = `usage: ${commandTo('certificates', '[options] ROLE/NAME ...')}
   store/a1 gateway/gateway-a ...   processes that need a certificate; those that have one are renewed when it is due
@@ -11,7 +10,7 @@ const USAGE = `usage: ${commandTo('certificates', '[options] ROLE/NAME ...')}
   --days N                         how long new certificates are valid; default: 365
   --renew                          renews all certificates now`;
 
-/** @throws CertificatesRefused */
+/** @throws CertificatesRefused, ConfigurationRefused */
 export function runCommand(words: readonly string[], nowMs: number, print: (line: string) => void): void {
   const { positionals, values } = parse(words);
   if (values.help === true) return print(USAGE);
@@ -22,7 +21,7 @@ export function runCommand(words: readonly string[], nowMs: number, print: (line
     if (more.length > 0) throw new CertificatesRefused(`${JSON.stringify(text)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`);
     return { role, name };
   });
-  const directory = path.resolve(values.dir || 'certificates');
+  const directory = localPath(values.dir ?? 'certificates', '--dir');
   const made = makeCertificates({ directory, ...(values.cluster && { clusterId: values.cluster }), processes, nowMs, days, renewAll: values.renew === true });
   if (made.length === 0) throw new CertificatesRefused(USAGE);
   const widest = Math.max(...made.map(({ process }) => process.length));

@@ -1,6 +1,6 @@
 /** The commands for clusters on several machines: `backup` and `restore`. Like store nodes and gateways, they are configured by environment variables. */
 import { serveMetrics, MetricsText, processMetrics } from '@app/admin';
-import { backupConfiguration, backupLocation, commandTo, readTime, storeConfiguration, TIME_EXPECTED, type BackupConfiguration, type Environment } from '@app/config';
+import { backupConfiguration, backupLocation, commandTo, localPath, readTime, storeConfiguration, TIME_EXPECTED, type BackupConfiguration, type Environment } from '@app/config';
 import { zoneId } from '@app/contracts';
 import { parseArgs } from 'node:util';
 import { runReadingCommand } from './backup/backup-commands.js';
@@ -108,7 +108,12 @@ async function restore(words: readonly string[], environment: Environment, print
   return 0;
 }
 
-const withKey = (environment: Environment, key: string | undefined): Environment => ({ ...environment, ...(key !== undefined && { TRIPTYCH_BACKUP_KEY: key }) });
+/** An empty `--key` is an error, unlike an empty variable: `--key "$KEY"` must not make a backup that is not encrypted. */
+function withKey(environment: Environment, key: string | undefined): Environment {
+  const file = key ?? (environment['TRIPTYCH_BACKUP_KEY'] || undefined);
+  if (file === undefined) return environment;
+  return { ...environment, TRIPTYCH_BACKUP_KEY: localPath(file, key === undefined ? 'TRIPTYCH_BACKUP_KEY' : '--key') };
+}
 
 function parsed<T>(usage: string, parse: () => T): T {
   try {

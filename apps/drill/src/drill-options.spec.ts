@@ -15,6 +15,8 @@ describe('the command line', () => {
     [['zone-fire'], /no drill "zone-fire"[\s\S]*zone-kill/],
     [['--rate', 'fast'], /^--rate is "fast": expected a number from 1 to 50000/],
     [['--mix', 'list=1,sing=2'], /^--mix is "list=1,sing=2": expected weights of list, add/],
+    [['--report', 's3://reports'], /^--report is "s3:..reports": expected a local path/],
+    [['--data='], /^--data is "": expected a local path/],
     [['--arrivals', 'never'], /expected poisson or uniform/],
     [['--target', 'here'], /^--target is "here"/],
     [['--push', 'here'], /^--push is "here": expected the URL of a Pushgateway/],
@@ -28,7 +30,7 @@ describe('the command line', () => {
 
 it('the commands for reports take files and the directory of the reports, and nothing else', () => {
   expect(readReportWords('compare', [], [0, 2])).toEqual({ files: [], directory: '.triptych-drill' });
-  expect(readReportWords('compare', ['a.json', 'b.json', '--report', 'here'], [0, 2])).toEqual({ files: ['a.json', 'b.json'], directory: 'here' });
+  expect(readReportWords('compare', ['a.json', 'b.json', '--report', '/here'], [0, 2])).toEqual({ files: ['a.json', 'b.json'], directory: '/here' });
   for (const args of [['a.json'], ['--rate', '3']]) expect(() => readReportWords('compare', args, [0, 2])).toThrow(/^compare takes 0 or 2 files, and --report DIR/);
 });
 

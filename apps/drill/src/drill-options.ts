@@ -1,7 +1,7 @@
 /** The drill's command line. Each invalid value is reported on a line of its own, with what was expected. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { commandTo } from '@app/config';
+import { commandTo, localPathSetting } from '@app/config';
 import { z } from 'zod';
 import { DrillRefused } from './drill-refused.js';
 import { DEFAULT_MIX, type Mix } from './load/load-plan.js';
@@ -45,7 +45,7 @@ const Options = z.object({
   brief: z.boolean().default(false),
   script: z.string().optional(),
   slo: z.string().optional(),
-  data: z.string().transform((directory) => path.resolve(directory)).optional(),
+  data: localPathSetting.optional(),
   target: z.string().transform(readOrigins).optional(),
   zones: whole(1, 9).default(3),
   'nodes-per-zone': whole(1, 9).default(2),
@@ -59,7 +59,7 @@ const Options = z.object({
   mix: z.string().transform(readMix).default(DEFAULT_MIX),
   duration: number(1, 3_600).optional(),
   push: z.string().refine((url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ''), { error: 'the URL of a Pushgateway, such as http://127.0.0.1:9091' }).optional(),
-  report: z.string().default(DEFAULT_REPORT).transform((directory) => path.resolve(directory)),
+  report: localPathSetting.prefault(DEFAULT_REPORT),
 });
 export type DrillOptions = z.output<typeof Options> & {
   readonly drill: DrillName | null;
@@ -92,7 +92,8 @@ export function readReportWords(command: string, args: readonly string[], counts
   const { values, positionals: files } = parsed(args);
   const others = Object.keys(values).filter((option) => option !== 'report');
   if (others.length > 0 || !counts.includes(files.length)) throw new DrillRefused(`${command} takes ${counts.join(' or ')} files, and --report DIR\n${USAGE}`);
-  return { files, directory: (values as { report?: string }).report ?? DEFAULT_REPORT };
+  const { report } = values as { report?: string };
+  return { files, directory: report === undefined ? DEFAULT_REPORT : readOptions([`--report=${report}`]).report };
 }
 
 export interface RepeatedRun {

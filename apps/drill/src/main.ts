@@ -10,7 +10,7 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem, type as systemType } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { onStopSignals, unlessAborted } from '@app/config';
+import { localPath, onStopSignals, unlessAborted } from '@app/config';
 import { DrillRefused } from './drill-refused.js';
 import { commandAgain, readOptions, USAGE, type DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
@@ -240,7 +240,7 @@ function commit(): string {
 
 function bytesOf(file: string): Buffer {
   try {
-    return readFileSync(file);
+    return readFileSync(localPath(file, 'it'));
   } catch (error) {
     throw new DrillRefused(`${file} cannot be read: ${(error as Error).message}`);
   }

@@ -1,7 +1,7 @@
 /** The settings of access control: whose tokens a gateway accepts, and where their keys are. */
-import path from 'node:path';
 import { z } from 'zod';
 import { isLoopback } from './hosts.js';
+import { localPathSetting } from './locations.js';
 import { someText } from './values.js';
 import { variable } from './variable.js';
 
@@ -9,7 +9,7 @@ const KEYS_EXPECTED = 'a file with a JSON Web Key Set, or the https URL of one';
 
 /** Keys that came over plain HTTP could be anybody's, unless they came from this machine. */
 function keysPlaceIn(text: string): string | undefined {
-  if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return path.resolve(text);
+  if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return localPathSetting.safeParse(text).data;
   if (!URL.canParse(text)) return undefined;
   const { protocol, hostname, username, password, href } = new URL(text);
   const isTrusted = protocol === 'https:' || (protocol === 'http:' && isLoopback(hostname));

@@ -5,7 +5,8 @@ import { engine } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
 import { ConfigurationRefused, type Environment, readEnvironment } from './read-environment.js';
 import { TLS_MODES } from './tls-variables.js';
-import { backupLocation, file, logLevel, oneOf, readAddresses, time, wholeNumber } from './values.js';
+import { backupLocationSetting } from './locations.js';
+import { file, logLevel, oneOf, readAddresses, time, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
 /** Where people run the pages they are working on. */
@@ -23,7 +24,7 @@ export const clusterSchema = z
     TRIPTYCH_PORT: wholeNumber(0, 65_000).default(3000),
     TRIPTYCH_DATA: file.prefault('.triptych'),
     TRIPTYCH_FRESH: oneOf('on', 'off').default('off'),
-    TRIPTYCH_RESTORE: variable('a path, or s3://BUCKET/PREFIX', backupLocation).optional(),
+    TRIPTYCH_RESTORE: backupLocationSetting.optional(),
     TRIPTYCH_RESTORE_AT: time.optional(),
     TRIPTYCH_BACKUP_KEY: file.optional(),
     TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').optional(),

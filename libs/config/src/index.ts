@@ -18,10 +18,11 @@ export {
   migrateConfiguration,
   type MigrateConfiguration,
 } from './tool-configuration.js';
-export { type Address, backupLocation, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';
+export { type Address, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';
 export type { CassandraSettings, Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';
+export { backupLocation, localPath, localPathSetting } from './locations.js';
 export { createLogger, type LoggerIdentity } from './logger.js';
 export { releaseIn } from './release.js';
 export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';

@@ -1,7 +1,7 @@
 /** What the text of a variable can be, and what it means. */
-import path from 'node:path';
 import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { z } from 'zod';
+import { localPathSetting } from './locations.js';
 import { variable } from './variable.js';
 
 export const wholeNumber = (least: number, most: number) =>
@@ -16,9 +16,7 @@ export const oneOf = <const T extends string>(...choices: T[]) =>
 export const name = variable('1 to 128 characters of A-Z a-z 0-9 . _ ~ -', (text) => (ID_PATTERN.test(text) ? text : undefined));
 export const host = variable('a host name or address without a port', (text) => (/^[^\s/,]+$/.test(text) ? text : undefined));
 export const someText = variable('a text', (text) => (text.trim() === text ? text : undefined));
-export const file = variable('a path', (text) => path.resolve(text));
-/** Where a backup is: a bucket (s3://BUCKET/PREFIX), or a path, which becomes absolute. */
-export const backupLocation = (text: string): string => (text.startsWith('s3://') ? text : path.resolve(text));
+export const file = localPathSetting;
 export const port = wholeNumber(1, 65_535);
 
 export const TIME_EXPECTED = 'a date and time, as 2026-12-24T18:00:00Z, or without Z in local time';
