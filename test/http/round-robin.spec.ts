@@ -2,6 +2,8 @@
 import { once } from 'node:events';
 import type { Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
+import { text } from 'node:stream/consumers';
+import { RETRY_TOKEN_MAX_LENGTH, SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { createRoundRobin } from '../../apps/cluster/src/round-robin-server.js';
 import { testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
@@ -10,6 +12,7 @@ import { until } from '../../apps/gateway/src/testing/until.js';
 const LIST = '/v1/users/ada/favorites';
 
 let gateway: TestGateway;
+let gatewayPort: number;
 let roundRobin: Server;
 let client: Socket;
 let received: string;
@@ -17,7 +20,8 @@ let failure: Error | null;
 beforeEach(async () => {
   gateway = await testGateway();
   const { hostname: host, port } = new URL(await gateway.listen());
-  roundRobin = createRoundRobin([{ host, port: Number(port) }]);
+  gatewayPort = Number(port);
+  roundRobin = createRoundRobin([{ host, port: gatewayPort }]);
   await once(roundRobin.listen(0, '127.0.0.1'), 'listening');
   [received, failure] = ['', null];
   client = connect((roundRobin.address() as AddressInfo).port, '127.0.0.1');
@@ -61,4 +65,25 @@ it.each([
   client.write(request);
   await until(() => received.endsWith('}'));
   expect(received).toMatch(new RegExp(`^HTTP/1.1 ${status} [^]*application/problem\\+json[^]*"code":"REQUEST_INVALID"`));
+});
+
+it.each(['GET /health/ready', 'HEAD /health/live', 'OPTIONS /', `PUT ${LIST}/heat-1995`])(
+  '%s as HTTP/1.0 without Host gets the status that it gets at a gateway',
+  async (line) => {
+    const statusAt = async (port: number): Promise<string> => {
+      const socket = connect(port, '127.0.0.1');
+      socket.write(`${line} HTTP/1.0\r\n\r\n`);
+      return (await text(socket)).split(' ')[1]!;
+    };
+    const status = await statusAt((roundRobin.address() as AddressInfo).port);
+    expect(status).not.toBe('400');
+    if (!line.startsWith('PUT')) expect(status).toBe(await statusAt(gatewayPort));
+  },
+);
+
+it('headers as long as the largest tokens reach the gateway', async () => {
+  const padding = 'x'.repeat(RETRY_TOKEN_MAX_LENGTH + SESSION_TOKEN_MAX_LENGTH);
+  client.write(`GET ${LIST} HTTP/1.1\r\nHost: x\r\nX-Padding: ${padding}\r\n\r\n`);
+  await until(() => received.includes('\r\n'));
+  expect(received).toMatch(/^HTTP\/1.1 200 /);
 });

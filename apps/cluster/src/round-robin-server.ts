@@ -37,6 +37,9 @@ export interface RoundRobinOptions {
 }
 const DEFAULTS: RoundRobinOptions = { answerTimeoutMs: 5_000, streamTimeoutMs: 40_000, keepAliveMs: 72_000, cors: new Cors([]) };
 
+/** The limit of a gateway. Node's default has no room for the longest retry token, in a request or in a response. */
+const HEADERS_MAX_BYTES = 32 * 1024;
+
 /** Headers about one connection, which are not forwarded (RFC 9110, 7.6.1). */
 const CONNECTION_HEADERS = new Set([
   'connection',
@@ -62,7 +65,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       port: gateway.port,
       method: incoming.method,
       path: incoming.url,
-      headers: requestHeadersOf(incoming),
+      headers: requestHeadersOf(incoming, gateway),
+      maxHeaderSize: HEADERS_MAX_BYTES,
     });
     const leave = () => {
       // A gateway may answer before it has read the whole body. The client can read the answer only once it has sent the rest.
@@ -98,7 +102,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   }
 
   // The gateways refuse a missing host and unknown expectations with a problem.
-  const server = createServer({ keepAliveTimeout: keepAliveMs, requireHostHeader: false }, (incoming, outgoing) => {
+  const serverOptions = { keepAliveTimeout: keepAliveMs, requireHostHeader: false, maxHeaderSize: HEADERS_MAX_BYTES };
+  const server = createServer(serverOptions, (incoming, outgoing) => {
     turn = (turn + 1) % gateways.length;
     forward(incoming, outgoing, turn, 0);
   });
@@ -121,8 +126,12 @@ function whenConnected(upstream: ReturnType<typeof httpRequest>, then: () => voi
 const hasBody = ({ headers }: IncomingMessage) =>
   headers['transfer-encoding'] !== undefined || (headers['content-length'] ?? '0') !== '0';
 
-function requestHeadersOf(incoming: IncomingMessage): string[] {
+function requestHeadersOf(incoming: IncomingMessage, { host, port }: GatewayAddress): string[] {
   const headers = endToEnd(incoming.rawHeaders, incoming.headers.connection, false);
+  // HTTP/1.0 needs no Host, and health checks often send none. The request is forwarded as HTTP/1.1, which does need one.
+  if (incoming.httpVersion !== '1.1' && incoming.headers.host === undefined) {
+    headers.push('Host', `${host.includes(':') ? `[${host}]` : host}:${port}`);
+  }
   // Node would announce a chunked body for these methods, but `curl -X PUT` sends none.
   const bodyExpected = incoming.method === 'PUT' || incoming.method === 'POST' || incoming.method === 'PATCH';
   if (bodyExpected && !hasBody(incoming) && incoming.headers['content-length'] === undefined) headers.push('Content-Length', '0');
