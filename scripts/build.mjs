@@ -28,7 +28,7 @@ function sourceFiles() {
   for (const folder of SOURCE_FOLDERS) {
     if (!existsSync(path.join(root, folder))) continue;
     for (const entry of readdirSync(path.join(root, folder), { recursive: true, withFileTypes: true })) {
-      if (!entry.isFile() || !SOURCE.test(entry.name) || entry.name.endsWith('spec.ts')) continue;
+      if (!entry.isFile() || !SOURCE.test(entry.name) || entry.name.startsWith('.') || entry.name.endsWith('spec.ts')) continue;
       files.push(path.relative(root, path.join(entry.parentPath ?? entry.path, entry.name)));
     }
   }

@@ -12,7 +12,7 @@ const source = path.join(root, 'libs/published/src');
 const folder = path.join(root, 'dist/libraries');
 /** Source files by the name of the library. */
 const libraries = {
-  ...Object.fromEntries(readdirSync(source).map((file) => [path.basename(file, '.ts'), path.join(source, file)])),
+  ...Object.fromEntries(readdirSync(source).filter((file) => /^[^.].*\.ts$/.test(file)).map((file) => [path.basename(file, '.ts'), path.join(source, file)])),
   gateway: path.join(root, 'apps/gateway/src/library.ts'),
   'gateway-testing': path.join(root, 'apps/gateway/src/testing/library.ts'),
 };

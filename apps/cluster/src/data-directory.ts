@@ -22,7 +22,7 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { type ClusterConfiguration, ENGINES_FILE, type EnginesRecord, readEnginesFile } from '@app/config';
-import { ID_PATTERN } from '@app/contracts';
+import { ID_PATTERN, isSystemFile } from '@app/contracts';
 import { CLUSTER_FILE, readClusterFile, type ClusterRecord } from './cluster-file.js';
 import { NO_CHANGES, type ClusterLayout } from './cluster-plan.js';
 import { ClusterRefused } from './cluster-refused.js';
@@ -139,14 +139,14 @@ function makeDirectory(directory: string): void {
   mkdirSync(directory, 0o700);
 }
 
-/** Accepts a directory with a cluster.json, and one that holds nothing but the traces of an interrupted first start. */
+/** Accepts a directory with a cluster.json, and one that holds only system files and the traces of an interrupted first start. */
 function requireOurs(directory: string): void {
   if (readClusterFile(directory) !== null) return;
   if (existsSync(path.join(directory, RESTORING))) {
     throw new ClusterRefused(`the restore into ${directory} was interrupted: repeat it, or choose another directory with --data`);
   }
   const leftByUs = [LOCK_FILE, ...OWN_FILES];
-  const foreign = readdirSync(directory).find((name) => !leftByUs.includes(name.replace(/\.next$/, '')));
+  const foreign = readdirSync(directory).find((name) => !isSystemFile(name) && !leftByUs.includes(name.replace(/\.next$/, '')));
   if (foreign === undefined) return;
   throw new ClusterRefused(
     `${directory} is not a cluster's data directory (it contains ${foreign} but no ${CLUSTER_FILE}): choose another one with --data`,

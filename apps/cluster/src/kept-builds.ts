@@ -13,6 +13,7 @@ import { appendFileSync, constants, cpSync, existsSync, mkdirSync, readdirSync, 
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { releaseIn } from '@app/config';
+import { isSystemFile } from '@app/contracts';
 import type { BuildsRecord, ClusterRecord } from './cluster-file.js';
 import type { ProcessRole } from './cluster-plan.js';
 import { ClusterRefused } from './cluster-refused.js';
@@ -74,7 +75,7 @@ export class KeptBuilds {
   removeUnused(inUse: ReadonlySet<string>): void {
     const { release, before } = this.record;
     for (const name of readdirSync(this.directory)) {
-      if (name === release || name === before?.release || inUse.has(name)) continue;
+      if (name === release || name === before?.release || inUse.has(name) || isSystemFile(name)) continue;
       rmSync(path.join(this.directory, name), { recursive: true, force: true });
     }
   }

@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { addSystemFiles } from '../../../test/support/system-files.js';
 import { makeCertificates } from './index.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -31,4 +32,9 @@ it('certificates that were made while the clock was ahead are renewed once it is
   expect([early.own.checkIssued(authority), own.checkIssued(early.authority)]).toEqual([true, true]);
   expect([early.own.verify(authority.publicKey), own.verify(early.authority.publicKey)]).toEqual([true, true]);
   expect(make(NOW_MS).map(({ change }) => change)).toEqual(['kept']);
+});
+
+it('the folders that systems leave are not taken for processes', () => {
+  for (const folder of [directory, path.join(directory, 'store')]) addSystemFiles(folder);
+  expect(make(NOW_MS).map(({ process }) => process)).toEqual(['store/a1']);
 });

@@ -11,7 +11,7 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { certificateUri, ID_PATTERN, type CertifiedName } from '@app/contracts';
+import { certificateUri, ID_PATTERN, isSystemFile, type CertifiedName } from '@app/contracts';
 import { certify, newAuthority, redatedAuthority, type CertifiedKey } from './authority.js';
 
 export class CertificatesRefused extends Error {
@@ -99,7 +99,8 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
 function allProcesses({ directory, processes }: CertificatesWanted): ProcessName[] {
   const wrong = processes.find(({ role, name }) => !ROLE.test(role) || !ID_PATTERN.test(name) || /^\.+$/.test(name));
   if (wrong !== undefined) throw new CertificatesRefused(`${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`);
-  const foldersIn = (at: string): string[] => readdirSync(at, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() ? [entry.name] : []));
+  const foldersIn = (at: string): string[] =>
+    readdirSync(at, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() && !isSystemFile(entry.name) ? [entry.name] : []));
   const known = foldersIn(directory).flatMap((role) => foldersIn(path.join(directory, role)).map((name) => ({ role, name })));
   const isNew = (one: ProcessName): boolean => !known.some(({ role, name }) => role === one.role && name === one.name);
   return [...known, ...processes.filter(isNew)];

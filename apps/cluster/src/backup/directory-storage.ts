@@ -1,13 +1,14 @@
 /** A backup in a directory. Reading one changes nothing in it, so it may be read-only then. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { isSystemFile } from '@app/contracts';
 import { ClusterRefused } from '../cluster-refused.js';
 import { tryLock } from '../directory-lock.js';
 import type { BackupStorage } from './backup-storage.js';
 
 const LOCK_FILE = 'lock';
-/** Also those of an interrupted run, and the directory that some file systems have at their top. */
-const OWN_FILE = /^(lock|lost\+found|(cluster\.secret|moment-\d{6,}\.json)(\.next)?|[\w.~-]+-\d{6,})$/;
+/** Also those of an interrupted run. */
+const OWN_FILE = /^(lock|(cluster\.secret|moment-\d{6,}\.json)(\.next)?|[\w.~-]+-\d{6,})$/;
 
 export class DirectoryStorage implements BackupStorage {
   constructor(
@@ -18,7 +19,7 @@ export class DirectoryStorage implements BackupStorage {
   /** Creates the directory if needed. @throws ClusterRefused if another run has it, or if it has something else in it; the system's error */
   static lock(directory: string): DirectoryStorage {
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
-    const foreign = fs.readdirSync(directory).find((file) => !OWN_FILE.test(file));
+    const foreign = namesIn(directory).find((file) => !OWN_FILE.test(file));
     if (foreign !== undefined) throw new ClusterRefused(`${directory} is not a backup (it contains ${foreign}): choose an empty directory with --to`);
     const lock = tryLock(path.join(directory, LOCK_FILE));
     if (lock === null) throw new ClusterRefused(`another backup to ${directory} is running`);
@@ -30,7 +31,7 @@ export class DirectoryStorage implements BackupStorage {
     const directory = path.join(this.location, folder);
     // A backup that is missing must not look like an empty one.
     if (folder !== '.' && !fs.existsSync(directory)) return new Map();
-    const names = fs.readdirSync(directory).map((name) => path.posix.join(folder, name));
+    const names = namesIn(directory).map((name) => path.posix.join(folder, name));
     return new Map(names.filter((name) => name.startsWith(prefix)).map((name) => [name, fs.statSync(path.join(this.location, name)).size]));
   }
 
@@ -50,7 +51,7 @@ export class DirectoryStorage implements BackupStorage {
     for (const name of names) fs.rmSync(path.join(this.location, name), { force: true });
     for (const folder of new Set(names.map((name) => path.dirname(name)))) {
       const directory = path.join(this.location, folder);
-      if (folder !== '.' && fs.existsSync(directory) && fs.readdirSync(directory).length === 0) fs.rmdirSync(directory);
+      if (folder !== '.' && fs.existsSync(directory) && namesIn(directory).length === 0) removeEmptied(directory);
     }
     this.#sync();
   }
@@ -71,5 +72,16 @@ export class DirectoryStorage implements BackupStorage {
     const descriptor = fs.openSync(this.location, 'r');
     fs.fsyncSync(descriptor);
     fs.closeSync(descriptor);
+  }
+}
+
+const namesIn = (directory: string): string[] => fs.readdirSync(directory).filter((name) => !isSystemFile(name));
+
+/** Removes a folder that has only system files left. It stays if the system protects one of them, as NFS does with `.nfs*`. */
+function removeEmptied(directory: string): void {
+  try {
+    fs.rmSync(directory, { recursive: true });
+  } catch (error) {
+    if (fs.existsSync(directory) && fs.readdirSync(directory).length === 0) throw error;
   }
 }

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import { nodeId, zoneId } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { addSystemFiles } from '../../../../test/support/system-files.js';
 import { restoreStore, type StoreRestoreRequest } from './restore-store.js';
 import { CLUSTER_ID, WireCluster } from './testing/wire-cluster.js';
 
@@ -43,6 +44,15 @@ describe('a cluster on several machines', () => {
     }
     await restored.add('dune');
     await has(restored, 'c1', 'alien', 'brazil', 'dune');
+  });
+
+  it('is restored, and starts, beside the files that systems leave', async () => {
+    await old.backUp();
+    const names = addSystemFiles(restored.in('a1'));
+    await restore('a1');
+    await restored.startNode('a1');
+    expect(restored.nodes.get('a1')?.recovery).toMatchObject({ isNew: false, cleanStop: true });
+    expect(fs.readdirSync(restored.in('a1'))).toEqual(expect.arrayContaining(names));
   });
 
   it('does not start on a directory whose restore was interrupted; the next restore begins anew', async () => {

@@ -8,7 +8,7 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { FILM_TABLES, TriptychError } from '@app/contracts';
+import { FILM_TABLES, isSystemFile, TriptychError } from '@app/contracts';
 import { restoreNodes } from '@app/store/adapters';
 import { CLUSTER_FILE, CLUSTER_FORMAT, readClusterFile, writeClusterFile } from '../cluster-file.js';
 import { planCluster, ringMembersOf, type ClusterLayout } from '../cluster-plan.js';
@@ -82,7 +82,7 @@ const isLeftOver = (name: string): boolean => /^[a-z]\d{1,2}$/.test(name) || [RE
 function lockEmpty(directory: string): { release(): void } {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const isInterrupted = existsSync(path.join(directory, RESTORING)) && readClusterFile(directory) === null;
-  const found = readdirSync(directory).filter((name) => name !== LOCK_FILE);
+  const found = readdirSync(directory).filter((name) => name !== LOCK_FILE && !isSystemFile(name));
   const foreign = found.find((name) => !isInterrupted || !isLeftOver(name));
   if (foreign !== undefined) {
     throw new ClusterRefused(`a restore needs an empty directory, and ${directory} contains ${foreign}: choose another one with --data, or start what is there without --restore`);

@@ -6,7 +6,7 @@
  */
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { parseJson } from '@app/contracts';
+import { isSystemFile, parseJson } from '@app/contracts';
 import { z } from 'zod';
 import { DrillRefused } from '../drill-refused.js';
 import type { DrillReport } from './drill-report.js';
@@ -78,7 +78,7 @@ function readJson(file: string): [json: string, content: unknown] {
 export function lastRuns(directory: string, count: number): string[] {
   let names: string[] = [];
   try {
-    names = readdirSync(directory).filter((name) => OWN_FILE.test(name));
+    names = readdirSync(directory).filter((name) => OWN_FILE.test(name) && !isSystemFile(name));
   } catch {
     // Nothing has run yet.
   }

@@ -12,7 +12,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { TriptychError } from '@app/contracts';
+import { isSystemFile, TriptychError } from '@app/contracts';
 import { IDENTITY_FILE } from '../node/storage/data-directory.js';
 import type { OpenedEngine } from '../node/storage/log-engine.js';
 import { isUnreadable } from '../ports/disk.js';
@@ -72,7 +72,8 @@ function moveFiles(directory: string, aside: string): string {
   const lock = new DirectoryLock(directory);
   try {
     const files = fs.readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isFile() && entry.name !== LOCK_FILE);
-    const names = files.map(({ name }) => name).sort((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE));
+    const names = files.flatMap(({ name }) => (isSystemFile(name) ? [] : [name]));
+    names.sort((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE));
     fs.mkdirSync(aside, { mode: 0o700 });
     for (const name of names) {
       fs.renameSync(path.join(directory, name), path.join(aside, name));

@@ -4,14 +4,11 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { TriptychError, type RingMember } from '@app/contracts';
+import { isSystemFile, TriptychError, type RingMember } from '@app/contracts';
 import { IDENTITY_FILE, RESTORING } from '../node/storage/data-directory.js';
 import { DirectoryLock, LOCK_FILE } from './directory-lock.js';
 import { syncPath } from './node-disk.js';
 import { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
-
-/** A new volume may have it. */
-const VOLUME_FOLDER = 'lost+found';
 
 export interface RestoreDirectoryOptions extends Pick<RestoreOptions, 'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'> {
   /** Empty, or with what an interrupted restore has left. Created if it does not exist. */
@@ -46,14 +43,14 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
 
 /** Returns what an interrupted restore has left. @throws TriptychError STORE_FAILED if there is anything else */
 function requireEmpty(directory: string): string[] {
-  const found = fs.readdirSync(directory).filter((name) => name !== LOCK_FILE && name !== VOLUME_FOLDER);
+  const found = fs.readdirSync(directory).filter((name) => name !== LOCK_FILE && !isSystemFile(name));
   if (found.length === 0 || (found.includes(RESTORING) && !found.includes(IDENTITY_FILE))) return found;
   throw new TriptychError('STORE_FAILED', `a restore needs an empty data directory, and ${directory} contains ${found[0]}: move its content away first`, { reason: 'not-empty' });
 }
 
 /** The identity goes last, durably: with it, the directory is complete. */
 function moveUp(from: string, to: string): void {
-  const names = fs.readdirSync(from).filter((name) => name !== IDENTITY_FILE);
+  const names = fs.readdirSync(from).filter((name) => name !== IDENTITY_FILE && !isSystemFile(name));
   for (const name of names) fs.renameSync(path.join(from, name), path.join(to, name));
   syncPath(to);
   fs.renameSync(path.join(from, IDENTITY_FILE), path.join(to, IDENTITY_FILE));
