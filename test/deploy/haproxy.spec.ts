@@ -1,15 +1,24 @@
-/** deploy/haproxy.cfg in front of gateways that are ready, draining, or die in the middle of a request. */
-import { createServer, type Server } from 'node:http';
+/** deploy/haproxy.cfg in front of gateways that are ready, draining, or hang or die in the middle of a request. */
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { RETRY_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
 import { balancerOver, NO_HAPROXY } from '../support/haproxy.js';
 import { eventually } from '../support/local-cluster.js';
 
+/** The limit of a gateway. */
+const HEADERS_MAX_BYTES = 32 * 1024;
+/** Longer than the timeout of a read. */
+const QUIET_MS = 4_000;
+
 interface FakeGateway {
   isReady: boolean;
   /** Loses the connection instead of answering. */
   dies: boolean;
+  /** Never responds, except to health checks. */
+  hangs: boolean;
   readonly received: string[];
   readonly addresses: (string | undefined)[];
   readonly server: Server;
@@ -19,12 +28,19 @@ function fakeGateway(): FakeGateway {
   const gateway: FakeGateway = {
     isReady: true,
     dies: false,
+    hangs: false,
     received: [],
     addresses: [],
-    server: createServer((request, response) => {
+    server: createServer({ maxHeaderSize: HEADERS_MAX_BYTES }, (request, response) => {
       if (request.url === '/health/ready') return void response.writeHead(gateway.isReady ? 200 : 503).end();
       gateway.received.push(request.method!);
       gateway.addresses.push(request.headers['x-forwarded-for'] as string | undefined);
+      if (gateway.hangs) return;
+      if (request.url!.includes('quiet')) {
+        if (request.method === 'GET') response.write('first ');
+        return void setTimeout(() => response.end('last'), QUIET_MS);
+      }
+      if (request.url!.includes('token')) response.setHeader('retry-token', 'x'.repeat(RETRY_TOKEN_MAX_LENGTH));
       if (gateway.dies) request.socket.destroy();
       else response.end('{}');
     }),
@@ -72,6 +88,35 @@ describe.skipIf(lacks('haproxy', NO_HAPROXY))('the balancer', { timeout: 60_000 
     expect(b.received.length).toBeGreaterThan(0);
     expect(writes.filter((status) => status === 502)).toHaveLength(b.received.length);
     b.dies = false;
+  });
+
+  it('repeats a read within seconds if its gateway hangs', async () => {
+    b.hangs = true;
+    clear();
+    const read = (): Promise<number> =>
+      fetch(`${balancer.url}/v1/users/ann/favorites`, { signal: AbortSignal.timeout(15_000) }).then(({ status }) => status, () => 0);
+    const statuses = await Promise.all(Array.from({ length: 80 }, read));
+    b.hangs = false;
+    expect(b.received.length).toBeGreaterThan(0);
+    expect(statuses.filter((status) => status !== 200)).toEqual([]);
+  });
+
+  it('gives event streams and writes more time than reads', async () => {
+    clear();
+    const textOf = async (path: string, init: RequestInit = {}): Promise<string> =>
+      (await fetch(`${balancer.url}/v1/users/quiet/${path}`, init)).text();
+    const streams = ['favorites/events', 'favorites/events/?include=film', 'favorites/%65vents'].map((path) => textOf(path));
+    const texts = await Promise.all([...streams, textOf('favorites/heat', { method: 'PUT' })]);
+    expect(texts).toEqual([...streams.map(() => 'first last'), 'last']);
+    expect(gateways.flatMap(({ received }) => received)).toHaveLength(texts.length);
+  });
+
+  it('passes the longest headers that a gateway accepts or sends', async () => {
+    const headers = { 'x-padding': 'x'.repeat(HEADERS_MAX_BYTES - 200) };
+    const request = get(`${balancer.url}/token`, { headers, agent: false, maxHeaderSize: HEADERS_MAX_BYTES });
+    const [response] = (await once(request, 'response')) as [IncomingMessage];
+    response.resume();
+    expect([response.statusCode, response.headers['retry-token']?.length]).toEqual([200, RETRY_TOKEN_MAX_LENGTH]);
   });
 
   it('sends nothing to a gateway that says that it is draining', async () => {
