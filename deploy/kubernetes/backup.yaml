@@ -29,7 +29,7 @@ spec:
             fsGroup: 1000
           containers:
             - name: backup
-              image: triptych
+              image: registry.example/triptych
               command:
                 - sh
                 - -c

@@ -2,9 +2,10 @@
 #
 #     openssl rand -hex 32 > cluster.secret; openssl rand -hex 32 > admin.token
 #     kubectl create secret generic triptych --from-file=cluster.secret --from-file=admin.token
-#     kubectl apply -f cluster.yaml
+#     NAMESPACE=default envsubst < cluster.yaml | kubectl apply -f -
 #
-# `image: triptych` in zone.yaml is what deploy/Containerfile builds: put it into your registry, and its name there.
+# NAMESPACE is the namespace that kubectl applies these files to. If your cluster's domain is not cluster.local, change it below.
+# `registry.example/triptych` in the other files stands for the image that deploy/Containerfile builds: replace it by its name in your registry.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -24,11 +25,13 @@ data:
   TRIPTYCH_SURVIVE: zone
   # A service learns of a gateway that drains within seconds.
   TRIPTYCH_DRAIN_MS: "15000"
-  TRIPTYCH_SEEDS: store-a-0.store:4000,store-b-0.store:4000,store-c-0.store:4000
+  # Keep the names fully qualified, with the final dot. While a pod has no address, a shorter name is looked up on the internet, where
+  # .store is a top-level domain.
+  TRIPTYCH_SEEDS: store-a-0.store.${NAMESPACE}.svc.cluster.local.:4000,store-b-0.store.${NAMESPACE}.svc.cluster.local.:4000,store-c-0.store.${NAMESPACE}.svc.cluster.local.:4000
   TRIPTYCH_MEMBERS: |
-    [{"node": "store-a-0", "zone": "zone-a", "region": "eu", "host": "store-a-0.store", "port": 4000, "weight": 1},
-     {"node": "store-b-0", "zone": "zone-b", "region": "eu", "host": "store-b-0.store", "port": 4000, "weight": 1},
-     {"node": "store-c-0", "zone": "zone-c", "region": "eu", "host": "store-c-0.store", "port": 4000, "weight": 1}]
+    [{"node": "store-a-0", "zone": "zone-a", "region": "eu", "host": "store-a-0.store.${NAMESPACE}.svc.cluster.local.", "port": 4000, "weight": 1},
+     {"node": "store-b-0", "zone": "zone-b", "region": "eu", "host": "store-b-0.store.${NAMESPACE}.svc.cluster.local.", "port": 4000, "weight": 1},
+     {"node": "store-c-0", "zone": "zone-c", "region": "eu", "host": "store-c-0.store.${NAMESPACE}.svc.cluster.local.", "port": 4000, "weight": 1}]
 ---
 # Names for the store nodes. They have to find each other before they are ready.
 apiVersion: v1

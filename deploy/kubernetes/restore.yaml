@@ -48,7 +48,7 @@ spec:
         fsGroup: 1000
       containers:
         - name: restore
-          image: triptych
+          image: registry.example/triptych
           command:
             - sh
             - -c

@@ -43,7 +43,7 @@ spec:
       terminationGracePeriodSeconds: 30
       containers:
         - name: store
-          image: triptych
+          image: registry.example/triptych
           # Only their owner may read the keys, which a mounted secret does not allow.
           command:
             - sh
@@ -149,7 +149,7 @@ spec:
       terminationGracePeriodSeconds: 45
       containers:
         - name: gateway
-          image: triptych
+          image: registry.example/triptych
           command:
             - sh
             - -c

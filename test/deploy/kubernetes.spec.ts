@@ -6,6 +6,7 @@ import { loadAll } from 'js-yaml';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 interface Container {
+  readonly image: string;
   readonly args: readonly string[];
   readonly env: readonly { readonly name: string; readonly value?: string; readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } } }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
@@ -29,7 +30,7 @@ interface Manifest {
 
 const ZONES = ['a', 'b', 'c'];
 const manifestsIn = (file: string, zone = ''): Manifest[] =>
-  loadAll(readFileSync(`deploy/kubernetes/${file}`, 'utf8').replaceAll('${ZONE}', zone).replaceAll('${PLACE}', `place-${zone}`)) as Manifest[];
+  loadAll(readFileSync(`deploy/kubernetes/${file}`, 'utf8').replaceAll('${ZONE}', zone).replaceAll('${PLACE}', `place-${zone}`).replaceAll('${NAMESPACE}', 'films')) as Manifest[];
 
 let shared: Manifest[];
 let pods: Manifest[];
@@ -51,8 +52,17 @@ describe('deploy/kubernetes', () => {
     const [{ members, replicationFactor, survive }] = configurations as [(typeof configurations)[number]];
     expect(checkLayout(members, replicationFactor, survive)).toEqual({ ok: true });
     expect(survive).toBe('zone');
-    const running = stores.map((store, index) => ({ node: `${store.metadata.name}-0`, host: `${store.metadata.name}-0.${store.spec.serviceName}`, zone: configurations[index]!.zone, port: configurations[index]!.wirePort }));
+    const running = stores.map((store, index) => ({ node: `${store.metadata.name}-0`, host: `${store.metadata.name}-0.${store.spec.serviceName}.films.svc.cluster.local.`, zone: configurations[index]!.zone, port: configurations[index]!.wirePort }));
     expect(members.map(({ node, host, zone, port }) => ({ node, host, zone, port }))).toEqual(running);
+  });
+
+  it('has no short name that a resolver or a container runtime could look up on the internet', () => {
+    const { members, seeds } = storeConfiguration(environmentOf(pods[0]!));
+    expect(seeds.map(({ host }) => host)).toEqual(members.map(({ host }) => host));
+    expect(members.filter(({ host }) => !host.endsWith('.svc.cluster.local.'))).toEqual([]);
+    const jobs = [manifestsIn('backup.yaml')[0]!.spec.jobTemplate!.spec, manifestsIn('restore.yaml', 'a')[1]!.spec];
+    const images = [...pods.map(({ spec }) => spec), ...jobs].map(({ template }) => template.spec.containers[0].image);
+    expect(new Set(images)).toEqual(new Set(['registry.example/triptych']));
   });
 
   it('gives gateways the same members, and time to drain', () => {
