@@ -32,6 +32,9 @@ const STALLS_MAX = 3;
 const CONNECT_TIMEOUT_MS = 5_000;
 const RETRY_WARNING_INTERVAL_MS = 10_000;
 
+/** The patience for an upload. On a slow line a large one is silent for a while, as it drains from buffers that took it at once. */
+export const patienceFor = (bytes: Uint8Array): number => Math.min(3, 1 + Math.floor(bytes.length / (4 * 1024 * 1024)));
+
 export class BucketConnection {
   /** By region, addressing and socket timeout, which a client cannot change. */
   readonly #clients = new Map<string, S3Client>();

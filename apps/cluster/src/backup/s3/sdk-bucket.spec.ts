@@ -82,9 +82,14 @@ describe('a file in a bucket', () => {
 });
 
 describe('a request to a bucket', () => {
-  it('fails after a while with the last cause, and its retries are reported once', async () => {
+  it('fails after a while with the last cause', async () => {
     server.faultFor = () => 'throttle';
-    await expect((await open({ giveUpAfterMs: 1_000 })).get('x')).rejects.toThrow('SlowDown: SlowDown of a test');
+    await expect((await open({ giveUpAfterMs: 20 })).get('x')).rejects.toThrow('SlowDown: SlowDown of a test');
+  });
+
+  it('reports repeated retries once', async () => {
+    failFirst('throttle', 'throttle', 'throttle', 'throttle');
+    expect(await bucket.get('x')).toBeNull();
     expect(warnings).toEqual(['GET x: SlowDown: SlowDown of a test; retrying']);
   });
 

@@ -8,7 +8,7 @@ import { randomUUID } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
 import { eachAtMost } from '../each-at-most.js';
-import { BucketConnection, RETRY_POLICY, type RetryPolicy } from './bucket-connection.js';
+import { BucketConnection, patienceFor, RETRY_POLICY, type RetryPolicy } from './bucket-connection.js';
 import { BucketFailure, notS3, unlessNotFound } from './bucket-failure.js';
 import { bucketSettings } from './bucket-settings.js';
 import { contentMd5, PARTS_AT_ONCE, uploadParts, type Metadata } from './multipart-upload.js';
@@ -142,7 +142,7 @@ export class SdkBucket {
 
   async #put(key: string, bytes: Uint8Array, options: { readonly IfNoneMatch?: '*'; readonly Metadata?: Metadata }): Promise<void> {
     const command = new PutObjectCommand({ ...this.#object(key), ...options, Body: bytes, ContentMD5: contentMd5(bytes) });
-    const { ETag } = await this.connection.send(`PUT ${key}`, (client) => client.send(command));
+    const { ETag } = await this.connection.send(`PUT ${key}`, (client) => client.send(command), patienceFor(bytes));
     // Any web server can respond with 200. Without the ETag of S3, only the object itself proves that it was stored.
     if (ETag === undefined && (await this.get(key))?.equals(bytes) !== true) throw notS3(`a success without storing ${key}`);
   }
