@@ -71,10 +71,13 @@ export class Device {
     return `${this.name}.${this.#sessionNumber}`;
   }
 
-  /** Goes on in a cluster that was restored from a backup of the first, with its tokens and unfinished writes. */
+  /** Goes on in a cluster that was restored from a backup of the first, with its tokens and its own unfinished writes. */
   moveTo(world: DeviceWorld, lastWriter: Map<string, Gateway>): void {
     this.world = world;
     this.lastWriter = lastWriter;
+    for (const [key, { operation }] of this.#tokens.unfinished) {
+      if (operation.outcome !== 'unknown' || !operation.session.startsWith(`${this.name}.`)) this.#tokens.unfinished.delete(key);
+    }
     this.scheduleNext();
   }
 

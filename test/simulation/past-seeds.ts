@@ -25,4 +25,5 @@ export const PAST_SEEDS: readonly { readonly seed: number; readonly found: strin
   { seed: 36, isErratic: true, found: 'a move cancelled a pending add, and the film was lost: see uncertain-writes.spec.ts' },
   { seed: 104, isErratic: true, found: 'a write overrode a pending add, but not what that add superseded: see uncertain-writes.spec.ts' },
   { seed: 1001767, isErratic: true, found: 'the simulated network reported a request as never sent, although its duplicate had been applied' },
+  { seed: 1002494, isErratic: true, found: 'after a restore, the simulator recorded a repeated old write as a second operation' },
 ];

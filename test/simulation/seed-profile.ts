@@ -129,8 +129,12 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
   return { ...profile, habits, olderRelease, hasBackups, ...(olderRelease === 'without these lists' && { idleLists: 0 }) };
 }
 
-/** Of a cluster that is restored from a backup: it may have other nodes, and all of them run today's release. */
+/**
+ * Of a cluster that is restored from a backup: it may have other nodes, and all of them run today's release. A retry token whose basis
+ * the restore took away starts a new operation whenever it is sent, so devices no longer share tokens or return to old ones.
+ */
 export function restoredProfile(former: SeedProfile, random: SeededRandom): SeedProfile {
   const copies = former.copies === 5 ? random.pick([3, 5] as const) : 3;
-  return { ...former, copies, nodesPerZone: copies === 5 ? 1 : random.pick([1, 1, 2]), olderRelease: 'none', hasBackups: false };
+  const habits = former.habits === ORDINARY ? ORDINARY : { ...former.habits, repeatsOldWrite: 0, usesStaleTokens: 0, sharesTokens: 0 };
+  return { ...former, habits, copies, nodesPerZone: copies === 5 ? 1 : random.pick([1, 1, 2]), olderRelease: 'none', hasBackups: false };
 }
