@@ -11,8 +11,8 @@ metadata:
 spec:
   serviceName: store
   replicas: 1
-  # A store node is ready only once it reaches its peers, so no pod may wait for another. This field cannot be changed: to add it to an
-  # existing StatefulSet, first run `kubectl delete statefulset store-a --cascade=orphan`, which leaves the pods running.
+  # A store node is ready only once it reaches its peers, so no pod may wait for another. This field cannot be changed: to add it
+  # to an existing StatefulSet, first run `kubectl delete statefulset store-a --cascade=orphan`, which leaves the pods running.
   podManagementPolicy: Parallel
   selector:
     matchLabels:

@@ -1,4 +1,7 @@
-/** What the processes of a production deployment with TLS report about themselves: readiness, logs, problems. The tests build on each other. */
+/**
+ * What the processes of a production deployment with TLS report about themselves: readiness, logs, problems. The tests build on
+ * each other.
+ */
 import { randomBytes } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
@@ -81,6 +84,13 @@ it('a node that is cut off is not ready', async () => {
   await allReady();
 });
 
+it('a node that reaches its peers, but cannot be reached by them, is not ready', async () => {
+  await processes.stop('c1');
+  start('c1', { TRIPTYCH_PORT_WIRE: String(processes.port('c1', 'HTTP')) });
+  await logged('c1', 'listening').toHaveLength(1);
+  await health('c1').toMatch(/^503 .*a1 has not connected to this node, b1 has not connected/);
+});
+
 it('a node with a certificate of another cluster is not ready, and both ends report the failed handshakes', async () => {
   await processes.stop('c1');
   start('c1', tls('c1', 'theirs'));
@@ -101,10 +111,13 @@ it('a node is ready only while it is a member, and the changes of members are lo
   start('a2');
   await health('a2').toMatch(/^503 .*not joined/);
   const change = (wanted: object) =>
-    vi.waitFor(async () => expect(await processes.admin('b1', 'POST', 'members', { by: 'ann', change: wanted })).not.toHaveProperty('code'), SOON);
+    vi.waitFor(async () => {
+      expect(await processes.admin('b1', 'POST', 'members', { by: 'ann', change: wanted })).not.toHaveProperty('code');
+    }, SOON);
   await change({ kind: 'join', member: { ...cluster.members[0], node: 'a2', port: processes.port('a2', 'WIRE') } });
   await health('a2').toBe('200');
-  await logged('a1', 'membership changed').toContainEqual(line({ phase: 'stable', members: ['a1', 'a2', 'b1', 'c1'], by: 'ann' }));
+  const joined = line({ phase: 'stable', members: ['a1', 'a2', 'b1', 'c1'], by: 'ann' });
+  await logged('a1', 'membership changed').toContainEqual(joined);
   await change({ kind: 'leave', node: 'a2' });
   await health('a2').toMatch(/^503 .*removed/);
   await processes.stop('a2');

@@ -26,5 +26,6 @@ export async function readProblems(processes: readonly ProcessRecord[], adminTok
 }
 
 export function problemLines(problems: readonly ReportedProblem[]): string[] {
-  return problems.map(({ process, kind, detail }) => `${process} ${kind === 'not-ready' ? 'is not ready' : 'has a problem'}: ${detail}`);
+  const verbOf = (kind: string): string => (kind === 'not-ready' ? 'is not ready' : 'has a problem');
+  return problems.map(({ process, kind, detail }) => `${process} ${verbOf(kind)}: ${detail}`);
 }

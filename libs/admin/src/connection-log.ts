@@ -1,6 +1,6 @@
 /**
- * Follows the wire connections of a process. It logs every failed TLS or wire handshake, in either direction and for whatever reason, and
- * remembers why a peer cannot be reached.
+ * Follows the wire connections of a process. It logs every failed TLS or wire handshake, in either direction and for whatever
+ * reason, and remembers why a peer cannot be reached.
  */
 import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';

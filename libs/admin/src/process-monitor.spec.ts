@@ -11,8 +11,8 @@ function scene() {
   const { log, lines } = recordedLog();
   const connections = new ConnectionLog(log, clock);
   const now = { reason: null as string | null, problems: [] as ProcessProblem[], observations: [] as Observation[] };
-  const sources = { notReadyReason: () => now.reason, problems: () => now.problems, observations: () => now.observations, connections };
-  const monitor = new ProcessMonitor(sources, log, clock);
+  const sources = { notReadyReason: () => now.reason, problems: () => now.problems, observations: () => now.observations };
+  const monitor = new ProcessMonitor({ ...sources, connections }, log, clock);
   clock.advance(1);
   lines.length = 0;
   /** Returns the lines of the next five seconds. */
@@ -27,8 +27,10 @@ function scene() {
 describe('a process monitor', () => {
   it('logs each change of a state once, and not a normal state at first sight', () => {
     const { change } = scene();
-    const peer = (state: string) => ({ observations: [{ subject: 'b1', state, isNormal: state === 'up', level: 'info', message: state } as const] });
-    expect(['up', 'down', 'down', 'up'].map((state) => change(peer(state)).map(({ msg }) => msg))).toEqual([[], ['down'], [], ['up']]);
+    const peer = (state: string) =>
+      ({ observations: [{ subject: 'b1', state, isNormal: state === 'up', level: 'info', message: state } as const] });
+    const logged = ['up', 'down', 'down', 'up'].map((state) => change(peer(state)).map(({ msg }) => msg));
+    expect(logged).toEqual([[], ['down'], [], ['up']]);
   });
 
   it('logs a new reason for not being ready, but not its progress', () => {
@@ -49,7 +51,8 @@ describe('a process monitor', () => {
 
   it('summarizes the growth of a count, and leaves no timer when it stops', () => {
     const { change, monitor, lines, clock } = scene();
-    const dropped = (total: number) => ({ observations: [{ subject: 'hints', total, level: 'warn', message: 'dropped' } as const] });
+    const dropped = (total: number) =>
+      ({ observations: [{ subject: 'hints', total, level: 'warn', message: 'dropped' } as const] });
     expect([0, 3, 10, 400].flatMap((total) => change(dropped(total)))).toMatchObject([{ count: 3 }]);
     monitor.stop();
     expect([lines, clock.pending]).toMatchObject([[{ count: 397 }], 0]);
@@ -65,7 +68,8 @@ describe('failed handshakes', () => {
   it('are logged once and shown with their reason, whatever it is, until they have stopped', () => {
     const { connections, monitor, lines, clock } = scene();
     for (let port = 1; port < 50; port++) connections.incoming(from('b1', port));
-    const failure = { direction: 'incoming', peer: 'b1', address: '127.0.0.1', reason: 'Another moon. (reason: moon, ours: io, theirs: titan)' };
+    const reason = 'Another moon. (reason: moon, ours: io, theirs: titan)';
+    const failure = { direction: 'incoming', peer: 'b1', address: '127.0.0.1', reason };
     expect(lines).toEqual([{ level: 'warn', msg: 'handshake failed', count: 1, ...failure }]);
     expect(monitor.status()).toMatchObject({ handshakeFailures: [failure], problems: [{ kind: 'handshake' }] });
     clock.advance(10_000);

@@ -1,6 +1,6 @@
 /**
- * Looks at a gateway or store node twice a second, and logs what has changed since the last look. So the parts that do the work need no
- * logger, and requests pay nothing. The price: a state that lasts less than half a second may be missed.
+ * Looks at a gateway or store node twice a second, and logs what has changed since the last look. So the parts that do the work
+ * need no logger, and requests pay nothing. The price: a state that lasts less than half a second may be missed.
  *
  * To report something new, add it to a source: a **problem** if an operator has to act, otherwise an **observation**.
  */
@@ -97,7 +97,7 @@ export class ProcessMonitor {
       this.#logProblems();
       this.#logChanges([...this.sources.observations(), this.#readiness()]);
     } catch (err) {
-      this.#summaries.record('monitor', { level: 'error', message: 'the state of this process could not be read', fields: { err } });
+      this.#summaries.record('monitor', { level: 'error', message: 'the process state could not be read', fields: { err } });
     }
   }
 
@@ -112,7 +112,8 @@ export class ProcessMonitor {
 
   #logProblems(): void {
     const before = this.#problems;
-    this.#problems = new Map(this.sources.problems().map((problem) => [`${problem.kind} ${withoutNumbers(problem.detail)}`, problem]));
+    const keyOf = ({ kind, detail }: ProcessProblem): string => `${kind} ${withoutNumbers(detail)}`;
+    this.#problems = new Map(this.sources.problems().map((problem) => [keyOf(problem), problem]));
     for (const [key, problem] of before) if (!this.#problems.has(key)) this.log.info(problem, 'problem resolved');
     for (const [key, problem] of this.#problems) if (!before.has(key)) this.log.error(problem, 'problem detected');
   }

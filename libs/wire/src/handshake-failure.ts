@@ -5,8 +5,8 @@ import { TriptychError } from '@app/contracts';
 const TLS_RECORD = 0x1603;
 
 /**
- * For a connection that ended before its handshake was complete. It has not failed if the peer could not be reached, is shutting down, or
- * only probed the port.
+ * For a connection that ended before its handshake was complete. It has not failed if the peer could not be reached, is shutting
+ * down, or only probed the port.
  */
 export function isHandshakeFailure({ code, details }: TriptychError, hasBegunTls: boolean): boolean {
   if (code === 'WIRE_HANDSHAKE_REFUSED') return details['reason'] !== 'draining';

@@ -18,13 +18,15 @@ export interface StoreMonitorPorts {
   readonly clock: Clock;
 }
 
-export function storeMonitor({ running: { node, engine, server }, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
-  const ownCertificateProblem = (): string | null => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
+export function storeMonitor({ running, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
+  const { node, engine, server } = running;
+  const ownCertificateProblem = () => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
   let isMembershipConfirmed = false;
   const readiness = (): string | null => {
     const stats = node.stats();
+    const { epoch, adopted } = stats.membership;
     // Gossip starts again with each epoch, which is no reason to stop being ready.
-    isMembershipConfirmed ||= stats.membership.adopted.length > 1 || (stats.membership.epoch > 0 && Object.keys(stats.peers).length === 0);
+    isMembershipConfirmed ||= adopted.length > 1 || (epoch > 0 && Object.keys(stats.peers).length === 0);
     return notReadyReason({
       self: node.id,
       isDraining: server.draining,
@@ -45,7 +47,8 @@ export function storeMonitor({ running: { node, engine, server }, network, conne
     calls: server.callsByPattern(),
   });
   const problems = () => storeProblems(node.stats(), ownCertificateProblem());
-  return new ProcessMonitor({ notReadyReason: readiness, problems, observations: () => storeObservations(snapshot()), connections }, log, clock);
+  const observations = () => storeObservations(snapshot());
+  return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }
 
 /** Every member keeps a connection to every other, so a missing one shows a wrong address or a firewall in that direction. */

@@ -1,4 +1,3 @@
-import { TriptychError } from '@app/contracts';
 import type { StoreNodeStats } from '@app/store';
 import { expect, it } from 'vitest';
 import { testCluster } from '../../../../libs/store/src/testing/test-cluster.js';
@@ -7,7 +6,10 @@ import { storeObservations } from './store-observations.js';
 it('dropped hints, failed checkpoints and calls that the store rejects are counted, but not the mistakes of devices', () => {
   const stats = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone: 1 }).node('a1').stats();
   const hints = { ...stats.hints, targets: { b1: { ...stats.hints, dropped: 40 } } } as StoreNodeStats['hints'];
-  const errors = new Map([new TriptychError('STORE_READ_ONLY', 'full'), new TriptychError('LIST_FULL', 'long')].map(({ code, message }) => [code, { count: 3, message }]));
+  const errors = new Map([
+    ['STORE_READ_ONLY', { count: 3, message: 'full' }],
+    ['LIST_FULL', { count: 3, message: 'long' }],
+  ] as const);
   const observations = storeObservations({
     stats: { ...stats, hints, engine: { ...stats.engine, checkpointFailures: 2 } },
     history: [],

@@ -31,7 +31,8 @@ function membership({ stats, history }: NodeSnapshot): Observation[] {
   const names = { members: members.map(({ node }) => node), next: next?.map(({ node }) => node) };
   const fields = { epoch, phase, ...names, reason, by, outcome };
   // Nodes that were bootstrapped with different members can switch to another first epoch.
-  return [{ subject: 'membership', state: `${epoch} ${names.members.join()}`, level: 'info', message: 'membership changed', fields }];
+  const state = `${epoch} ${names.members.join()}`;
+  return [{ subject: 'membership', state, level: 'info', message: 'membership changed', fields }];
 }
 
 function rebuild({ stats }: NodeSnapshot): Observation[] {
@@ -42,12 +43,14 @@ function rebuild({ stats }: NodeSnapshot): Observation[] {
   }
   // The count reveals a rebuild that began and ended between two looks.
   const state = `finished ${syncedSlots}`;
-  return [{ subject, state, isNormal: syncedSlots === 0, level: 'info', message: 'rebuild finished', fields: { syncedSlots, rowsPulled } }];
+  const fields = { syncedSlots, rowsPulled };
+  return [{ subject, state, isNormal: syncedSlots === 0, level: 'info', message: 'rebuild finished', fields }];
 }
 
 function hints({ stats }: NodeSnapshot): Observation[] {
   const reason = 'the peer has been away for longer than its writes can be kept; anti-entropy will repair its rows';
-  return Object.entries(stats.hints.targets).map(([peer, { dropped }]) => warning(`hints ${peer}`, dropped, 'hints dropped', { peer, reason }));
+  const targets = Object.entries(stats.hints.targets);
+  return targets.map(([peer, { dropped }]) => warning(`hints ${peer}`, dropped, 'hints dropped', { peer, reason }));
 }
 
 function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSnapshot): Observation[] {

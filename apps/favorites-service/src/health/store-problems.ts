@@ -3,10 +3,10 @@ import type { ProcessProblem } from '@app/admin';
 import type { StoreNodeStats } from '@app/store';
 
 export function storeProblems(stats: StoreNodeStats, certificateProblem: string | null): ProcessProblem[] {
-  const { strangers } = stats.membership.gossip;
+  const strangers = stats.membership.gossip.strangers.join(', ');
   const details: Readonly<Record<string, string | null>> = {
     certificate: certificateProblem,
-    members: strangers.length === 0 ? null : `TRIPTYCH_MEMBERS differed when this node and ${strangers.join(', ')} were bootstrapped`,
+    members: strangers === '' ? null : `TRIPTYCH_MEMBERS differed when this node and ${strangers} were bootstrapped`,
     'stuck-change': stuckChange(stats),
     'data-loss': dataLoss(stats),
   };

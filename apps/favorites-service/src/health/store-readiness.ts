@@ -1,9 +1,9 @@
 /**
- * Decides whether a store node serves in full, so that an orchestrator may stop the next one. A node that is not ready may still serve
- * some requests, and must stay reachable: it becomes ready only by talking to its peers.
+ * Decides whether a store node serves in full, so that an orchestrator may stop the next one. A node that is not ready may still
+ * serve some requests, and must stay reachable: it becomes ready only by talking to its peers.
  *
- * Readiness never depends on the readiness of another node, and one node that is down does not affect the others. So a cluster can
- * bootstrap, and restart as a whole, as long as its nodes are started without waiting for each other.
+ * Readiness never depends on the readiness of another node, and one node that is down does not affect the others. So a cluster
+ * can bootstrap, and restart as a whole, as long as its nodes are started without waiting for each other.
  */
 import type { NodeId } from '@app/contracts';
 import { type Membership, replicaSets, ringOf, type StorageEngine, type StoreNodeStats } from '@app/store';
@@ -54,8 +54,12 @@ export function notReadyReason(node: NodeCondition): string | null {
 const wasMember = (node: NodeId, { history }: Membership): boolean =>
   history.some(({ what, outcome }) => outcome === 'done' && what.split(/,? /).includes(node));
 
-/** Whether each row of this node has a majority of its replicas available: during a membership change, of the old and the new ones. */
-function hasQuorums(self: NodeId, { members, next, replicationFactor }: Membership, unavailable: ReadonlyMap<NodeId, string>): boolean {
+/**
+ * Whether each row of this node has a majority of its replicas available: during a membership change, of the old and the new
+ * ones.
+ */
+function hasQuorums(self: NodeId, membership: Membership, unavailable: ReadonlyMap<NodeId, string>): boolean {
+  const { members, next, replicationFactor } = membership;
   if (unavailable.size === 0) return true;
   const rings = (next === null ? [members] : [members, next]).map((set) => {
     const { sets, setOfSlot } = replicaSets(ringOf(set, replicationFactor));
@@ -71,4 +75,5 @@ function hasQuorums(self: NodeId, { members, next, replicationFactor }: Membersh
   });
 }
 
-const describe = (peers: ReadonlyMap<NodeId, string>): string => [...peers].map(([peer, reason]) => `${peer} ${reason}`).join(', ');
+const describe = (peers: ReadonlyMap<NodeId, string>): string =>
+  [...peers].map(([peer, reason]) => `${peer} ${reason}`).join(', ');

@@ -18,7 +18,8 @@ it('rejected requests are logged by cause, without ids from their path; successe
   await gateway.ask('GET', '/health/ready');
   for (let count = 0; count < 5; count++) await gateway.ask('PUT', film, { headers: { consistency: 'most' } });
   errorLog.flush();
-  const rejection = { level: 'info', msg: 'request rejected', code: 'LEVEL_UNKNOWN', status: 400, method: 'PUT', reason: expect.any(String) };
+  const cause = { code: 'LEVEL_UNKNOWN', status: 400, reason: expect.any(String) };
+  const rejection = { level: 'info', msg: 'request rejected', method: 'PUT', ...cause };
   expect(lines).toMatchObject([{ ...rejection, count: 1 }, { ...rejection, count: 4 }]);
   expect(JSON.stringify(lines)).not.toContain('heat-1995');
 });
@@ -42,7 +43,8 @@ it('a circuit is logged when it opens and closes, and not for each probe', () =>
     const circuit = { circuit: 'films', state, window: { calls: 20, failures: 18, slowCalls: 0 } } as CircuitStatistics;
     return gatewayObservations({ ...QUIET, serviceCircuits: [circuit] })[0];
   };
-  expect(observed('open')).toMatchObject({ message: 'circuit opened', fields: { circuit: 'films', reason: expect.stringContaining('18 failed') } });
+  const fields = { circuit: 'films', reason: expect.stringContaining('18 failed') };
+  expect(observed('open')).toMatchObject({ message: 'circuit opened', fields });
   expect(observed('half-open')).toEqual(observed('open'));
   expect(observed('closed')).toMatchObject({ state: 'closed', message: 'circuit closed', isNormal: true });
 });
@@ -51,7 +53,8 @@ it('requests that admission or a rate limit rejects are counted by reason', () =
   const route = new RouteCounter('', '');
   route.answered(429).count = 7;
   const admission = { ...QUIET.admission, lines: { ...QUIET.admission.lines, write: line(400) } };
-  expect(gatewayObservations({ ...QUIET, admission, routes: [route] }).filter((one) => 'total' in one && one.total > 0)).toMatchObject([
+  const observations = gatewayObservations({ ...QUIET, admission, routes: [route] });
+  expect(observations.filter((one) => 'total' in one && one.total > 0)).toMatchObject([
     { total: 400, fields: { code: 'GATEWAY_OVERLOADED', priority: 'write', reason: expect.stringContaining('waited too long') } },
     { total: 7, fields: { code: 'TOO_MANY_REQUESTS' } },
   ]);

@@ -39,5 +39,6 @@ export function gatewayMonitor(gateway: MonitoredGateway): ProcessMonitor {
       admission: admission.state(),
       routes: counters.routes,
     });
-  return new ProcessMonitor({ notReadyReason, problems, observations, connections, onStop: () => checking.unsubscribe() }, log, clock);
+  const onStop = (): void => checking.unsubscribe();
+  return new ProcessMonitor({ notReadyReason, problems, observations, connections, onStop }, log, clock);
 }

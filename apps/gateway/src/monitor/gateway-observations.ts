@@ -22,7 +22,8 @@ export function gatewayObservations(gateway: GatewaySnapshot): Observation[] {
 function peers({ store, connections }: GatewaySnapshot): Observation[] {
   const others = store.nodes
     .filter(({ node }) => !connections.has(node))
-    .map(({ node, address, connection }) => ({ peer: node, address, downReason: connection === 'down' ? 'There is no connection.' : null }));
+    .map(({ node: peer, address, connection }) =>
+      ({ peer, address, downReason: connection === 'down' ? 'No connection.' : null }));
   return [...connections.values(), ...others].map(({ peer, address, downReason: reason }): Observation => {
     const subject = `peer ${peer}`;
     if (reason === null) return { subject, state: 'up', isNormal: true, level: 'info', message: 'peer is up', fields: { peer } };
@@ -41,7 +42,9 @@ function membership({ store: { epoch, nodes } }: GatewaySnapshot): Observation[]
 function circuits({ store, serviceCircuits }: GatewaySnapshot): Observation[] {
   return [...store.circuits, ...serviceCircuits].map(({ circuit, state, window }): Observation => {
     const subject = `circuit ${circuit}`;
-    if (state === 'closed') return { subject, state, isNormal: true, level: 'info', message: 'circuit closed', fields: { circuit } };
+    if (state === 'closed') {
+      return { subject, state, isNormal: true, level: 'info', message: 'circuit closed', fields: { circuit } };
+    }
     const reason = `of the last ${window.calls} calls, ${window.failures} failed and ${window.slowCalls} were slow`;
     return { subject, state: 'open', level: 'warn', message: 'circuit opened', fields: { circuit, reason } };
   });
@@ -58,7 +61,9 @@ const OVERLOAD_REASONS: Readonly<Record<string, string>> = {
 /** Admission and rate limits send prepared responses, which RejectionLog does not see. */
 function overload({ admission: { limit, lines, refusedLate, streams } }: GatewaySnapshot): Observation[] {
   const counts = [
-    ...Object.entries(lines).flatMap(([priority, line]) => Object.entries(line.refused).map(([why, total]) => ({ priority, why, total }))),
+    ...Object.entries(lines).flatMap(([priority, line]) =>
+      Object.entries(line.refused).map(([why, total]) => ({ priority, why, total })),
+    ),
     ...Object.entries(refusedLate).map(([priority, total]) => ({ priority, why: 'late', total })),
     { priority: 'read', why: 'streams', total: streams.refused },
   ];

@@ -24,7 +24,9 @@ function scene() {
     const reported = new Set<string>();
     for (let step = 0; step < 4 * seconds; step++) {
       clock.advance(250);
-      for (const [gateway, { check }] of running) for (const { detail } of check.problems()) reported.add(`${gateway}: ${detail}`);
+      for (const [gateway, { check }] of running) {
+        for (const { detail } of check.problems()) reported.add(`${gateway}: ${detail}`);
+      }
     }
     return [...reported].sort();
   };
@@ -38,7 +40,7 @@ describe('the secret check', () => {
     start('b', 'k1');
     reportedWithin(60);
     start('c', 'k2');
-    const expected = [/^a: c has another/, /^b: c has another/, /^c: a has another/, /^c: b has another/].map((text) => expect.stringMatching(text));
+    const expected = ['a: c', 'b: c', 'c: a', 'c: b'].map((pair) => expect.stringContaining(`${pair} has another secret file`));
     expect(reportedWithin(10)).toEqual(expected);
     reportedWithin(600);
     expect(reportedWithin(1)).toEqual(expected);

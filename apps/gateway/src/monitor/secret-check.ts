@@ -1,12 +1,12 @@
 /**
  * Finds gateways with a secret file that does not fit this gateway's, so that one rejects the tokens and cursors of the other.
  *
- * Each gateway records the ids of its keys in one row of the store, and reads that row every few seconds. Key ids are no secret: every
- * token carries one. Two files fit if each has the first key of the other, which holds at every step of a key rotation.
+ * Each gateway records the ids of its keys in one row of the store, and reads that row every few seconds. Key ids are no secret:
+ * every token carries one. Two files fit if each has the first key of the other, which holds at every step of a key rotation.
  *
- * A record may be left from a gateway that no longer runs. So while a gateway sees a record that does not fit, it keeps rewriting its own,
- * and it reports only records that it sees change. One that stays the same is removed. Gateways that agree write nothing after their
- * first start, and no clocks are compared.
+ * A record may be left from a gateway that no longer runs. So while a gateway sees a record that does not fit, it keeps rewriting
+ * its own, and it reports only records that it sees change. One that stays the same is removed. Gateways that agree write nothing
+ * after their first start, and no clocks are compared.
  */
 import type { ProcessProblem } from '@app/admin';
 import { pause } from '@app/circuit';
@@ -37,7 +37,10 @@ const CALL_TIMEOUT_MS = 1_000;
 /** A gateway whose record has not changed for this long has stopped, ms. */
 const SILENT_MS = 15_000;
 const PAGE = 500;
-/** Gateways in containers get a new name at each start. The oldest records past this number are removed, and return if they are in use. */
+/**
+ * Gateways in containers get a new name at each start. The oldest records past this number are removed, and return if they are in
+ * use.
+ */
 const RECORDS_KEPT = 200;
 
 interface Mismatch extends KeyRecord {

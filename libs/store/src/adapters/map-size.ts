@@ -1,6 +1,6 @@
 /**
- * Chooses the size of LMDB's memory map, which takes address space but no memory. Under a limit on the address space (`ulimit -v`,
- * systemd's `LimitAS`) the usual size cannot be mapped, and the lmdb package then ends the process with SIGSEGV.
+ * Chooses the size of LMDB's memory map, which takes address space but no memory. Under a limit on the address space (`ulimit
+ * -v`, systemd's `LimitAS`) the usual size cannot be mapped, and the lmdb package then ends the process with SIGSEGV.
  */
 import fs from 'node:fs';
 import { TriptychError } from '@app/contracts';
@@ -36,7 +36,8 @@ export class MapSize {
     if (neededBytes <= this.bytes) return;
     const [limit, left, needed] = [this.space.limitBytes, this.bytes, neededBytes].map((bytes) => Math.ceil(bytes / MIB));
     const cause = `the address space is limited to ${limit} MiB, which leaves ${left} MiB for a table that needs ${needed} MiB`;
-    throw new TriptychError('STORE_FAILED', `${cause}: raise or remove the limit (ulimit -v, LimitAS)`, { reason: 'address-space' });
+    const message = `${cause}: raise or remove the limit (ulimit -v, LimitAS)`;
+    throw new TriptychError('STORE_FAILED', message, { reason: 'address-space' });
   }
 }
 
