@@ -3,6 +3,7 @@ import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { z } from 'zod';
 import { localPathSetting } from './locations.js';
 import { variable } from './variable.js';
+import { readTime, TIME_EXPECTED } from './read-time.js';
 
 export const wholeNumber = (least: number, most: number) =>
   variable(`a whole number from ${least} to ${most}`, (text) => {
@@ -19,13 +20,7 @@ export const someText = variable('a text', (text) => (text.trim() === text ? tex
 export const file = localPathSetting;
 export const port = wholeNumber(1, 65_535);
 
-export const TIME_EXPECTED = 'a date and time, as 2026-12-24T18:00:00Z, or without Z in local time';
-/** ms since 1970; undefined if the text is something else. */
-export function readTime(text: string): number | undefined {
-  const isWhole = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:\d\d(\.\d{1,9})?)?(Z|[+-]\d\d:\d\d)?$/i.test(text);
-  const ms = isWhole ? Date.parse(text.replace(' ', 'T')) : NaN;
-  return Number.isNaN(ms) ? undefined : ms;
-}
+export { readTime, TIME_EXPECTED };
 export const time = variable(TIME_EXPECTED, readTime);
 
 export interface Address {

@@ -1,0 +1,30 @@
+/** The one parser for times that users give. It accepts RFC 3339, and the variants of it that databases and logs print. */
+
+export const TIME_EXPECTED = 'a date and time, as 2026-12-24T18:00:00Z, or without Z in local time, that exists in the calendar';
+
+const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(.*)$/i;
+/** The name of a zone may follow an offset, as Go prints it. Alone it is ambiguous, except for UTC. */
+const ZONE = /^(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{2,5})?)$/i;
+
+/** @returns ms since 1970; undefined if the text is not a time, or names one that does not exist, such as 30 February */
+export function readTime(text: string): number | undefined {
+  const [, date, time, seconds = '00', fraction = '0', zone = ''] = DATE_TIME.exec(text.trim()) ?? [];
+  if (date === undefined) return undefined;
+  // Date.parse moves a day past the end of its month into the next month.
+  if (!new Date(`${date}T00:00:00Z`).toJSON()?.startsWith(date)) return undefined;
+  const wallClock = `${date}T${time}:${seconds}.${fraction}`;
+  const ms = zone === '' ? localTime(wallClock) : zonedTime(wallClock, zone);
+  return Number.isNaN(ms) ? undefined : ms;
+}
+
+/** NaN for a time that the change to daylight saving time skips. */
+function localTime(wallClock: string): number {
+  const local = new Date(wallClock);
+  const asUtc = new Date(`${wallClock}Z`);
+  return local.getHours() === asUtc.getUTCHours() && local.getMinutes() === asUtc.getUTCMinutes() ? local.getTime() : NaN;
+}
+
+function zonedTime(wallClock: string, zone: string): number {
+  const [whole, hours = '+00', minutes = '00'] = ZONE.exec(zone) ?? [];
+  return whole === undefined ? NaN : Date.parse(`${wallClock}${hours}:${minutes}`);
+}
