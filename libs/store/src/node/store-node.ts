@@ -99,6 +99,11 @@ export class StoreNode {
     return this.#parts.slotSync.waitingSlots;
   }
 
+  /** Whether none of these slots waits for its sync. @param slots for each slot of the ring, 1 if it is meant */
+  hasVoteForAll(slots: Uint8Array): boolean {
+    return this.#parts.slotSync.hasVoteForAll(slots);
+  }
+
   /** Whether this node's disk is the one that its peers remember. Unknown just after a start. */
   get standing(): Standing {
     return this.#parts.witness.standing;

@@ -52,6 +52,8 @@ export interface MembershipStatus {
   /** Null if no change is in progress. */
   readonly change: ChangeStatus | null;
   readonly isInDoubt: boolean;
+  /** Whether this node has accepted a proposal for the next epoch. */
+  readonly hasVoted: boolean;
   readonly gossip: GossipStats;
   readonly features: FeatureStatus;
 }
@@ -127,6 +129,7 @@ export class ClusterMembers {
       slotsLeft: this.#changes.slotsLeft,
       change: this.#changes.status(),
       isInDoubt: this.#keeper.isInDoubt,
+      hasVoted: this.#keeper.vote.accepted !== null,
       gossip: this.#gossip.stats(),
       features: this.#activation.status(),
     };
