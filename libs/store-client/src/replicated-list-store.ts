@@ -280,6 +280,11 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return this.#run(this.#get, payload, context, { effect: 'none', answer, failure });
   }
 
+  /** PREPARE alone, which has no effect. `write` commits the delta if it gets it as `pending`. */
+  prepare(request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
+    return defer(() => this.#ask(this.#prepare, request, context, asItIs<PrepareReply>));
+  }
+
   addAll(request: AddAllRequest, context: CallContext): Observable<CommitAllReply> {
     const { table, row, level } = request;
     const prepare = () => this.#ask(this.#prepareMany, request, context, (value: PrepareAllReply, node) => ({ value, node }));

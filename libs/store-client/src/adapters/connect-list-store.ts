@@ -60,7 +60,7 @@ export interface NodeState {
   readonly late: boolean;
 }
 
-export function connectListStore(options: ListStoreConnectionOptions): ListStoreConnection {
+export function connectListStore(options: ListStoreConnectionOptions): ListStoreConnection & { readonly store: Pick<ReplicatedListStore, 'prepare'> } {
   const { seeds, clusterId, nodeName, zone, policy = defaultListStorePolicy } = options;
   const { clock = systemClock, random = systemRandom, network = tcpNetwork(), faults, onConnection } = options;
   const make: CircuitMaker = options.circuitMaker ?? ((name, circuitPolicy) => ownCircuit(name, circuitPolicy, clock));
