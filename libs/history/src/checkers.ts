@@ -31,8 +31,12 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
     const writesByFilm = Map.groupBy(writes, ({ film }) => film);
     const reads = answered.filter(isQuorum).map(({ id, startMs, endMs, films }) => ({ id, startMs, endMs: endMs!, films: new Set(films) }));
     const lists: Lists = { reads: reads.sort((a, b) => a.endMs - b.endMs), writesByFilm };
-    violations.push(...addsLost(lists), ...removedCameBack(lists), ...readsWentBack(lists), ...changesWithoutCause(lists));
-    violations.push(...shownTwice(answered), ...fromNowhere(answered, writesByFilm), ...checkSessions(operations), ...checkRegisters(operations), ...linearizable(operations));
+    const found = [
+      ...addsLost(lists), ...removedCameBack(lists), ...readsWentBack(lists), ...changesWithoutCause(lists),
+      ...shownTwice(answered), ...fromNowhere(answered, writesByFilm), ...checkSessions(operations), ...checkRegisters(operations),
+      ...linearizable(operations),
+    ];
+    for (const violation of found) violations.push(violation);
   }
   return violations;
 }

@@ -28,7 +28,9 @@ export function checkRegisters(operations: readonly Operation[]): Violation[] {
     if (writes.every(({ value }) => value === undefined)) continue;
     const isNeverRemoved = writes.every((write) => write.kind === 'add' && isQuorum(write));
     const register: Register = { film, writes, reads, isNeverRemoved };
-    violations.push(...valuesFromNowhere(register), ...overwrittenCameBack(register), ...twoValues(register), ...sessionValuesWentBack(register));
+    for (const rule of [valuesFromNowhere, overwrittenCameBack, twoValues, sessionValuesWentBack]) {
+      for (const violation of rule(register)) violations.push(violation);
+    }
   }
   return violations;
 }
@@ -76,7 +78,7 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
     const set = writes.find((write) => write.value === value);
     // The item is empty at the start. A set that nobody has seen proves nothing.
     const fromMs = value === undefined ? -Infinity : (known.get(value!) ?? Infinity);
-    return { value, fromMs, toMs: Math.max(-Infinity, set?.startMs ?? -Infinity, ...starts) };
+    return { value, fromMs, toMs: starts.reduce((a, b) => Math.max(a, b), set?.startMs ?? -Infinity) };
   });
   const seen = times.filter(({ fromMs }) => fromMs < Infinity);
   for (const one of seen.filter(({ fromMs, toMs }) => fromMs < toMs)) {

@@ -13,7 +13,9 @@ export function checkSessions(operations: readonly Operation[]): Violation[] {
     const reads = own.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged').sort((a, b) => a.startMs - b.startMs);
     for (const [film, writes] of writesByFilm) {
       const ownWrites = own.filter(isWrite).filter((write) => write.film === film && write.outcome === 'acknowledged');
-      violations.push(...ownWritesUnseen(film, ownWrites, reads, writes), ...wentBack(film, reads, ownWrites, writes));
+      for (const violation of [...ownWritesUnseen(film, ownWrites, reads, writes), ...wentBack(film, reads, ownWrites, writes)]) {
+        violations.push(violation);
+      }
     }
   }
   return violations;

@@ -68,8 +68,8 @@ function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View
   const { counted, devices, clients, survivors, cutOff } = populationsOf(evidence, samples);
   const warmMs = warmMsOf(evidence);
   const endMs = startMs + plan.durationMs;
-  const faultMs = Math.min(endMs, ...spans.map((span) => span.startMs));
-  const mendedMs = Math.max(faultMs, ...spans.map((span) => span.endMs));
+  const faultMs = spans.reduce((ms, span) => Math.min(ms, span.startMs), endMs);
+  const mendedMs = spans.reduce((ms, span) => Math.max(ms, span.endMs), faultMs);
   const windows = (of: readonly Sample[], fromMs: number, toMs: number): Window[] => windowsOf(of, { originMs: startMs, fromMs, toMs, stalls });
   const before = (of: readonly Sample[]): number | null => worstWindowMs(windowsOf(of, { originMs: startMs, fromMs: warmMs, toMs: faultMs, stalls: baselineStalls }));
   const harmedZones = new Set(spans.flatMap((span) => span.harmedZones));
@@ -116,7 +116,8 @@ const wasCutOff = (sample: Sample, span: FaultSpan, { zones }: Evidence): boolea
   span.harmedZones.includes(zones[sample.zone]!) && sample.dueMs >= span.inForceMs && sample.dueMs < span.healMs;
 
 /** The highest value; null if any is missing. */
-const worstOf = (values: readonly (number | null)[]): number | null => (values.includes(null) ? null : Math.max(0, ...(values as number[])));
+const worstOf = (values: readonly (number | null)[]): number | null =>
+  values.includes(null) ? null : (values as number[]).reduce((a, b) => Math.max(a, b), 0);
 
 /** The longest time from the end of a cut until its zone's clients were served for at least a second, ms; null if never, or not judged. */
 function backAfterHeal({ zones }: Evidence, clients: readonly Sample[], cuts: readonly FaultSpan[], endMs: number): number | null {

@@ -127,15 +127,17 @@ function checkPromises(evidence: Evidence): { violations: Violation[]; rules: Re
   let tooLarge = 0;
   for (const operations of Map.groupBy(evidence.history, ({ user }) => user).values()) {
     try {
-      violations.push(...checkHistory(operations));
+      for (const violation of checkHistory(operations)) violations.push(violation);
     } catch (error) {
       if (!(error instanceof HistoryTooLarge)) throw error;
       tooLarge++;
       // Check it against the other rules, which have no limit.
-      violations.push(...checkHistory(operations.map((operation) => ({ ...operation, level: 'QUORUM' as const }))));
+      for (const violation of checkHistory(operations.map((operation) => ({ ...operation, level: 'QUORUM' as const })))) {
+        violations.push(violation);
+      }
     }
   }
-  violations.push(...checkClaims(claimsOf(evidence), evidence.absences));
+  for (const violation of checkClaims(claimsOf(evidence), evidence.absences)) violations.push(violation);
   const rules = new Map<Rule, number>();
   for (const { rule } of violations) rules.set(rule, (rules.get(rule) ?? 0) + 1);
   return { violations, rules, tooLarge };

@@ -41,7 +41,7 @@ export function windowsOf(samples: readonly Timed[], { originMs, fromMs, toMs, s
   let joined: Timed[] = [];
   let startMs = originMs + first * WINDOW_MS;
   for (const [index, cell] of cells.entries()) {
-    joined.push(...cell);
+    for (const sample of cell) joined.push(sample);
     if (joined.length < leastDue) continue;
     const endMs = originMs + (first + index + 1) * WINDOW_MS;
     windows.push(windowOf(joined, startMs, endMs, stalls));
@@ -67,7 +67,7 @@ function windowOf(samples: readonly Timed[], startMs: number, endMs: number, sta
 /** The worst p99 of all measured windows, ms; null without any. */
 export function worstWindowMs(windows: readonly Window[]): number | null {
   const measured = windows.filter(({ isMeasured }) => isMeasured);
-  return measured.length === 0 ? null : Math.max(...measured.map(({ p99Ms }) => p99Ms));
+  return measured.length === 0 ? null : measured.reduce((worst, { p99Ms }) => Math.max(worst, p99Ms), -Infinity);
 }
 
 export const STEADY_WINDOWS = 10;

@@ -62,13 +62,13 @@ interface Scale {
 }
 
 function scaleOf(values: readonly number[], isLogarithmic: boolean): Scale {
-  const most = Math.max(1, ...values);
+  const most = values.reduce((a, b) => Math.max(a, b), 1);
   if (!isLogarithmic) {
     const step = niceStep(most / 4);
     const top = Math.ceil(most / step) * step;
     return { ticks: Array.from({ length: Math.round(top / step) + 1 }, (_, index) => index * step), share: (value) => value / top };
   }
-  const low = Math.floor(Math.log10(Math.max(0.1, Math.min(...values, most))));
+  const low = Math.floor(Math.log10(Math.max(0.1, values.reduce((a, b) => Math.min(a, b), most))));
   const high = Math.max(low + 1, Math.ceil(Math.log10(most)));
   return {
     ticks: Array.from({ length: high - low + 1 }, (_, index) => 10 ** (low + index)),

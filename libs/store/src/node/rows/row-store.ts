@@ -318,7 +318,7 @@ export class RowStore {
       if (entry === undefined) batch.push({ key: new Uint8Array(recordKey), value: null });
       else if (bytes !== null && Buffer.compare(bytes, entry.value!) === 0) wanted.delete(name);
     });
-    batch.push(...wanted.values());
+    for (const mutation of wanted.values()) batch.push(mutation);
     this.#drafts.release(key, draft);
     this.engine.write(batch, (error) => {
       this.#pages.forget(rowId(key));
