@@ -1,29 +1,34 @@
+/** A node's responses to a backup, which are the same over the wire and on the admin port. */
+import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 import type { MarkAnswer } from '../core/backup/backup-messages.js';
 import type { Mark } from '../core/backup/mark.js';
-import { placeMark } from '../node/backup/place-mark.js';
-import type { StoreNodeStats } from '../node/node-parts.js';
-import type { StoreNode } from '../node/store-node.js';
-import type { StorageEngine } from '../ports/storage-engine.js';
+import { markNode, type MarkedNode } from '../node/backup/backup-standing.js';
+import { recordLastBackup } from '../node/backup/last-backup.js';
 
-export interface MarkedNode {
-  readonly node: Pick<StoreNode, 'stats'>;
-  readonly engine: Pick<StorageEngine, 'write' | 'closeSegment'>;
-}
+export type { MarkedNode };
 
 /** Writes a mark into the log of a node. It answers once the mark is on disk, in a segment that never changes again. Unsubscribing drops the answer. */
-export function answerMark({ node, engine }: MarkedNode, mark: Mark): Observable<MarkAnswer> {
+export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswer> {
   return new Observable((subscriber) => {
-    // What it fetches from now on may come after the mark in its log.
-    const wasComplete = hasAllRows(node.stats());
-    placeMark(engine, mark, (error, segment) => {
-      if (error !== null) return subscriber.error(error);
-      const stats = node.stats();
-      const { epoch, phase, members } = stats.membership;
-      subscriber.next({ segment, directory: stats.witness.directory.id, isComplete: wasComplete && hasAllRows(stats), epoch, phase, members });
+    markNode(marked, mark, (answer) => {
+      if (answer instanceof Error) return subscriber.error(answer);
+      subscriber.next(answer);
       subscriber.complete();
     });
   });
 }
 
-const hasAllRows = ({ witness, slotSync, damagedRows }: StoreNodeStats): boolean => witness.standing !== 'unknown' && slotSync.waitingSlots === 0 && damagedRows === 0;
+/**
+ * Durably records that a backup is complete. Unsubscribing drops the response.
+ * @param sentAtMs of its mark, ms since 1970. A time in the future counts as now, or a wrong clock would silence the alert.
+ */
+export function answerCompleted({ engine }: MarkedNode, sentAtMs: number, clock: Pick<Clock, 'wallMs'>): Observable<null> {
+  return new Observable((subscriber) => {
+    recordLastBackup(engine, Math.min(sentAtMs, Math.floor(clock.wallMs())), (error) => {
+      if (error !== undefined) return subscriber.error(error);
+      subscriber.next(null);
+      subscriber.complete();
+    });
+  });
+}

@@ -7,6 +7,13 @@ import { readFully, syncPath } from './node-disk.js';
 
 const UNFINISHED = '.part';
 
+/** Removes what an interrupted copy has left in a folder, and the folder if nothing else is in it. */
+export function removeUnfinishedFiles(directory: string): void {
+  if (!fs.existsSync(directory)) return;
+  for (const name of fs.readdirSync(directory)) if (name.endsWith(UNFINISHED)) fs.rmSync(join(directory, name), { force: true });
+  if (fs.readdirSync(directory).length === 0) fs.rmdirSync(directory);
+}
+
 export class ArchiveFolder implements Archive {
   /** The encrypted file that was read last, since files are read piece by piece. */
   #latest: { readonly name: string; readonly file: DecryptedFile } | null = null;

@@ -34,7 +34,7 @@ export class NodeCopier {
   }
 
   /**
-   * Yields the size of each file once its copy is verified.
+   * Yields the size of each file once its copy is verified, and 0 in between.
    * @param chain what the backup has of this directory; null if nothing   @param folders for a chain that goes on, and for a new one
    * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, STORE_FAILED if a part of the log is gone; the system's error
    */

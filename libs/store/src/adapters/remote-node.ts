@@ -8,7 +8,7 @@ import { PATTERNS, TriptychError, type RingMember } from '@app/contracts';
 import { repeat, systemClock, systemRandom, type Cancel, type Clock } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
 import { firstValueFrom, map } from 'rxjs';
-import { PIECE_MAX_BYTES, type BackupRequest, type BegunBackup, type MarkAnswer, type MarkedLog } from '../core/backup/backup-messages.js';
+import { PIECE_MAX_BYTES, type BackupRequest, type BackupStanding, type BegunBackup, type MarkAnswer, type MarkedLog } from '../core/backup/backup-messages.js';
 import { planCopy, type ChainState, type OfferedCheckpoint, type OfferedSegment } from '../core/backup/copy-plan.js';
 import type { Mark } from '../core/backup/mark.js';
 import { backgroundCall } from '../node/ask-peer.js';
@@ -67,6 +67,16 @@ export class RemoteNode {
       node.#client.close();
       throw error;
     }
+  }
+
+  /** @returns null from an earlier release   @throws TriptychError */
+  standing(): Promise<BackupStanding | null> {
+    return this.#ask<BackupStanding>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
+  }
+
+  /** Tells the node that the backup has everything up to a mark. An earlier release ignores it. @throws TriptychError */
+  async completed(mark: Mark): Promise<void> {
+    await this.#ask({ kind: 'completed', run: this.options.run, mark }).catch(nullIfUnknown);
   }
 
   /** @throws TriptychError */
@@ -168,6 +178,11 @@ export class RemoteNode {
     const context = backgroundCall(systemClock, 'backup', ANSWER_TIMEOUT_MS);
     return firstValueFrom(this.#client.call(PATTERNS.backup, request, context).pipe(map(take)));
   }
+}
+
+function nullIfUnknown(error: unknown): null {
+  if (error instanceof TriptychError && error.code === 'REQUEST_INVALID') return null;
+  throw error;
 }
 
 const copyOfBytes = (bytes: unknown): Uint8Array | null => (bytes === null ? null : new Uint8Array(bytes as Uint8Array));

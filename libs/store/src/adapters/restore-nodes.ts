@@ -134,7 +134,7 @@ function openScratch(directory: string): OrderedTable {
 }
 
 /** Lets writes go on whenever the work waits for them. */
-async function runToEnd<T>(steps: Generator<unknown, T>): Promise<T> {
+export async function runToEnd<T>(steps: Generator<unknown, T>): Promise<T> {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;

@@ -1,7 +1,9 @@
 /** Reads the rows of a backup without a cluster: merges them into a single copy in a directory of its own. */
 import type { Item, RowKey } from '@app/contracts';
 import { systemClock } from '@app/time';
-import { encodeDelta } from '../core/row/delta.js';
+import { LostWrites } from '../core/backup/lost-writes.js';
+import type { RowKnowledge } from '../core/row/causal-map.js';
+import { encodeDelta, type LiveDelta } from '../core/row/delta.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { rowsIn } from '../node/backup/merge-rows.js';
 import type { RowStore } from '../node/rows/row-store.js';
@@ -38,8 +40,8 @@ export class RestoredRows {
   }
 
   /** By name. */
-  *rowsOf(table: string): Generator<RowKey> {
-    for (const key of rowsIn(this.engine)) if (key.table === table) yield key;
+  rowsOf(table: string): Generator<RowKey> {
+    return rowsIn(this.engine, table);
   }
 
   /** All items of a row, in order. */
@@ -50,6 +52,21 @@ export class RestoredRows {
   /** The writes that made an item what it is, encoded. A replica that knows of its removal ignores them. */
   writesOf(key: RowKey, item: string): readonly Uint8Array[] {
     return this.store.versions(key, item).map((delta) => encodeDelta(delta));
+  }
+
+  /** The operations that a row has applied. */
+  knowledge(key: RowKey): RowKnowledge {
+    return this.store.header(key);
+  }
+
+  /** The live versions of an item. */
+  versions(key: RowKey, item: string): readonly LiveDelta[] {
+    return this.store.versions(key, item);
+  }
+
+  /** What a running cluster lacks of a row. @param seen of a quorum read of the row in that cluster */
+  lostWrites(key: RowKey, seen: Uint8Array): LostWrites {
+    return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
   }
 
   close(): Promise<void> {

@@ -6,10 +6,11 @@ import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
-import { PIECE_MAX_BYTES, type BackupRequest, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
+import { PIECE_MAX_BYTES, type BackupRequest, type BackupStanding, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
+import { backupStanding } from '../node/backup/backup-standing.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
-import { answerMark, type MarkedNode } from './answer-mark.js';
+import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import { HeldFiles } from './held-files.js';
 
 /** Files of a run that is silent for so long are let go of. It may be verifying a large copy meanwhile. */
@@ -40,9 +41,11 @@ export class ServedBackups {
    * @param payload a BackupRequest, unchecked
    * @throws TriptychError REQUEST_INVALID; STORE_FAILED if the run is not known, because the node was restarted or the run was silent
    */
-  answer(payload: unknown): Observable<BegunBackup | MarkedLog | Uint8Array | null> {
+  answer(payload: unknown): Observable<BegunBackup | BackupStanding | MarkedLog | Uint8Array | null> {
     const request = checked(payload);
     if (request.kind === 'begin') return of(this.#begin(request.run));
+    if (request.kind === 'standing') return of(backupStanding(this.ports.node));
+    if (request.kind === 'completed') return answerCompleted(this.ports, request.mark.sentAtMs, this.ports.clock);
     if (request.kind === 'end') {
       this.#end(request.run);
       return of(null);
@@ -123,9 +126,11 @@ function checked(payload: unknown): BackupRequest {
     if (!isName(request.run)) return false;
     switch (request.kind) {
       case 'begin':
+      case 'standing':
       case 'end':
         return true;
       case 'mark':
+      case 'completed':
         return isName(request.mark?.id) && isCount(request.mark.sentAtMs, Number.MAX_SAFE_INTEGER);
       case 'read':
         return isName(request.name) && isCount(request.offset, Number.MAX_SAFE_INTEGER) && isCount(request.length, PIECE_MAX_BYTES) && (request.known === undefined || request.known instanceof Uint8Array);

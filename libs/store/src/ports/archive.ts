@@ -2,6 +2,15 @@
 import type { ReadableFiles } from './disk.js';
 
 export interface Archive extends ReadableFiles {
-  /** Writes a whole file, durable and all-or-nothing. Replaces a file of the same name. @throws the system's error */
-  write(name: string, pieces: Iterable<Uint8Array>): void;
+  /** Begins a file, which is written all-or-nothing and replaces a file of the same name. @throws the system's error */
+  begin(name: string): ArchiveFile;
+}
+
+/** It does not exist before `finish`. All methods may throw the system's error. */
+export interface ArchiveFile {
+  add(piece: Uint8Array): void;
+  /** Makes it durable. */
+  finish(): void;
+  /** Gives it up, unless it is finished. Idempotent. */
+  close(): void;
 }

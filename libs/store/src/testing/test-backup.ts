@@ -14,7 +14,7 @@ import { placeMark } from '../node/backup/place-mark.js';
 import { replayToMark } from '../node/backup/replay-to-mark.js';
 import { RowStore } from '../node/rows/row-store.js';
 import { listSegments } from '../node/storage/log-recovery.js';
-import type { Archive } from '../ports/archive.js';
+import type { Archive, ArchiveFile } from '../ports/archive.js';
 import type { ReadableFiles } from '../ports/disk.js';
 import type { OrderedTable } from '../ports/ordered-table.js';
 import { openMemoryEngine } from './memory-engine.js';
@@ -39,8 +39,9 @@ export class MemoryArchive implements Archive {
     return this.#file(name).slice(offset, offset + length);
   }
 
-  write(name: string, pieces: Iterable<Uint8Array>): void {
-    this.files.set(name, Buffer.concat([...pieces]));
+  begin(name: string): ArchiveFile {
+    const pieces: Uint8Array[] = [];
+    return { add: (piece) => void pieces.push(piece), finish: () => void this.files.set(name, Buffer.concat(pieces)), close: () => {} };
   }
 
   #file(name: string): Uint8Array {
@@ -151,7 +152,7 @@ export class TestBackup {
       const { beginsChain, names, throughLsn, markLsn } = copiers.get(name)!.copy(old ? { ...old, sizeBytes: 0 } : null, { id, segment }, (isNew) => (isNew ? started : old!).archive);
       const chain = beginsChain ? started : old!;
       Object.assign(chain, { throughLsn, markLsn });
-      chain.names.push(...names);
+      for (const file of names) chain.names.push(file);
       chain.marks.push(id);
       this.chains.set(name, chain);
     }

@@ -32,7 +32,7 @@ export interface CopiedLog {
 }
 
 /**
- * Yields the size of each file once its copy is verified.
+ * Yields the size of each file once its copy is verified, and 0 after each piece of it, so that the caller can stop.
  * @param names in the order of a replay   @param mark the id of a mark that the last segment contains   @param after as for VerifiedCopies
  * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged here or at its source, STORE_FAILED if there is a gap; the system's error
  */
@@ -40,8 +40,8 @@ export function* copyFiles({ from, to, compressor }: CopyPorts, names: readonly 
   const copies = new VerifiedCopies({ to, compressor }, mark, after);
   for (const name of names) {
     // An interrupted backup leaves good copies.
-    if (!isSame(from, to, name)) to.write(name, piecesOf(from, name));
-    runToEnd(copies.verify(name));
+    if (!(yield* isSame(from, to, name))) yield* copyFile(from, to, name);
+    for (const _ of copies.verify(name)) yield 0;
     yield to.sizeBytes(name);
   }
   return copies.log();
@@ -94,7 +94,20 @@ export function offeredCheckpoints(files: ReadableFiles): OfferedCheckpoint[] {
   });
 }
 
-function isSame(from: ReadableFiles, to: ReadableFiles, name: string): boolean {
+function* copyFile(from: ReadableFiles, to: Archive, name: string): Generator<0, void> {
+  const file = to.begin(name);
+  try {
+    for (const piece of piecesOf(from, name)) {
+      file.add(piece);
+      yield 0;
+    }
+    file.finish();
+  } finally {
+    file.close();
+  }
+}
+
+function* isSame(from: ReadableFiles, to: ReadableFiles, name: string): Generator<0, boolean> {
   if (!to.list().includes(name)) return false;
   try {
     if (to.sizeBytes(name) !== from.sizeBytes(name)) return false;
@@ -102,6 +115,7 @@ function isSame(from: ReadableFiles, to: ReadableFiles, name: string): boolean {
     for (const piece of piecesOf(from, name)) {
       if (Buffer.compare(piece, to.read(name, offset, piece.length)) !== 0) return false;
       offset += piece.length;
+      yield 0;
     }
     return true;
   } catch (error) {
@@ -114,11 +128,4 @@ function isSame(from: ReadableFiles, to: ReadableFiles, name: string): boolean {
 function* piecesOf(files: ReadableFiles, name: string): Generator<Uint8Array> {
   const sizeBytes = files.sizeBytes(name);
   for (let offset = 0; offset < sizeBytes; offset += PIECE_BYTES) yield files.read(name, offset, Math.min(PIECE_BYTES, sizeBytes - offset));
-}
-
-function runToEnd<T>(steps: Generator<unknown, T>): T {
-  for (;;) {
-    const step = steps.next();
-    if (step.done === true) return step.value;
-  }
 }

@@ -21,6 +21,8 @@ import type { RowStore } from '../rows/row-store.js';
 
 /** More writes at once would fill the memory; RowStore refuses them far later. */
 const WRITES_AT_ONCE = 1_000;
+/** Rows that other archived nodes had too need no write, and the caller must still get a turn. */
+const ROWS_A_TURN = 1_000;
 const HINTS_AT_ONCE = 100;
 const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 
@@ -52,7 +54,7 @@ export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => rea
 
   for (const key of rowsIn(table)) {
     const { snapshot, isDamaged } = wholeRow(records, key);
-    counts.rows++;
+    if (++counts.rows % ROWS_A_TURN === 0) yield;
     if (isDamaged) counts.damagedRows++;
     for (const replica of replicasOf(key)) {
       if (coversKnowledge(replica.latestHeader(key), snapshot)) continue;
@@ -92,12 +94,13 @@ function snapshotOf({ context, voided }: RowKnowledge, items: RowItems): RowSnap
   return { base: NOTHING_KNOWN, context, voided, live: CausalContext.of(versions.map(({ dot }) => dot)), versions };
 }
 
-/** In the order of table and name. */
-export function* rowsIn(table: Pick<RecordReader, 'scan'>): Generator<RowKey> {
-  let from: Uint8Array = ROWS_START;
+/** In the order of table and name. @param only the name of a table; default: all */
+export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string): Generator<RowKey> {
+  let from: Uint8Array = only === undefined ? ROWS_START : Buffer.from(`${only}\0`, 'latin1');
+  const end = only === undefined ? END_OF_KEYS : Buffer.from(`${only}\x01`, 'latin1');
   for (;;) {
     let found = null as Uint8Array | null;
-    table.scan({ start: from, end: END_OF_KEYS }, (recordKey) => {
+    table.scan({ start: from, end }, (recordKey) => {
       found = Uint8Array.from(recordKey);
       return false;
     });

@@ -1,0 +1,61 @@
+/**
+ * The items that were written after one time and gone at a later one. Neither state of the rows has them, so they are looked for in the
+ * logs. The causal contexts of the two states, and no clock, decide whether a version was written in between.
+ */
+import type { Item, RowKey } from '@app/contracts';
+import { sameDot } from '../core/causality/dot.js';
+import { asItem, hasSeen, showItem } from '../core/row/causal-map.js';
+import { isCell, isPlace, type LiveDelta } from '../core/row/delta.js';
+import { visitWrittenVersions } from '../node/backup/written-versions.js';
+import { rowId } from '../node/rows/row-records.js';
+import { ArchiveFolder } from './archive-folder.js';
+import { runToEnd, type ArchivedChain } from './restore-nodes.js';
+import type { RestoredRows } from './restored-rows.js';
+import { zstdCompressor } from './zstd-compressor.js';
+
+export class RemovedItems {
+  /** By row id; the versions by item. */
+  readonly #rows = new Map<string, { readonly key: RowKey; readonly versions: Map<string, LiveDelta[]> }>();
+
+  /** @param tables the names of those to look into */
+  constructor(
+    private readonly before: RestoredRows,
+    private readonly after: RestoredRows,
+    private readonly tables: readonly string[],
+  ) {}
+
+  /** Looks into some files of a chain. @throws TriptychError STORE_RECORD_CORRUPT if one is damaged; the system's error */
+  async search({ folder, cipher, names, fetch }: Omit<ArchivedChain, 'mark'>): Promise<void> {
+    const release = await fetch?.();
+    try {
+      const files = { disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor };
+      await runToEnd(visitWrittenVersions(files, names, (key, version) => this.#note(key, version)));
+    } finally {
+      release?.();
+    }
+  }
+
+  /** The rows in which something was found. */
+  get rows(): RowKey[] {
+    return Array.from(this.#rows.values(), ({ key }) => key);
+  }
+
+  /** Each with the last value and position that it had. */
+  items(key: RowKey): Item[] {
+    return [...(this.#rows.get(rowId(key))?.versions ?? [])].flatMap(([item, written]) => {
+      const versions = [...this.before.versions(key, item), ...written];
+      const latest = showItem(versions, 'latest');
+      return latest === null ? [] : [asItem(showItem([latest.cell, ...versions.filter(isPlace)], 'latest')!)];
+    });
+  }
+
+  #note(key: RowKey, version: LiveDelta): void {
+    const { item, dot } = version;
+    if (!this.tables.includes(key.table) || hasSeen(this.before.knowledge(key), dot) || !hasSeen(this.after.knowledge(key), dot)) return;
+    if (this.after.versions(key, item).some(isCell)) return;
+    const row = this.#rows.get(rowId(key)) ?? { key, versions: new Map<string, LiveDelta[]>() };
+    const known = row.versions.get(item) ?? [];
+    if (!known.some((other) => sameDot(other.dot, dot))) row.versions.set(item, [...known, version]);
+    this.#rows.set(rowId(key), row);
+  }
+}

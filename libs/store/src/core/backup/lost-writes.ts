@@ -1,0 +1,58 @@
+/**
+ * Compares a row of a running cluster with the same row in a backup, to find the adds and removals that the cluster has lost. A
+ * removal leaves no record, but the backup's causal context shows it: it covers the dots of the item, which it no longer holds.
+ * A dot that the backup has never seen was written since, and its item is left alone.
+ */
+import type { CausalContext } from '../causality/causal-context.js';
+import { sameDot, type Dot } from '../causality/dot.js';
+import { decodeSeen } from '../causality/seen-row.js';
+import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
+import { decodeDelta, encodeDelta, isCell, type LiveDelta } from '../row/delta.js';
+
+export interface ItemRepair {
+  /** Deltas to commit again, encoded. Replicas that know of their removal ignore them. */
+  readonly writes: readonly Uint8Array[];
+  /** Whether the versions that the cluster has of the item are to be removed, after the writes. */
+  readonly isOutdated: boolean;
+}
+
+const NOTHING: ItemRepair = { writes: [], isOutdated: false };
+
+export class LostWrites {
+  readonly #applied: CausalContext;
+
+  /** @param versionsOf the live versions of an item in the backup   @param seen of a quorum read of the row in the cluster */
+  constructor(
+    private readonly backup: RowKnowledge,
+    private readonly versionsOf: (item: string) => readonly LiveDelta[],
+    seen: Uint8Array,
+  ) {
+    this.#applied = decodeSeen(seen).context;
+  }
+
+  /** Whether the cluster has applied every operation that the backup has. */
+  get isEmpty(): boolean {
+    return this.#applied.covers(this.backup.context);
+  }
+
+  /** For an item that the cluster does not have. */
+  ofAbsent(item: string): ItemRepair {
+    const lost = this.#lostVersions(item);
+    const cells = lost.filter(isCell);
+    // The cluster had the value that a lost write replaced, so it was removed by a write that the backup does not have.
+    const isRemovedSince = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot))) && !this.backup.context.covers(this.#applied);
+    return cells.length === 0 || isRemovedSince ? NOTHING : { writes: lost.map((delta) => encodeDelta(delta)), isOutdated: false };
+  }
+
+  /** For an item that the cluster has. @param removal prepared in the cluster, so it names the item's live dots there */
+  ofPresent(item: string, removal: Uint8Array): ItemRepair {
+    const dots = decodeDelta(removal).supersedes;
+    if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;
+    const isHeld = (dot: Dot): boolean => this.versionsOf(item).some((version) => isCell(version) && sameDot(version.dot, dot));
+    return { writes: this.#lostVersions(item).map((delta) => encodeDelta(delta)), isOutdated: !dots.some(isHeld) };
+  }
+
+  #lostVersions(item: string): LiveDelta[] {
+    return this.versionsOf(item).filter(({ dot }) => !this.#applied.has(dot));
+  }
+}

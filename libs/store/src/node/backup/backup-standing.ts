@@ -1,0 +1,34 @@
+/** What a backup must know of a node to decide whether a mark is a complete restore point (judge-mark.ts). */
+import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
+import type { Mark } from '../../core/backup/mark.js';
+import type { StorageEngine } from '../../ports/storage-engine.js';
+import { ringOf } from '../membership/cluster-view.js';
+import type { StoreNode } from '../store-node.js';
+import { placeMark } from './place-mark.js';
+
+export interface MarkedNode {
+  readonly node: Pick<StoreNode, 'id' | 'stats' | 'members' | 'hasVoteForAll'>;
+  readonly engine: Pick<StorageEngine, 'get' | 'write' | 'closeSegment'>;
+}
+
+export function backupStanding(node: MarkedNode['node']): BackupStanding {
+  const { witness, damagedRows, membership: { epoch, phase, members, next, hasVoted, isInDoubt } } = node.stats();
+  const { membership } = node.members;
+  const isKnown = witness.standing !== 'unknown';
+  // During a change, the slots that the node is still fetching do not matter: the old replicas have their rows.
+  const hasSlots = membership !== null && node.hasVoteForAll(ringOf(members, membership.replicationFactor).slotsOf(node.id));
+  const isComplete = isKnown && hasSlots && damagedRows === 0;
+  return { isComplete, epoch, phase, members, next, mayHaveVoted: hasVoted || isInDoubt || !isKnown };
+}
+
+/** Writes a mark into the log of a node. @param settled called once the mark is on disk, in a segment that never changes again */
+export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (answer: MarkAnswer | Error) => void): void {
+  // Rows that the node fetches from now on may come after the mark in its log.
+  const before = backupStanding(node);
+  placeMark(engine, mark, (error, segment) => {
+    if (error !== null) return settled(error);
+    const after = backupStanding(node);
+    const isComplete = before.isComplete && after.isComplete && before.epoch === after.epoch;
+    settled({ ...after, isComplete, segment, directory: node.stats().witness.directory.id });
+  });
+}

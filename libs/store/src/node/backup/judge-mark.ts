@@ -1,0 +1,77 @@
+/**
+ * Decides whether the nodes that took a mark have every write that was acknowledged before it, also during a membership change.
+ *
+ * The latest epoch that any of them is in names the members. In a joint epoch those are the old members: every write needs a quorum
+ * of them too (row model, F18), and they drop no rows before the change has ended. So a majority of the old replicas of each row is
+ * enough, and a node that joins is not needed.
+ *
+ * That holds only if the change had not ended without these nodes knowing. A write of the next epoch needs the new replicas alone,
+ * and the old ones that took the mark may all have missed it. So a mark in a joint epoch also needs proof that no such write exists.
+ * A stable epoch needs none: a new replica must first sync from a majority of the old ones, which then know of the change.
+ */
+import type { NodeId, RingMember } from '@app/contracts';
+import type { BackupStanding } from '../../core/backup/backup-messages.js';
+import { missingFor } from '../../core/backup/mark-coverage.js';
+import { rowHolders } from '../../core/membership/membership.js';
+import { replicaSets } from '../../core/ring/replica-sets.js';
+import { ringOf } from '../membership/cluster-view.js';
+
+export type MarkVerdict =
+  | {
+      readonly kind: 'complete';
+      readonly epoch: number;
+      /** During a change, the old ones. */
+      readonly members: readonly RingMember[];
+      /** The nodes that have every write that they acknowledged for their rows among `members`. */
+      readonly complete: ReadonlySet<string>;
+    }
+  /** Too many replicas of some row are down or not up to date. */
+  | { readonly kind: 'incomplete'; readonly missing: readonly NodeId[] }
+  /** The nodes are between two epochs, which usually takes less than a second. */
+  | { readonly kind: 'between-epochs' };
+
+/** @param standings by node, of those that responded */
+export function judgeMark(standings: ReadonlyMap<string, BackupStanding>, replicationFactor: number): MarkVerdict {
+  const latest = latestOf(standings.values());
+  if (latest === null) return { kind: 'between-epochs' };
+  const { epoch, members } = latest;
+  const isCurrent = (standing: BackupStanding): boolean =>
+    standing.epoch === epoch || (standing.epoch === epoch - 1 && JSON.stringify(standing.members) === JSON.stringify(members));
+  const complete = nodesWhere(standings, (standing) => standing.isComplete && isCurrent(standing));
+  const missing = missingAmong(members, replicationFactor, complete);
+  if (missing !== null) {
+    const isLagging = missing.some((node) => standings.has(node) && !isCurrent(standings.get(node)!));
+    return isLagging ? { kind: 'between-epochs' } : { kind: 'incomplete', missing };
+  }
+  if (latest.phase === 'joint' && mayHaveEnded(latest, standings, complete, replicationFactor)) return { kind: 'between-epochs' };
+  return { kind: 'complete', epoch, members, complete };
+}
+
+/** The standing with the highest epoch; null if no node knows its cluster. */
+export function latestOf(standings: Iterable<BackupStanding>): BackupStanding | null {
+  let latest: BackupStanding | null = null;
+  for (const standing of standings) if (standing.epoch > (latest?.epoch ?? 0)) latest = standing;
+  return latest;
+}
+
+/** Whether a write may have been acknowledged in the epoch after a joint one. */
+function mayHaveEnded(
+  { members, next }: BackupStanding,
+  standings: ReadonlyMap<string, BackupStanding>,
+  complete: ReadonlySet<string>,
+  replicationFactor: number,
+): boolean {
+  // The next epoch needs the votes of a majority of the old members.
+  const withoutVote = members.filter(({ node }) => standings.get(node)?.mayHaveVoted === false);
+  if (2 * withoutVote.length >= members.length) return false;
+  // A write in it needs a majority of the new replicas.
+  if (next) return missingAmong(next, replicationFactor, complete) !== null;
+  // Earlier releases report neither. A change adds at most one node, so each majority of the new replicas has an old member.
+  return replicationFactor === 1 || rowHolders(members).some(({ node }) => !complete.has(node));
+}
+
+const missingAmong = (members: readonly RingMember[], replicationFactor: number, nodes: ReadonlySet<string>): readonly NodeId[] | null =>
+  missingFor(replicaSets(ringOf(members, replicationFactor)).sets, nodes);
+
+const nodesWhere = (standings: ReadonlyMap<string, BackupStanding>, holds: (standing: BackupStanding) => boolean): Set<string> =>
+  new Set([...standings].filter(([, standing]) => holds(standing)).map(([node]) => node));
