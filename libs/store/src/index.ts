@@ -14,9 +14,12 @@ export { COMMIT, decodeClientReply, encodeClientRequest, LIST, PREPARE, type Mes
 export { sipHash128 } from './core/codec/sip-hash.js';
 export { initialMembership, type HistoryEntry, type MemberChange, type Membership } from './core/membership/membership.js';
 export type { ChangeStatus } from './core/membership/change-progress.js';
-export type { MarkAnswer } from './core/backup/backup-messages.js';
+export type { BackupStanding, MarkAnswer } from './core/backup/backup-messages.js';
 export type { Mark } from './core/backup/mark.js';
 export { missingFor } from './core/backup/mark-coverage.js';
+export { backupStanding, markNode } from './node/backup/backup-standing.js';
+export { judgeMark, latestOf } from './node/backup/judge-mark.js';
+export { lastBackupMs } from './node/backup/last-backup.js';
 export { placeMark } from './node/backup/place-mark.js';
 export { backgroundCall } from './node/ask-peer.js';
 export { ClusterView, imbalancesOf, ringOf } from './node/membership/cluster-view.js';

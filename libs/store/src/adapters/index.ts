@@ -1,5 +1,6 @@
-export { answerMark, type MarkedNode } from './answer-mark.js';
+export { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 export { ArchiveCipher } from './archive-cipher.js';
+export { removeUnfinishedFiles } from './archive-folder.js';
 export { FullableDisk } from './fullable-disk.js';
 export { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-messages.js';
@@ -8,6 +9,7 @@ export { openOrSetAside, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
 export { NodeCopier, type CopiedFiles, type PlacedMark } from './node-copier.js';
 export { RemoteNode, type RemoteNodeOptions } from './remote-node.js';
+export { RemovedItems } from './removed-items.js';
 export { RestoredRows } from './restored-rows.js';
 export { restoreDirectory, type RestoreDirectoryOptions } from './restore-directory.js';
 export { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
