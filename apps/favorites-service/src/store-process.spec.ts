@@ -141,6 +141,13 @@ describe('the admin port of a store node', () => {
     expect((await node.ask('POST', '/admin/marks', { id: 'a/b', sentAtMs: 1 })).status).toBe(400);
   });
 
+  it('tells a backup its standing, and accepts the news that the backup is complete', async () => {
+    const node = await started();
+    await node.add('alien-1979');
+    expect((await node.ask('GET', '/admin/backup-standing')).body).toMatchObject({ isComplete: true, phase: 'stable', next: null });
+    expect((await node.ask('POST', '/admin/completed-marks', { id: 'mark-1', sentAtMs: 1 })).status).toBe(200);
+  });
+
   it('requires the token', async () => {
     const { store } = await started();
     expect((await fetch(`http://${HOST}:${store.ports.admin}/admin/state`)).status).toBe(401);

@@ -12,7 +12,7 @@ import { type Clock, systemClock, systemRandom } from '@app/time';
 import { LinkFaults, type TlsNetwork, type WireReport } from '@app/wire';
 import type { Logger } from 'pino';
 import { adminState } from './admin/admin-state.js';
-import { markRoute } from './admin/mark-route.js';
+import { markRoutes } from './admin/mark-route.js';
 import { memberRoutes } from './admin/member-routes.js';
 import { possibleLossRoute } from './admin/possible-loss-route.js';
 import { rowRoutes } from './admin/row-route.js';
@@ -73,7 +73,15 @@ export async function startStoreProcess({ configuration, release = null, opened,
   });
   const monitor = storeMonitor({ running, network, connections, log, clock: systemClock });
   const faults = faultRoutes(links && { links, ...injectable }, log, systemClock);
-  const routes = [adminState(configuration, release, running, network, monitor), ...rowRoutes(running.node), ...memberRoutes(running.node), possibleLossRoute(running.node), markRoute(running), loopDelayRoute(), ...faults];
+  const routes = [
+    adminState(configuration, release, running, network, monitor),
+    ...rowRoutes(running.node),
+    ...memberRoutes(running.node),
+    possibleLossRoute(running.node),
+    ...markRoutes(running),
+    loopDelayRoute(),
+    ...faults,
+  ];
   const admin = adminServer(routes, { token: adminToken, random: systemRandom, log });
   const unwatch = watchStorage({ engine: opened.engine, directory, isFull: () => injectable?.disk?.isFull === true, log, die });
   const figures = {

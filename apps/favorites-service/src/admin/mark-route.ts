@@ -1,20 +1,27 @@
 /**
- * Backups ask every store node to write the same mark into its log:
+ * The admin calls of `backup` for a local cluster. They match the messages in libs/store/src/core/backup/backup-messages.ts.
  *
- *     POST /admin/marks  {"id": "5f1c...", "sentAtMs": 1789000000000}
- *         ->  {"segment": "log-0000000000000083", "directory": "9a0c...", "isComplete": true, "epoch": 2, "phase": "stable", "members": [...]}
+ *     GET  /admin/backup-standing   ->  {"isComplete": true, "epoch": 2, "phase": "stable", "members": [...], ...}
+ *     POST /admin/marks             {"id": "5f1c...", "sentAtMs": 1789000000000}
+ *                                   ->  the standing, with {"segment": "log-0000000000000083", "directory": "9a0c..."}
+ *     POST /admin/completed-marks   the same mark, once the backup has all of it  ->  {}
  *
- * It answers once the mark is on disk, in a segment that never changes again.
+ * Both POSTs respond once their record is on disk. A mark is in a segment that never changes again.
  */
 import type { AdminRoute } from '@app/admin';
-import type { Mark } from '@app/store';
-import { answerMark, type MarkedNode } from '@app/store/adapters';
-import { firstValueFrom } from 'rxjs';
+import { backupStanding, type Mark } from '@app/store';
+import { answerCompleted, answerMark, type MarkedNode } from '@app/store/adapters';
+import { systemClock } from '@app/time';
+import { firstValueFrom, map } from 'rxjs';
 import { z } from 'zod';
 
 const Request = z.strictObject({ id: z.string().regex(/^[\w-]{1,64}$/, { error: '1 to 64 letters, digits, _ or -' }), sentAtMs: z.int().min(0) });
 
-export function markRoute(running: MarkedNode): AdminRoute {
-  const route: AdminRoute<Mark> = { method: 'POST', path: 'marks', body: Request, handle: (mark) => firstValueFrom(answerMark(running, mark)) };
-  return route as AdminRoute;
+export function markRoutes(running: MarkedNode): AdminRoute[] {
+  const post = (path: string, handle: AdminRoute<Mark>['handle']): AdminRoute => ({ method: 'POST', path, body: Request, handle }) as AdminRoute;
+  return [
+    { method: 'GET', path: 'backup-standing', handle: () => backupStanding(running.node) },
+    post('marks', (mark) => firstValueFrom(answerMark(running, mark))),
+    post('completed-marks', ({ sentAtMs }) => firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({}))))),
+  ];
 }

@@ -3,10 +3,11 @@ import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type Pr
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/nest';
 import type { TlsState } from '@app/wire';
+import { lastBackupMetrics } from './last-backup-metrics.js';
 
 export interface StoreFigures {
   readonly names: ProcessNames;
-  readonly running: { readonly node: Pick<RunningNode['node'], 'stats'>; readonly engine: Pick<RunningNode['engine'], 'state'>; readonly server: Pick<RunningNode['server'], 'callsByPattern'> };
+  readonly running: { readonly node: Pick<RunningNode['node'], 'stats'>; readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>; readonly server: Pick<RunningNode['server'], 'callsByPattern'> };
   /** On the file system of the data directory. */
   readonly freeBytes: () => number;
   readonly tls: () => TlsState | null;
@@ -22,6 +23,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   calls(text, running.server);
   storage(text, stats, running.engine.state, freeBytes());
   replicas(text, stats);
+  lastBackupMetrics(text, running.engine);
   const { peers, stalls, stalledMs, membership } = stats;
   text
     .gauge('triptych_peer_up', 'Whether this node believes the other store node to be up.', Object.entries(peers).map(([peer, { state }]) => [{ peer }, Number(state !== 'down')]))
