@@ -2,11 +2,14 @@
  * `triptych backup` while devices write, the loss of everything, and `triptych restore` for each store node: with TLS, encrypted, and without a
  * supervisor of ours.
  */
-import { readdirSync, rmSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { eventually } from '../support/local-cluster.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
 
 const CLUSTER_IDS = ['before', 'after'] as const;
@@ -69,4 +72,89 @@ it('a cluster on several machines is backed up while it serves, and restored nod
   await put(after, 'new', { 'session-token': token });
   expect(await after.films(2)).toEqual([...films, 'new']);
   for (const index of [0, 1, 2]) expect(await after.state(index)).toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
+});
+
+describe('while a node that has begun to join hangs', () => {
+  let cluster: OwnCluster;
+  let joiner: ReturnType<typeof spawn>;
+  let metricsPort: number;
+  let backup: string;
+  const admin = async (node: string, route: string, body?: object): Promise<{ phase?: string }> => {
+    const headers = { authorization: `Bearer ${readFileSync(cluster.in('admin.token'), 'utf8')}`, 'content-type': 'application/json' };
+    const url = `http://127.0.0.1:${cluster.storeVariables(node)['TRIPTYCH_PORT_ADMIN']}/admin/${route}`;
+    const response = await fetch(url, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) });
+    expect(response.status).toBe(200);
+    return (await response.json()) as { phase?: string };
+  };
+  const change = async (method: 'PUT' | 'DELETE', film: string): Promise<void> => {
+    expect((await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method })).ok).toBe(true);
+  };
+
+  beforeAll(async () => {
+    metricsPort = await freePortBlock('127.0.0.1', 1);
+    cluster = await OwnCluster.create({ more: ({ name }): Variables => (name === 'a1' ? { TRIPTYCH_PORT_METRICS: String(metricsPort) } : {}) });
+    backup = cluster.in('backup');
+    await cluster.start();
+    await change('PUT', 'alien');
+    const port = await freePortBlock('127.0.0.1', 2);
+    const own = { TRIPTYCH_NODE_ID: 'c2', TRIPTYCH_PORT_WIRE: String(port), TRIPTYCH_PORT_ADMIN: String(port + 1), TRIPTYCH_DATA_DIR: cluster.in('data', 'c2') };
+    joiner = spawn(process.execPath, ['dist/apps/favorites-service/main.js'], { env: { ...cluster.storeVariables('c1'), ...own }, stdio: 'ignore' });
+    await eventually(() => fetch(`http://127.0.0.1:${port + 1}/`).then(() => true, () => false), 60_000, 'the new node listens');
+    await admin('a1', 'members', { by: 'test', change: { kind: 'join', member: { ...cluster.members[2], node: 'c2', port } } });
+    joiner.kill('SIGSTOP');
+  });
+  afterAll(async () => {
+    joiner.kill('SIGKILL');
+    await once(joiner, 'exit');
+    await cluster.end();
+  });
+
+  it('backups continue and can be restored from, and store nodes export the time of the last one', async () => {
+    await change('PUT', 'brazil');
+    const { stdout } = await runMachinesProgram(['backup', '--to', backup], cluster.shared);
+    expect(await admin('a1', 'members')).toMatchObject({ phase: 'joint' });
+    const [, time = ''] = /can be restored to (\S+)/.exec(stdout) ?? [];
+    const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+    expect(metrics).toContain(`\ntriptych_last_backup_timestamp_seconds ${Date.parse(time) / 1_000}\n`);
+    await change('DELETE', 'alien');
+    await change('DELETE', 'brazil');
+    await runMachinesProgram(['restore', '--from', backup, '--user', 'ann', '--at', time.replace('T', ' ').replace('Z', '+00')], cluster.shared);
+    expect(await cluster.films(1)).toEqual(['alien', 'brazil']);
+  });
+
+  it('a signal ends a backup and a restore that wait, with an error and without scratch files', async () => {
+    const temporary = cluster.in('tmp');
+    mkdirSync(temporary);
+    const stopped = async (running: ReturnType<typeof runMachinesProgram>, signal: NodeJS.Signals, isWaiting: () => boolean): Promise<unknown> => {
+      const ended = running.then(() => 'exit code 0', (error: unknown) => error);
+      await eventually(isWaiting, 30_000, 'the command is in the middle of its work');
+      running.child.kill(signal);
+      const sentMs = performance.now();
+      await ended;
+      expect(performance.now() - sentMs).toBeLessThan(5_000);
+      return ended;
+    };
+    // At this rate, each segment after the first takes seconds. These runs close several.
+    for (let run = 0; run < 3; run++) await runMachinesProgram(['backup', '--to', backup], cluster.shared);
+    const to = cluster.in('stopped');
+    mkdirSync(to);
+    const filesIn = (): string[] => readdirSync(to, { recursive: true, encoding: 'utf8' }).filter((name) => /\.part$|^moment/.test(name));
+    const slow = runMachinesProgram(['backup', '--to', to, '--rate', '0.1'], cluster.shared);
+    const isCopying = (): boolean => filesIn().length > 0;
+    expect(await stopped(slow, 'SIGTERM', isCopying)).toMatchObject({ code: 1, stderr: expect.stringContaining('stopped by SIGTERM') as unknown });
+    expect(filesIn()).toEqual([]);
+
+    const hanging = { ...cluster.shared, TRIPTYCH_SEEDS: `127.0.0.1:${await freePortBlock('127.0.0.1', 1)}`, TMPDIR: temporary };
+    const restore = runMachinesProgram(['restore', '--from', backup, '--table', 'favorites'], hanging);
+    const hasScratch = (): boolean => readdirSync(temporary).some((name) => readdirSync(path.join(temporary, name)).includes('rows'));
+    expect(await stopped(restore, 'SIGINT', hasScratch)).toMatchObject({ signal: 'SIGINT', stderr: expect.stringContaining('stopped by SIGINT') as unknown });
+    expect(readdirSync(temporary)).toEqual([]);
+  });
+
+  it('an export whose output cannot be written fails', async () => {
+    const words = ['dist/apps/cluster/cli.js', 'export', 'favorites', '--from', backup];
+    const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'] });
+    child.stdout.destroy();
+    expect(await once(child, 'exit')).toEqual([1, null]);
+  });
 });

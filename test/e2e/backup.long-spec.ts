@@ -66,6 +66,8 @@ async function undoRemovals(user: string): Promise<void> {
   await backUp();
   const said: string[] = [];
   const command = ['restore', '--from', backup, '--undo-removals', new Date(fromMs).toISOString(), toTime, '--data', cluster!.dataDirectory];
+  expect(await runCommand([...command, '--dry-run'], {}, (line) => said.push(line))).toBe(0);
+  expect(said.at(-1)).toBe('10 items would be put back, in 1 list');
   expect(await runCommand(command, {}, (line) => said.push(line))).toBe(0);
   expect(said.at(-1)).toBe('10 items put back, in 1 list');
   expect(await cluster!.films('a', user)).toEqual([...before, 'added-since']);
@@ -77,7 +79,7 @@ async function restored(atMs: number | null, nodesPerZone: number): Promise<Loca
   return localCluster({ dataDirectory, nodesPerZone });
 }
 
-it('after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes', { timeout: 120_000 }, async () => {
+it('after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes', { timeout: 180_000 }, async () => {
   cluster = await localCluster();
   const writers = ['ann', 'bob'].map((user) => new Writer(user));
   const [ann] = writers as [Writer];
@@ -117,9 +119,26 @@ it('after the loss of all data, lists are as they were at the last backup or at 
     expect(found.filter((film) => after.some((one) => one.film === film))).toEqual([]);
   }
 
-  // What this cluster lacks since then comes back, and what is removed from it now stays away.
+  // The adds and removals that this cluster lacks since then are repeated, and what is removed from it now stays away.
   await cluster.at('a').delete('/v1/users/ann/favorites/film-0001').expect(204);
   expect(await runCommand(['restore', '--from', backup, '--table', 'favorites', '--data', cluster.dataDirectory], {}, () => {})).toBe(0);
   expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
-  expect(await cluster.films('c', 'bob')).toEqual(['film-0000', ...lists[1]!]);
+  expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
+
+  // Backups continue while a membership change waits for a node that hangs.
+  const command = (...words: string[]): Promise<number> => runCommand([...words, '--data', cluster!.dataDirectory], {}, () => {});
+  const store = cluster.processes.find(({ name }) => name === 'a1')!;
+  const phase = async (): Promise<string> =>
+    (await adminCall<{ phase: string }>(`${cluster!.dataDirectory}/admin.token`, store, { method: 'GET', path: 'members', timeoutMs: 5_000 })).phase;
+  await command('pause', 'c2');
+  const draining = command('drain', 'c1');
+  await eventually(async () => (await phase()) === 'joint', 30_000, 'the change has begun');
+  const during = path.join(scratch, 'during');
+  expect(await command('backup', '--to', during)).toBe(0);
+  expect(await phase()).toBe('joint');
+  await command('resume', 'c2');
+  await draining;
+  const exported: string[] = [];
+  await runCommand(['export', 'favorites', '--from', during], {}, (line) => exported.push(line));
+  expect(exported).toHaveLength(lists[0]!.length - 1 + lists[1]!.length);
 });

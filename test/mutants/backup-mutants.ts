@@ -71,6 +71,22 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     foundBy: 'test/simulation/repeated-after-restore.spec.ts',
   },
   {
+    name: 'mark-after-the-end-of-a-change',
+    breaks: 'B8: a mark in a joint epoch counts only if the change had not ended',
+    file: 'libs/store/src/node/backup/judge-mark.ts',
+    find: "if (latest.phase === 'joint' &&",
+    replace: "if (latest.phase === 'unknown' &&",
+    foundBy: 'libs/store/src/node/backup/judge-mark.spec.ts',
+  },
+  {
+    name: 'repair-undoes-later-writes',
+    breaks: 'B9: a repair from a backup leaves an item alone that was written since',
+    file: 'libs/store/src/core/backup/lost-writes.ts',
+    find: 'if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;',
+    replace: 'if (!dots.some((dot) => hasSeen(this.backup, dot))) return NOTHING;',
+    foundBy: 'apps/cluster/src/backup/backup-commands.spec.ts',
+  },
+  {
     name: 'clock-of-a-node-trusted',
     breaks: 'B5: a time between two marks is refused if the clock of a node was changed there',
     file: 'libs/store/src/core/backup/time-cut.ts',

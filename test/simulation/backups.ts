@@ -2,8 +2,7 @@
  * Backups of a simulated cluster while it is used and harmed: what `npm run cluster -- backup` does, on simulated disks. One may fail or end at
  * any point. It then leaves files behind, and the next one goes on with them.
  */
-import type { RingMember } from '@app/contracts';
-import { missingFor, placeMark, replicaSets, ringOf, type Mark, type StoreNodeStats } from '@app/store';
+import { judgeMark, latestOf, markNode, type Mark, type MarkAnswer } from '@app/store';
 import type { TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
 import { chooseMoment } from '../../apps/cluster/src/backup/choose-moment.js';
@@ -31,13 +30,6 @@ export interface RestorePoint {
   readonly span: Span;
 }
 
-interface Answer extends Pick<ChainPart, 'directory' | 'isComplete'> {
-  readonly epoch: number;
-  readonly members: readonly RingMember[];
-  readonly segment: string;
-  readonly isStable: boolean;
-}
-
 const EVERY_MS: readonly [number, number] = [3_000, 15_000];
 const ANSWER_WITHIN_MS = 10_000;
 const POLL_EVERY_MS = 10;
@@ -51,6 +43,8 @@ const CUT_TOLERANCE_MS = 1_000;
 export class Backups {
   readonly #moments: Moment[] = [];
   readonly #folders = new Map<string, MemoryArchive>();
+  /** Those that were taken during a membership change. */
+  readonly #joint: Moment[] = [];
   readonly #spans = new Map<string, Span>();
   #runCount = 0;
   #isRunning = false;
@@ -73,7 +67,9 @@ export class Backups {
   choose(): RestorePoint | null {
     const last = this.#moments.at(-1);
     if (last === undefined) return null;
-    const moment = this.random.fraction() < 0.25 ? last : this.random.pick(this.#moments);
+    // Few are taken during a membership change, so they are preferred.
+    const moment = this.random.fraction() < 0.25 ? last : this.random.pick(this.#joint.length > 0 ? this.#joint : this.#moments);
+    if (this.#joint.includes(moment)) this.scene.count('restored to a membership change');
     const { sentAtMs } = moment.mark;
     const next = this.#moments[this.#moments.indexOf(moment) + 1];
     const between = next === undefined || this.random.fraction() < 0.3 ? null : this.#between(sentAtMs + this.random.below(next.mark.sentAtMs - sentAtMs));
@@ -124,7 +120,7 @@ export class Backups {
     const sentMs = cluster.clock.monotonicMs();
     const mark = { id: `mark-${++this.#runCount}`, sentAtMs: cluster.clock.wallMs() };
     const copiers = new Map(cluster.nodes.map((name) => [name, new MemoryCopier(cluster.disk(name))]));
-    const answers = new Map<string, Answer>();
+    const answers = new Map<string, MarkAnswer>();
     let asked = 0;
     for (const name of copiers.keys()) {
       if (!cluster.isUp(name)) continue;
@@ -145,34 +141,27 @@ export class Backups {
     wait();
   }
 
-  #placeMark(name: string, mark: Mark, placed: (answer: Answer) => void): void {
+  #placeMark(name: string, mark: Mark, placed: (answer: MarkAnswer) => void): void {
     const { cluster } = this.scene;
-    const node = cluster.node(name);
-    const wasComplete = hasAllRows(node.stats());
-    placeMark(cluster.engine(name), mark, (error, segment) => {
-      if (error !== null) return;
-      const stats = node.stats();
-      const { epoch, phase, members } = stats.membership;
-      placed({ segment, directory: stats.witness.directory.id, isComplete: wasComplete && hasAllRows(stats), isStable: phase === 'stable', epoch, members });
+    markNode({ node: cluster.node(name), engine: cluster.engine(name) }, mark, (answer) => {
+      if (!(answer instanceof Error)) placed(answer);
     });
   }
 
   /** Adds a moment, unless the cluster could not be restored to it. */
-  #copy(mark: Mark, span: Span, answers: ReadonlyMap<string, Answer>, copiers: ReadonlyMap<string, MemoryCopier>): void {
+  #copy(mark: Mark, span: Span, answers: ReadonlyMap<string, MarkAnswer>, copiers: ReadonlyMap<string, MemoryCopier>): void {
     const count = (what: string): void => this.scene.count(what);
-    const given = [...answers.values()];
-    const [first] = given;
-    if (first === undefined) return count('backup refused: too few nodes');
-    const { epoch, members } = first;
-    if (given.some((answer) => answer.epoch !== epoch || !answer.isStable)) return count('backup refused: members change');
+    if (answers.size === 0) return count('backup refused: too few nodes');
     const { replicationFactor } = this.scene.cluster.founding;
-    const complete = new Set([...answers].filter(([, { isComplete }]) => isComplete).map(([name]) => name));
-    if (missingFor(replicaSets(ringOf(members, replicationFactor)).sets, complete) !== null) return count('backup refused: too few nodes');
+    const verdict = judgeMark(answers, replicationFactor);
+    if (verdict.kind !== 'complete') return count(`backup refused: ${verdict.kind === 'incomplete' ? 'too few nodes' : 'between epochs'}`);
+    const { epoch, members, complete } = verdict;
     const nodes: ChainPart[] = [];
     try {
       for (const [name, answer] of answers) {
         if (this.random.fraction() < INTERRUPTED_SHARE / answers.size) return count('backup interrupted');
-        nodes.push(this.#copyNode(name, answer, mark, copiers.get(name)!));
+        if (!members.some(({ node }) => node === name)) continue;
+        nodes.push(this.#copyNode(name, { ...answer, isComplete: complete.has(name) }, mark, copiers.get(name)!));
       }
     } catch (error) {
       return count(`backup failed: ${(error as Error).message.replaceAll(/\d+/g, 'N')}`);
@@ -180,9 +169,10 @@ export class Backups {
     this.#moments.push({ format: 1, clusterId: 'simulated', release: null, mark, zones: 3, nodesPerZone: 1, epoch, replicationFactor, members: [...members], nodes });
     this.#spans.set(mark.id, span);
     count('backup');
+    if (latestOf(answers.values())?.phase === 'joint') this.#joint.push(this.#moments.at(-1)!);
   }
 
-  #copyNode(node: string, { directory, segment, isComplete }: Answer, { id }: Mark, copier: MemoryCopier): ChainPart {
+  #copyNode(node: string, { directory, segment, isComplete }: MarkAnswer, { id }: Mark, copier: MemoryCopier): ChainPart {
     const parts = this.#moments.flatMap(({ nodes }) => nodes);
     const last = parts.findLast((part) => part.node === node);
     const chain = last?.directory === directory ? { ...last, sizeBytes: 0 } : null;
@@ -199,4 +189,3 @@ export class Backups {
 }
 
 const logsIn = (names: readonly string[]): string[] => names.filter((name) => name.startsWith('log-'));
-const hasAllRows = ({ witness, slotSync, damagedRows }: StoreNodeStats): boolean => witness.standing !== 'unknown' && slotSync.waitingSlots === 0 && damagedRows === 0;

@@ -6,6 +6,7 @@ import { parseArgs } from 'node:util';
 import { runReadingCommand } from './backup/backup-commands.js';
 import type { BackupReport } from './backup/backup-report.js';
 import { clusterOverWire, wirePorts } from './backup/cluster-over-wire.js';
+import { withRestoreScratch } from './backup/restore-scratch.js';
 import { restoreStore } from './backup/restore-store.js';
 import { runBackupOf } from './backup/run-backup.js';
 import { ClusterRefused } from './cluster-refused.js';
@@ -26,9 +27,10 @@ Fills the empty data directory of a store node from a backup, on the machine of 
 Start the nodes when all are restored.
 Into a running cluster, with the environment variables of a gateway:
   --user USER [--at TIME]                 puts back what the lists of a user had
-  --table TABLE [--at TIME]               puts back what a table has lost, but nothing that was removed
-    [--with-removed]                      puts back what was removed, too
+  --table TABLE [--at TIME]               repeats the adds and removals that a table has lost
+    [--with-removed]                      instead puts back all that the table had, even if it was removed since
   --undo-removals TIME TIME               puts back what was removed between the two times
+  --dry-run                               with any of these: lists the changes, and makes none
 For a cluster of ${commandTo('start')}, use ${commandTo('start', '--restore DIR')} and ${commandTo('cluster', 'restore')}.`;
 
 const MB = 1_000_000;
@@ -51,6 +53,7 @@ export async function runMachinesCommand([command, ...words]: readonly string[],
 }
 
 const TEXT = { type: 'string' } as const;
+const FLAG = { type: 'boolean' } as const;
 
 async function backup(words: readonly string[], environment: Environment, release: string | null, print: (line: string) => void): Promise<number> {
   const { to, keep, every, key, rate } = parsed(BACKUP_USAGE, () => parseArgs({ args: [...words], options: { to: TEXT, keep: TEXT, every: TEXT, key: TEXT, rate: TEXT } })).values;
@@ -86,7 +89,7 @@ function showMetrics({ metrics, nodeId: node, clusterId }: BackupConfiguration, 
 }
 
 async function restore(words: readonly string[], environment: Environment, print: (line: string) => void): Promise<number> {
-  const options = { from: TEXT, at: TEXT, key: TEXT, user: TEXT, table: TEXT, 'undo-removals': TEXT, 'with-removed': { type: 'boolean' } } as const;
+  const options = { from: TEXT, at: TEXT, key: TEXT, user: TEXT, table: TEXT, 'undo-removals': TEXT, 'with-removed': FLAG, 'dry-run': FLAG } as const;
   const { values, positionals } = parsed(RESTORE_USAGE, () => parseArgs({ args: [...words], allowPositionals: true, options }));
   const { from, at, key, user, table, 'undo-removals': since } = values;
   if (!from) throw new ClusterRefused(RESTORE_USAGE);
@@ -101,10 +104,12 @@ async function restore(words: readonly string[], environment: Environment, print
     if (await runReadingCommand({ ...values, command: 'restore', rest: positionals }, { keyFile, findCluster, print })) return 0;
     throw new ClusterRefused(RESTORE_USAGE);
   }
+  if (values['dry-run'] === true) throw new ClusterRefused('--dry-run needs --user, --table or --undo-removals: it lists changes to a running cluster');
   const atMs = at === undefined ? null : readTime(at);
   if (positionals.length > 0 || values['with-removed'] === true) throw new ClusterRefused(RESTORE_USAGE);
   if (atMs === undefined) throw new ClusterRefused(`--at is ${JSON.stringify(at)}: expected ${TIME_EXPECTED}`);
-  await restoreStore({ backup: backupLocation(from), atMs, keyFile, store: storeConfiguration(environment), say: print });
+  const store = storeConfiguration(environment);
+  await withRestoreScratch(store.dataDirectory, () => restoreStore({ backup: backupLocation(from), atMs, keyFile, store, say: print }));
   return 0;
 }
 

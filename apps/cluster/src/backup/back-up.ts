@@ -5,12 +5,13 @@
 import type { Mark } from '@app/store';
 import { ClusterRefused } from '../cluster-refused.js';
 import type { BackedUpCluster } from './backed-up-cluster.js';
-import { Backup } from './backup.js';
+import { Backup, type LastPart } from './backup.js';
 import { orRefuse } from './backup-storage.js';
 import { goesBackTo, timeOf } from './choose-moment.js';
 import { copyNode, NodeLost } from './copy-node.js';
-import { markNodes, requireAllWrites, type MarkedStore } from './mark-nodes.js';
+import { markNodes, requireAllWrites, type MarkedCluster, type MarkedStore } from './mark-nodes.js';
 import type { ChainPart, Moment } from './moment.js';
+import { withCleanUp } from './stopping.js';
 
 export interface BackupRequest {
   readonly cluster: BackedUpCluster;
@@ -22,9 +23,11 @@ export interface BackupRequest {
   readonly keepMs: number | null;
   /** Receives the progress. */
   readonly print: (line: string) => void;
-  /** Receives what limits a restore. Default: `print`. */
+  /** Receives the result, and what limits a restore. Default: `print`. */
   readonly warn?: (line: string) => void;
-  /** Ends the run after the file in progress. */
+  /** The `--every` of a continuous backup, ms. */
+  readonly everyMs?: number;
+  /** Ends the run, which then adds nothing. */
   readonly ending?: AbortSignal;
 }
 
@@ -33,30 +36,24 @@ export interface BackupRequest {
  * @throws ClusterRefused if the cluster could not be restored to this moment; then nothing was added
  */
 export async function backUp(request: BackupRequest): Promise<number> {
-  const backup = await openToWrite(request);
-  try {
-    const markedMs = await addMoment(backup, request);
-    request.print(`the cluster can be restored to ${new Date(markedMs).toISOString()}`);
-    return markedMs;
-  } finally {
-    backup.close();
-  }
+  const { cluster, to, keyFile, print, warn = print } = request;
+  const backup = await Backup.open({ to, clusterId: cluster.clusterId, keyFile, print });
+  const markedMs = await withCleanUp(() => backup.close(), () => {
+    describeProtection(request);
+    return addMoment(backup, request);
+  });
+  warn(`the cluster can be restored to ${timeOf(markedMs)}`);
+  return markedMs;
 }
 
-/** @throws as Backup.open */
-export async function openToWrite({ cluster, to, keyFile, print }: BackupRequest): Promise<Backup> {
-  const backup = await Backup.open({ to, clusterId: cluster.clusterId, keyFile, print });
+function describeProtection({ cluster, to, keyFile, print }: BackupRequest): void {
   if (cluster.secret === null) print('the backup does not get the keys that sign the tokens of devices, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file elsewhere');
   const content = cluster.secret === null ? 'has all lists' : 'has the keys that sign the tokens of devices';
   if (keyFile === null) print(`${to} is not encrypted, and ${content}: protect it, or begin an encrypted backup with --key FILE`);
-  return backup;
 }
 
-/** As backUp, into a backup that is open. */
-export async function addMoment(backup: Backup, request: BackupRequest): Promise<number> {
-  const { cluster, keepMs, print, warn = print } = request;
-  // A continuous backup may meet another one than at its beginning.
-  backup.requireCluster(cluster.clusterId);
+async function addMoment(backup: Backup, request: BackupRequest): Promise<number> {
+  const { keepMs, print, warn = print } = request;
   if (keepMs === null) return markAndCopy(backup, request, null);
   // Counted from the last moment, so that neither a wrong clock nor a series of failed runs removes the good ones.
   const nowMs = Date.now();
@@ -78,55 +75,67 @@ const isDiskFull = (error: unknown): boolean =>
 
 /** @param sinceMs as in NodeToCopy   @returns when the mark was sent, ms since 1970 */
 async function markAndCopy(backup: Backup, request: BackupRequest, sinceMs: number | null): Promise<number> {
-  const { cluster: { open, secret, ...settings }, print } = request;
+  const { cluster: { open, secret, ...settings }, print, warn = print, everyMs, ending } = request;
   const { replicationFactor } = settings;
   const stores = await open(backup.cipher);
+  let closing: Promise<unknown> | undefined;
+  const close = (): Promise<unknown> => (closing ??= Promise.all(stores.map(async (store) => store.close())));
+  // The nodes release their files at once, even if this run is waiting for one of them or for the storage.
+  const closeNow = (): void => void close();
+  ending?.addEventListener('abort', closeNow);
   try {
-    const { mark, marked } = await markNodes(stores, replicationFactor, print);
-    if (secret !== null) await orRefuse(backup.location, () => backup.keepSecret(secret));
-    const nodes = await copyNodes(backup, request, { marked, mark, sinceMs });
-    const { epoch, members } = marked[0]!;
-    const moment: Moment = { format: 1, ...settings, ...(secret === null && { withoutKeys: true }), mark, epoch, members: [...members], nodes };
+    const beforeMark = async (): Promise<void> => {
+      if (secret !== null) await orRefuse(backup.location, () => backup.keepSecret(secret));
+    };
+    const cluster = await markNodes(stores, { replicationFactor, beforeMark, print, ending });
+    const { mark, epoch, members, marked } = cluster;
+    const nodes = await copyNodes(backup, request, cluster, sinceMs);
+    const optional = { ...(secret === null && { withoutKeys: true }), ...(everyMs !== undefined && { everyMs }) };
+    const moment: Moment = { format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes };
     await orRefuse(backup.location, () => backup.add(moment));
+    await reportCompleted(marked, mark, warn);
     return mark.sentAtMs;
   } finally {
-    await Promise.all(stores.map(async (store) => store.close()));
+    ending?.removeEventListener('abort', closeNow);
+    await close();
   }
 }
 
-interface MarkedCluster {
-  readonly marked: readonly MarkedStore[];
-  readonly mark: Mark;
-  readonly sinceMs: number | null;
+/** The nodes export the time of the last backup. One of them is enough for the alert, and the backup is complete without any. */
+async function reportCompleted(marked: readonly MarkedStore[], mark: Mark, warn: (line: string) => void): Promise<void> {
+  const outcomes = await Promise.allSettled(marked.map(async ({ store }) => store.completed(mark)));
+  const failures = outcomes.filter((outcome) => outcome.status === 'rejected');
+  if (failures.length < outcomes.length) return;
+  warn(`no store node has recorded this backup, so their metrics show an earlier one: ${(failures[0]!.reason as Error).message}`);
 }
 
 /** One node after the other. Goes on without nodes that are lost meanwhile, unless they are needed. */
-async function copyNodes(backup: Backup, { cluster, print, warn = print, ending }: BackupRequest, { marked, mark, sinceMs }: MarkedCluster): Promise<ChainPart[]> {
+async function copyNodes(backup: Backup, { cluster, print, warn = print, ending }: BackupRequest, { marked, mark, members }: MarkedCluster, sinceMs: number | null): Promise<ChainPart[]> {
   const parts: ChainPart[] = [];
   let left = marked;
   for (const one of marked) {
     try {
-      const part = await copyNode(backup, { marked: one, mark, sinceMs, ending }, print);
+      const previous = await backup.lastPartOf(one.store.name);
+      const part = await copyNode(backup, { marked: one, mark, previous, sinceMs, ending }, print);
       parts.push(part);
-      const gap = gapBefore(part, backup.moments);
+      const gap = gapBefore(part, previous);
       if (gap !== null) warn(gap);
     } catch (error) {
+      ending?.throwIfAborted();
       if (!(error instanceof NodeLost)) throw error;
       print(`${error.message}: it takes no part`);
       left = left.filter((other) => other !== one);
       if (left.length === 0) throw error;
-      requireAllWrites(left, cluster.replicationFactor);
+      requireAllWrites(left, members, cluster.replicationFactor);
     }
   }
   return parts;
 }
 
 /** A node that writes much trims its log before the backup has it. Null if the backup has all of it. */
-function gapBefore(part: ChainPart, moments: readonly Moment[]): string | null {
-  const last = moments.findLast(({ nodes }) => nodes.some(({ node }) => node === part.node));
-  const earlier = last?.nodes.find(({ node }) => node === part.node);
-  if (last === undefined || earlier?.directory !== part.directory || goesBackTo(part, earlier)) return null;
-  return `${part.node} has removed a part of its log that was written since ${timeOf(last.mark.sentAtMs)}, so times between then and now may be lost to a restore: back up more often`;
+function gapBefore(part: ChainPart, previous: LastPart | null): string | null {
+  if (previous?.part.directory !== part.directory || goesBackTo(part, previous.part)) return null;
+  return `${part.node} has removed a part of its log that was written since ${timeOf(previous.sentAtMs)}, so times between then and now may be lost to a restore: back up more often`;
 }
 
 /**

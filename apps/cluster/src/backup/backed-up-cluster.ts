@@ -1,5 +1,5 @@
 /** A cluster as `backup` sees it. Its store nodes are on this machine (cluster-on-disk.ts) or on others (cluster-over-wire.ts). */
-import type { Mark, MarkAnswer } from '@app/store';
+import type { BackupStanding, Mark, MarkAnswer } from '@app/store';
 import type { ArchiveCipher, CopiedFiles, NodeCopier } from '@app/store/adapters';
 import type { Moment } from './moment.js';
 
@@ -14,10 +14,14 @@ type CopyWords = Parameters<NodeCopier['copy']>;
 
 export interface BackedUpStore {
   readonly name: string;
+  /** Null from an earlier release. Returns why there is no response, if there is none. */
+  readonly standing: () => Promise<BackupStanding | string | null>;
   /** Has it write the mark into its log. Returns why there is no answer, if there is none. */
   readonly mark: (mark: Mark) => Promise<MarkAnswer | string>;
   /** As NodeCopier.copy. */
   readonly copy: (...words: CopyWords) => Generator<number, CopiedFiles> | AsyncGenerator<number, CopiedFiles>;
+  /** Tells the node that the backup has everything up to the mark. */
+  readonly completed: (mark: Mark) => Promise<void>;
   /** Whether the backup can do without the node after this error of `copy`, if others have the same rows. */
   readonly isLost: (error: unknown) => boolean;
   readonly close: () => Promise<void> | void;
@@ -26,8 +30,8 @@ export interface BackedUpStore {
 /** For one that takes no part. */
 export function absentStore(name: string, why: string): BackedUpStore {
   const excuse = `${name} cannot be backed up (${why})`;
-  const copy = (): never => {
+  const fail = (): never => {
     throw new Error(excuse);
   };
-  return { name, mark: async () => excuse, copy, isLost: () => true, close: () => {} };
+  return { name, standing: async () => excuse, mark: async () => excuse, copy: fail, completed: fail, isLost: () => true, close: () => {} };
 }

@@ -1,21 +1,26 @@
 /** The commands that read a backup: `export`, and `restore` into a running cluster. */
 import { backupLocation, readTime, TIME_EXPECTED } from '@app/config';
-import { ID_PATTERN, zoneId } from '@app/contracts';
-import type { ListStore } from '@app/list-store';
+import { ID_PATTERN, zoneId, type RowKey } from '@app/contracts';
+import type { RestoredRows } from '@app/store/adapters';
 import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
 import type { ClusterRecord } from '../cluster-file.js';
 import { ClusterRefused } from '../cluster-refused.js';
 import { certificatesIn } from '../data-directory.js';
 import { networkFor, OWN_CALLS } from '../supervised-tls.js';
 import { exportTable, requireTable } from './export.js';
-import { fillLists, putBack, removedBetween, rowsOfTable, rowsOfUser, sendAgain, type RowsToFill, type RowToFill } from './put-back.js';
+import { inTurns } from './in-turns.js';
+import { ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
+import { putBack, rowsOfTable, rowsOfUser } from './put-back.js';
 import { withBackup } from './read-backup.js';
+import { withRemovals } from './removed-between.js';
+import { repairRow, type RepairedStore } from './repair-row.js';
 
 export const BACKUP_USAGE = `  export TABLE --from DIR [--at TIME]          prints a table of a backup as JSON lines
   restore --from DIR --undo-removals TIME TIME puts back what was removed between the two times
   restore --from DIR --user USER [--at TIME]   puts back what the lists of a user had
-  restore --from DIR --table TABLE [--at TIME] puts back what a table has lost, but nothing that was removed
-    [--with-removed]                           puts back what was removed, too`;
+  restore --from DIR --table TABLE [--at TIME] repeats the adds and removals that a table has lost
+    [--with-removed]                           instead puts back all that the table had, even if it was removed since
+  --dry-run                                    with restore: lists the changes, and makes none`;
 
 export interface BackupWords {
   readonly command: string | undefined;
@@ -26,6 +31,7 @@ export interface BackupWords {
   readonly user?: string | undefined;
   readonly table?: string | undefined;
   readonly 'with-removed'?: boolean | undefined;
+  readonly 'dry-run'?: boolean | undefined;
   readonly 'undo-removals'?: string | undefined;
 }
 
@@ -49,14 +55,14 @@ export function runBackupCommand(words: BackupWords, { dataDirectory, readCluste
 
 /** Returns false if the words are no complete command. @throws ClusterRefused */
 export async function runReadingCommand(words: BackupWords, ports: ReadingPorts): Promise<boolean> {
-  const { command, rest, from, at, user, table, 'undo-removals': since, 'with-removed': withRemoved = false } = words;
+  const { command, rest, from, at, user, table, 'undo-removals': since, 'with-removed': withRemoved = false, 'dry-run': isDryRun = false } = words;
   if (!from) return false;
   const backup = backupLocation(from);
-  const { keyFile } = ports;
+  const { keyFile, print } = ports;
   const [first] = rest;
   const kinds = [user, table, since].filter((option) => option !== undefined).length;
   if (command === 'export' && first !== undefined && rest.length === 1 && kinds === 0) {
-    await exportTable(first, { backup, keyFile, atMs: timeIn(at) }, ports.print);
+    await exportTable(first, { backup, keyFile, atMs: timeIn(at) }, print);
     return true;
   }
   if (command !== 'restore' || kinds !== 1 || (withRemoved && table === undefined)) return false;
@@ -64,21 +70,30 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
     if (first === undefined || rest.length > 1 || at !== undefined) return false;
     const [fromMs, toMs] = [timeIn(since), timeIn(first)];
     if (fromMs! >= toMs!) throw new ClusterRefused(`${since} is not before ${first}`);
-    const cluster = await ports.findCluster();
-    await withBackup({ backup, keyFile, atMs: toMs, isExact: true }, (after) =>
-      withBackup({ backup, keyFile, atMs: fromMs }, (before) => fill(cluster, removedBetween(before, after), putBack, ports)),
-    );
+    const target = { cluster: await ports.findCluster(), isDryRun, print };
+    await withRemovals({ backup, keyFile, fromMs: fromMs!, toMs: toMs!, print }, async ({ rows, gap }) => {
+      await change(target, rows, putBack);
+      if (gap === null) return;
+      throw new ClusterRefused(`the backup lacks a part of the logs ${gap}, so items that were both added and removed then may be missing; all others are complete`);
+    });
     return true;
   }
   if (rest.length > 0) return false;
   if (user !== undefined && !ID_PATTERN.test(user)) throw new ClusterRefused(`--user is ${JSON.stringify(user)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
   if (table !== undefined) requireTable(table);
-  const cluster = await ports.findCluster();
-  await withBackup({ backup, keyFile, atMs: timeIn(at) }, (rows) => {
-    if (user !== undefined) return fill(cluster, rowsOfUser(rows, user), putBack, ports);
-    return fill(cluster, rowsOfTable(rows, table!), withRemoved ? putBack : (store, row) => sendAgain(store, rows, row), ports);
+  const atMs = timeIn(at);
+  const target = { cluster: await ports.findCluster(), isDryRun, print };
+  await withBackup({ backup, keyFile, atMs }, (rows) => {
+    if (user !== undefined) return change(target, rowsOfUser(rows, user), putBack);
+    if (withRemoved) return change(target, rowsOfTable(rows, table!), putBack);
+    return change(target, keysOfTable(rows, table!), (store, { key }, options) => repairRow(store, rows, key, options));
   });
   return true;
+}
+
+/** Also of empty rows, whose last items the cluster may still have. */
+async function* keysOfTable(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
+  for await (const key of inTurns(rows.rowsOf(table))) yield { key };
 }
 
 /** Null if there is none. */
@@ -91,35 +106,32 @@ function timeIn(text: string | undefined): number | null {
 
 const PROGRESS_MS = 5_000;
 
-/** @param fillRow returns how many items it has put back   @throws ClusterRefused if anything could not be put back */
-async function fill(cluster: ListStoreConnectionOptions, rows: RowsToFill, fillRow: (store: ListStore, row: RowToFill) => Promise<number>, { print }: ReadingPorts): Promise<void> {
-  const filled = { items: 0, lists: 0, fullLists: 0 };
-  const report = (): void => {
-    const { items, lists } = filled;
-    print(`${items} ${items === 1 ? 'item' : 'items'} put back, in ${lists} ${lists === 1 ? 'list' : 'lists'}`);
-  };
-  const progress = setInterval(report, PROGRESS_MS);
+interface Target extends Pick<ReadingPorts, 'print'> {
+  readonly cluster: ListStoreConnectionOptions;
+  readonly isDryRun: boolean;
+}
+
+/** @throws ClusterRefused if any change could not be made */
+async function change<Row extends { readonly key: RowKey }>(
+  { cluster, isDryRun, print }: Target,
+  rows: Rows<Row>,
+  changeRow: (store: RepairedStore, row: Row, options: ChangeOptions) => Promise<void>,
+): Promise<void> {
+  const changes = new ListChanges(isDryRun, print);
+  const connection = connectListStore(cluster);
+  const progress = isDryRun ? undefined : setInterval(() => print(changes.summary), PROGRESS_MS);
   try {
-    await withStore(cluster, (store) => fillLists(rows, (row) => fillRow(store, row), filled, print));
+    await whenReady(connection);
+    await changes.apply(rows, (row, options) => changeRow(connection.store, row, options));
   } catch (error) {
-    report();
     throw new ClusterRefused(`the restore is not complete; repeat it to go on: ${(error as Error).message}`, { cause: error });
   } finally {
     clearInterval(progress);
-  }
-  report();
-  const { fullLists } = filled;
-  if (fullLists > 0) throw new ClusterRefused(`${fullLists} ${fullLists === 1 ? 'list has' : 'lists have'} no room for everything that was to be put back; all others are complete`);
-}
-
-async function withStore(cluster: ListStoreConnectionOptions, use: (store: ListStore) => Promise<unknown>): Promise<void> {
-  const connection = connectListStore(cluster);
-  try {
-    await whenReady(connection);
-    await use(connection.store);
-  } finally {
     connection.close();
+    print(changes.summary);
   }
+  const { fullLists } = changes;
+  if (fullLists > 0) throw new ClusterRefused(`${fullLists} ${fullLists === 1 ? 'list has' : 'lists have'} no room for everything that was to be put back; all others are complete`);
 }
 
 function localConnection({ processes, clusterId, tls = 'off' }: ClusterRecord, dataDirectory: string): ListStoreConnectionOptions {

@@ -5,6 +5,7 @@
  *     a1-000001            the chain of node a1 that began with run 1: a checkpoint and segments of its log, as the node wrote them
  *     cluster.secret       the keys with which gateways sign the tokens of devices
  *     key-000000           the id of its key, if it is encrypted; written first. Named so that earlier releases take it for a chain
+ *     index-000000         in a large backup, the range of the numbers of its moments (moment-files.ts)
  *     lock                 held during a run, if this is a directory
  *
  * With a key, the content of all these files is encrypted (backup-key.ts).
@@ -14,15 +15,19 @@ import type { ArchiveCipher } from '@app/store/adapters';
 import { ClusterRefused } from '../cluster-refused.js';
 import { readKey, readOrCreateKey } from './backup-key.js';
 import { orRefuse, type BackupReader, type BackupStorage } from './backup-storage.js';
-import { encodeMoment, type Moment } from './moment.js';
-import { foldersOf, planPruning, replacedFolders, unusedFolders } from './pruning.js';
-import { findMoments, momentFiles, runOf, type DamagedMoment, type FoundMoments, type NumberedMoment } from './read-moments.js';
+import { findExpired, type Expiry } from './expired-moments.js';
+import type { ChainPart, Moment } from './moment.js';
+import { INDEX_FOLDER, MomentFiles } from './moment-files.js';
+import { foldersOf, replacedFolders, unusedFolders } from './pruning.js';
+import { digitsOf, fileOf, readNumbered, runOf, type DamagedMoment, type NumberedMoment } from './read-moments.js';
 import { isBucket } from './bucket-location.js';
 import { storageAt } from './storage-at.js';
 
 const SECRET_FILE = 'cluster.secret';
 const KEY_ID_FILE = 'key-000000';
 const CHAIN_FOLDER = /^[\w.~-]+-\d{6,}$/;
+/** A node that has missed more runs begins a new chain, so that a run never reads far back. */
+const MISSED_RUNS_MAX = 100;
 
 export interface BackupOptions {
   /** A path, or s3://BUCKET/PREFIX. */
@@ -33,27 +38,28 @@ export interface BackupOptions {
   readonly print: (line: string) => void;
 }
 
+/** The end of a node's chain. */
+export interface LastPart {
+  readonly part: ChainPart;
+  /** Of the restore point that has it, ms since 1970. */
+  readonly sentAtMs: number;
+}
+
 export class Backup {
-  #moments: readonly NumberedMoment[];
-  /** Older than the oldest: what an interrupted pruning has left. */
-  #pruned: readonly NumberedMoment[];
-  /** Of moments that cannot be read. They are removed with those of their age. */
-  #damaged: readonly number[];
-  #nextNumber: number;
-  /** Looked for once, since a bucket has to list all files for it. */
-  #mayHaveOrphans = true;
+  /** The newest restore points, oldest first: as many as have been needed. */
+  #recent: readonly NumberedMoment[] = [];
+  /** Restore points from this number on have been read. */
+  #readFrom: number;
+  /** Between the two steps of a pruning. */
+  #expiry: Expiry | null = null;
 
   private constructor(
     private readonly storage: BackupStorage,
     /** Null if it is not encrypted. */
     readonly cipher: ArchiveCipher | null,
-    { all, damaged }: FoundMoments,
+    private readonly files: MomentFiles,
   ) {
-    const oldest = oldestIn(all);
-    this.#moments = all.slice(oldest);
-    this.#pruned = all.slice(0, oldest);
-    this.#damaged = damaged.map(({ number }) => number);
-    this.#nextNumber = Math.max(0, ...[...all, ...damaged].map(({ number }) => number)) + 1;
+    this.#readFrom = files.nextNumber;
   }
 
   /** @throws ClusterRefused if it is in use, needs another key, is of another cluster, or cannot be written */
@@ -66,13 +72,15 @@ export class Backup {
     }
     const storage = await orRefuse(to, () => storageAt(to));
     try {
-      const isNew = (await momentFiles(storage)).length === 0;
+      const files = await MomentFiles.find(storage);
+      const isNew = files.numbers.length === 0;
       const cipher = keyFile === null ? null : isNew ? readOrCreateKey(keyFile, print) : readKey(keyFile);
       if (isNew && cipher !== null) await claim(storage, cipher);
-      const found = await findMoments(storage, cipher);
-      for (const { damage } of found.damaged) print(`${damage.message}: it is passed over`);
-      const backup = new Backup(storage, cipher, found);
-      backup.requireCluster(clusterId);
+      const backup = new Backup(storage, cipher, files);
+      const damaged = await backup.#readBackUntil(() => true, Infinity);
+      if (backup.moments.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
+      for (const { damage } of damaged) print(`${damage.message}: it is passed over`);
+      backup.#requireCluster(clusterId);
       return backup;
     } catch (error) {
       storage.close();
@@ -81,8 +89,8 @@ export class Backup {
   }
 
   /** @throws ClusterRefused if it has moments of another one */
-  requireCluster(clusterId: string): void {
-    const other = [...this.#pruned, ...this.#moments].find(({ moment }) => moment.clusterId !== clusterId)?.moment;
+  #requireCluster(clusterId: string): void {
+    const other = this.moments.find((moment) => moment.clusterId !== clusterId);
     if (other !== undefined) throw new ClusterRefused(`${this.location} has backups of another cluster (${other.clusterId}): choose another place with --to`);
   }
 
@@ -91,14 +99,48 @@ export class Backup {
     return this.storage.location;
   }
 
-  /** Oldest first. */
+  /** The newest restore points, oldest first. It has the last one, if there is any. */
   get moments(): readonly Moment[] {
-    return this.#moments.map(({ moment }) => moment);
+    return momentsOf(this.#recent);
+  }
+
+  /** @returns null if the node has taken no part in the recent runs   @throws ClusterRefused if the backup cannot be read */
+  async lastPartOf(node: string): Promise<LastPart | null> {
+    const partIn = ({ nodes }: Moment): ChainPart | undefined => nodes.find((part) => part.node === node);
+    const hasPart = (moment: Moment): boolean => partIn(moment) !== undefined;
+    await this.#readBackUntil(hasPart, MISSED_RUNS_MAX);
+    const moment = this.moments.findLast(hasPart);
+    return moment === undefined ? null : { part: partIn(moment)!, sentAtMs: moment.mark.sentAtMs };
+  }
+
+  /** The size and the beginning of a chain. Earlier releases did not record them in each part. */
+  async chainOf({ folder, chainSize, beganAtMs }: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
+    const measure = async (): Promise<NonNullable<ChainPart['chainSize']>> => {
+      const sizes = [...(await orRefuse(this.location, () => this.storage.list(`${folder}/`))).values()];
+      return { fileCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
+    };
+    // If its first restore point has been pruned, the chain is older than any that is kept.
+    const beginning = async (): Promise<number> => (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.moment.mark.sentAtMs ?? 0;
+    return { chainSize: chainSize ?? (await measure()), beganAtMs: beganAtMs ?? (await beginning()) };
+  }
+
+  /** Reads earlier restore points until one is as wanted, or `most` are read. @returns the damaged ones that it met */
+  async #readBackUntil(isWanted: (moment: Moment) => boolean, most: number): Promise<DamagedMoment[]> {
+    const damaged: DamagedMoment[] = [];
+    while (this.#recent.length < most && this.#recent[0]?.moment.isOldest !== true && !this.moments.some(isWanted)) {
+      const number = this.files.numbers.findLast((one) => one < this.#readFrom);
+      if (number === undefined) break;
+      const found = await readNumbered(this.storage, this.cipher, [number]);
+      this.#readFrom = number;
+      this.#recent = [...found.all, ...this.#recent];
+      for (const one of found.damaged) damaged.push(one);
+    }
+    return damaged;
   }
 
   /** Where the chain goes that a node begins with this run. */
   newFolder(node: string): string {
-    return `${node}-${digitsOf(this.#nextNumber)}`;
+    return `${node}-${digitsOf(this.files.nextNumber)}`;
   }
 
   /** The local directory into which the files of a folder are to be copied. */
@@ -116,10 +158,9 @@ export class Backup {
   }
 
   async add(moment: Moment): Promise<void> {
-    const number = this.#nextNumber;
-    await this.#write({ number, moment }, { isNew: true });
-    this.#nextNumber++;
-    this.#moments = [...this.#moments, { number, moment }];
+    const added = { number: this.files.nextNumber, moment };
+    await this.files.write(added, this.cipher);
+    this.#recent = [...this.#recent, added];
   }
 
   /**
@@ -128,23 +169,20 @@ export class Backup {
    * @param sinceMs ms since 1970
    */
   async expire(sinceMs: number): Promise<void> {
-    const plan = planPruning(this.moments, sinceMs);
-    if (plan === null) return;
-    const first = { number: this.#moments[plan.index]!.number, moment: plan.oldest };
-    const pruned = [...this.#pruned, ...this.#moments.slice(0, plan.index)];
-    const kept = [first, ...this.#moments.slice(plan.index + 1)];
-    try {
-      // From here on, the earlier ones do not count.
-      await this.#write(first);
-    } catch (error) {
-      // A full disk has no room even for this file. Until it is written, a restore to an earlier moment may be refused for missing files.
-      const folders = [...replacedFolders(pruned.map(({ moment }) => moment), kept.map(({ moment }) => moment)), ...(await this.#orphans())];
-      if (folders.length === 0) throw error;
-      await this.#removeFolders(folders);
-      await this.#write(first);
-    }
-    this.#pruned = pruned;
-    this.#moments = kept;
+    const expiry = await findExpired({ storage: this.storage, cipher: this.cipher, numbers: this.files.numbers, sinceMs });
+    if (expiry === null) return;
+    const oldest = expiry.kept[0]!;
+    // From here on, the earlier ones do not count.
+    if (expiry.isRewritten) await this.files.write(oldest, this.cipher).catch((error: unknown) => this.#writeWithMoreRoom(expiry, error));
+    this.#recent = this.#recent.filter(({ number }) => number >= oldest.number).map((one) => (one.number === oldest.number ? oldest : one));
+    this.#expiry = expiry;
+  }
+
+  /** A full disk has no room even for the new oldest moment. Until it is written, a restore to an earlier one may fail for missing files. */
+  async #writeWithMoreRoom(expiry: Expiry, error: unknown): Promise<void> {
+    const folders = [...replacedFolders(momentsOf(expiry.pruned), momentsOf(expiry.kept)), ...(await this.#orphans(expiry))];
+    if (!(await this.#removeFolders(folders))) throw error;
+    await this.files.write(expiry.kept[0]!, this.cipher);
   }
 
   /**
@@ -152,16 +190,13 @@ export class Backup {
    * @returns how many moments it removed
    */
   async removeExpired(): Promise<number> {
-    const pruned = this.#pruned;
-    await this.#removeFolders([...unusedFolders(pruned.map(({ moment }) => moment), this.moments), ...(await this.#orphans())]);
-    // Until the oldest moment lists all files, those of damaged ones before it are found by knowing of them.
-    const [oldest] = this.#moments;
-    const isPruned = (number: number): boolean => oldest?.moment.isOldest === true && number < oldest.number;
-    // They name the folders, so they go last.
-    const files = [...pruned.map(({ number }) => number), ...this.#damaged.filter(isPruned)].map(fileOf);
-    if (files.length > 0) await this.storage.remove(files);
-    this.#pruned = [];
-    this.#damaged = this.#damaged.filter((number) => !isPruned(number));
+    const expiry = this.#expiry;
+    if (expiry === null) return 0;
+    const { pruned, kept } = expiry;
+    await this.#removeFolders([...unusedFolders(momentsOf(pruned), momentsOf(kept)), ...(await this.#orphans(expiry))]);
+    // They name the folders, so they go last. Until the oldest moment lists all files, those of damaged ones before it are found by knowing of them.
+    if (kept[0]!.moment.isOldest === true) await this.files.removeBefore(kept[0]!.number);
+    this.#expiry = null;
     return pruned.length;
   }
 
@@ -171,46 +206,41 @@ export class Backup {
     if (isBucket(this.location)) return false;
     const names = [...(await this.storage.list('')).keys()];
     // The run may have failed after it had written its moment.
-    if (names.includes(fileOf(this.#nextNumber))) return false;
-    const folders = names.filter((name) => CHAIN_FOLDER.test(name) && runOf(name) === this.#nextNumber);
-    await this.#removeFolders(folders);
-    return folders.length > 0;
+    if (names.includes(fileOf(this.files.nextNumber))) return false;
+    return this.#removeFolders(names.filter((name) => CHAIN_FOLDER.test(name) && runOf(name) === this.files.nextNumber));
   }
 
-  async #removeFolders(folders: readonly string[]): Promise<void> {
-    for (const folder of folders) await this.storage.remove([...(await this.storage.list(`${folder}/`)).keys()]);
+  /** @returns whether they had any file */
+  async #removeFolders(folders: readonly string[]): Promise<boolean> {
+    let hadFiles = false;
+    for (const folder of folders) {
+      const names = [...(await this.storage.list(`${folder}/`)).keys()];
+      if (names.length > 0) await this.storage.remove(names);
+      hadFiles ||= names.length > 0;
+    }
+    return hadFiles;
   }
 
-  /** Folders that no moment names: of nodes that were lost while they were copied. */
-  async #orphans(): Promise<string[]> {
-    // What a damaged moment names is unknown.
-    if (!this.#mayHaveOrphans || this.#damaged.length > 0) return [];
+  /** Folders that no moment names, and that may not exist: of nodes that were lost while they were copied. */
+  async #orphans({ pruned, kept, isWholeBackup }: Expiry): Promise<string[]> {
+    // A folder is named after its node and the run that began it, so only that run can have made it a chain.
+    const begunBy = ({ number, moment }: NumberedMoment): string[] => {
+      const used = foldersOf([moment]);
+      return moment.members.map(({ node }) => `${node}-${digitsOf(number)}`).filter((folder) => !used.has(folder));
+    };
+    if (!isWholeBackup) return [...pruned, ...this.#recent.slice(-1)].flatMap(begunBy);
     const top = new Set([...(await this.storage.list('')).keys()].map((name) => name.split('/')[0]!));
-    this.#mayHaveOrphans = false;
-    const used = foldersOf([...this.#pruned, ...this.#moments].map(({ moment }) => moment));
+    const used = foldersOf(momentsOf([...pruned, ...kept])).add(KEY_ID_FILE).add(INDEX_FOLDER);
     // Those of later numbers belong to an interrupted run that this one continues, or to another run, which has just begun.
-    return [...top].filter((name) => CHAIN_FOLDER.test(name) && name !== KEY_ID_FILE && !used.has(name) && runOf(name) < this.#nextNumber);
+    return [...top].filter((name) => CHAIN_FOLDER.test(name) && !used.has(name) && runOf(name) < this.files.nextNumber);
   }
 
   close(): void {
     this.storage.close();
   }
-
-  #write({ number, moment }: NumberedMoment, options?: { readonly isNew: boolean }): Promise<void> {
-    return this.storage.write(fileOf(number), Buffer.from(encodeMoment(fileOf(number), moment, this.cipher)), options);
-  }
 }
 
-/**
- * Oldest first.
- * @param cipher null for a backup that is not encrypted   @param onDamaged called for each that cannot be read; `isLast` if none after it can
- * @throws as findMoments
- */
-export async function readMoments(backup: BackupReader, cipher: ArchiveCipher | null, onDamaged: (one: DamagedMoment, isLast: boolean) => void = () => {}): Promise<Moment[]> {
-  const { all, damaged } = await findMoments(backup, cipher);
-  for (const one of damaged) onDamaged(one, one.number > all.at(-1)!.number);
-  return all.slice(oldestIn(all)).map(({ moment }) => moment);
-}
+const momentsOf = (numbered: readonly NumberedMoment[]): Moment[] => numbered.map(({ moment }) => moment);
 
 /** The keys that sign the tokens of devices; null if the backup never got any. @throws ClusterRefused if they are missing or damaged */
 export async function readSecret(backup: BackupReader, cipher: ArchiveCipher | null, { withoutKeys = false }: Moment): Promise<Uint8Array | null> {
@@ -230,7 +260,3 @@ async function claim(storage: BackupStorage, { id }: ArchiveCipher): Promise<voi
     throw new ClusterRefused(`another backup to ${storage.location} has begun with another key (${Buffer.from(other).toString()}, not ${id}): name the right file with --key, or choose another place`, { cause: error });
   }
 }
-
-const digitsOf = (number: number): string => String(number).padStart(6, '0');
-const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
-const oldestIn = (all: readonly NumberedMoment[]): number => Math.max(0, all.findLastIndex(({ moment }) => moment.isOldest));

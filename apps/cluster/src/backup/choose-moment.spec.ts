@@ -50,7 +50,7 @@ it('a time between two moments cuts the logs of the nodes that took part in both
   expect(['a1-1', 'b1-2', 'c1-1'].map((folder) => at(moments, 90).canLack(new Set([folder])))).toEqual([false, false, true]);
   expect(at(moments, 60).canLack(new Set(['a1-1']))).toBe(true);
   expect(at(moments, 60).canLack(new Set(['a1-1', 'b1-1']))).toBe(false);
-  expect(at(moments, 500)).toMatchObject({ atMs: 120 * SECOND });
+  expect(() => at(moments, 120.5)).toThrow('dir can be restored up to 1970-01-01T00:02:00.000Z');
 });
 
 it('a time that can be in several places, because the clock was wrong, is refused; a moment never is', () => {
@@ -60,7 +60,7 @@ it('a time that can be in several places, because the clock was wrong, is refuse
   const behind = momentsAt(1_000, 2_000, 500, 3_000, 4_000);
   for (const second of [600, 1_500, 2_500]) expect(() => at(behind, second)).toThrow('the clock of the machine that ran backup was wrong');
   expect(() => at(behind, 2_500)).toThrow(/between 1970-01-01T00:33:20.000Z and 1970-01-01T00:08:20.000Z, or between 1970-01-01T00:08:20.000Z and 1970-01-01T00:50:00.000Z: choose one of these/);
-  for (const second of [500, 1_000, 2_000, 3_000, 3_500, 5_000]) expect(at(behind, second).atMs).toBe(Math.min(second, 4_000) * SECOND);
+  for (const second of [500, 1_000, 2_000, 3_000, 3_500, 4_000]) expect(at(behind, second).atMs).toBe(second * SECOND);
   expect(() => at(behind.slice(0, 3), 2_500)).toThrow('or after 1970-01-01T00:08:20.000Z');
   // Or ahead.
   const ahead = momentsAt(1_000, 2_000, 90_000, 3_000, 4_000);
@@ -76,4 +76,12 @@ it('a time between two moments is refused if writes could be missing; the messag
   expect(() => at([moment(60, all()), moment(120, all({ sinceLsn: 10 }))], 90)).toThrow(refusal('so much was written that nodes removed a part of their logs before it was backed up (back up more often)'));
   expect(() => at([moment(60, all()), moment(120, all(), { epoch: 3 })], 90)).toThrow(refusal('the members of the cluster changed'));
   expect(at([moment(60, all()), moment(120, all(), { epoch: 2 })], 90).atMs).toBe(90 * SECOND);
+});
+
+it('[B8] a time around the end of a membership change needs a majority of the old replicas and of the new ones', () => {
+  const partsOf = (...nodes: string[]): ChainPart[] => nodes.map((node) => part(node, `${node}-1`, ['log-1']));
+  const replaced = { epoch: 3, members: [memberOf('a1', 'a'), memberOf('b1', 'b'), memberOf('c2', 'c')] };
+  const around = (before: string[], after: string[]): Moment[] => [moment(60, partsOf(...before), { epoch: 2 }), moment(120, partsOf(...after), replaced)];
+  expect(at(around(['a1', 'b1'], ['a1', 'b1', 'c2']), 90).atMs).toBe(90 * SECOND);
+  expect(() => at(around(['a1', 'c1'], ['a1', 'c2']), 90)).toThrow('the members of the cluster changed');
 });

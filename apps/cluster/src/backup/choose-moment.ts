@@ -7,10 +7,10 @@ import path from 'node:path';
 import { missingFor, replicaSets, ringOf } from '@app/store';
 import type { ArchiveCipher, ArchivedChain } from '@app/store/adapters';
 import { ClusterRefused } from '../cluster-refused.js';
-import { readMoments } from './backup.js';
 import { readKey } from './backup-key.js';
 import type { BackupReader } from './backup-storage.js';
 import type { ChainPart, Moment } from './moment.js';
+import { readMoments } from './read-moments.js';
 import { readerOf } from './storage-at.js';
 
 export interface Choice {
@@ -22,16 +22,25 @@ export interface Choice {
   readonly canLack: (folders: ReadonlySet<string>) => boolean;
 }
 
+type ChainFiles = Pick<ArchivedChain, 'folder' | 'names'>;
+
 export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly files: BackupReader;
   /** The chains, ready to be read. @param scratch where those of a bucket are put while they are read, one at a time */
   readonly chainsIn: (scratch: string) => ArchivedChain[];
+  /** Makes any files of a folder ready to be read. @param scratch as for `chainsIn` */
+  readonly place: <Chain extends ChainFiles>(chain: Chain, scratch: string) => Chain & Omit<ArchivedChain, 'mark'>;
   /** To be called for a chain that turns out to be damaged. Throws the damage if the others may lack some of its rows. */
   readonly leaveOut: (chain: Pick<ArchivedChain, 'folder'>, damage: Error) => void;
   /** Null if it is not encrypted. */
   readonly cipher: ArchiveCipher | null;
-  /** When the last run of `backup` began, by its clock, ms since 1970. */
-  readonly lastMs: number;
+  /** All restore points, oldest first. */
+  readonly moments: readonly Moment[];
+}
+
+export interface ChoiceOptions {
+  /** Cuts the logs even at a time just after a restore point, where that is possible. By default such a time means the restore point. */
+  readonly isExact?: boolean;
 }
 
 /**
@@ -39,7 +48,13 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
  * @param atMs null for the last moment   @param keyFile null if the backup is not encrypted   @param warn receives what is damaged, but not needed
  * @throws ClusterRefused if the backup lacks that time, or a file that is needed, or needs another key
  */
-export async function openBackup(backup: string, atMs: number | null, keyFile: string | null, warn: (line: string) => void): Promise<OpenedBackup> {
+export async function openBackup(
+  backup: string,
+  atMs: number | null,
+  keyFile: string | null,
+  warn: (line: string) => void,
+  options: ChoiceOptions = {},
+): Promise<OpenedBackup> {
   const cipher = keyFile === null ? null : readKey(keyFile);
   const files = readerOf(backup);
   const damaged: { readonly damage: Error; readonly isLast: boolean }[] = [];
@@ -47,10 +62,10 @@ export async function openBackup(backup: string, atMs: number | null, keyFile: s
   const lastMs = moments.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, isLast } of damaged) {
     // Nobody knows its time, so it may be the one that is wanted.
-    if (isLast && (atMs === null || atMs - lastMs >= SAME_MS)) throw new ClusterRefused(`${damage.message}. The last moment before it is ${timeOf(lastMs)}: choose that one with --at`, { cause: damage });
+    if (isLast && (atMs === null || atMs > lastMs)) throw new ClusterRefused(`${damage.message}. The last moment before it is ${timeOf(lastMs)}: choose that one with --at`, { cause: damage });
     warn(`${damage.message}: it is passed over`);
   }
-  const { canLack, chains, ...chosen } = chooseMoment(moments, atMs, backup);
+  const { canLack, chains, ...chosen } = chooseMoment(moments, atMs, backup, options);
   const lost = new Set<string>();
   const leaveOut = (chain: Pick<ArchivedChain, 'folder'>, damage: Error): void => {
     const folder = path.basename(chain.folder);
@@ -59,11 +74,12 @@ export async function openBackup(backup: string, atMs: number | null, keyFile: s
     warn(`${folder} is left out, since the other nodes have the same lists: ${damage.message}`);
   };
   await checkFiles(files, chains, { moments, cipher, leaveOut });
-  const chainsIn = (scratch: string): ArchivedChain[] => chains.filter(({ folder }) => !lost.has(folder)).map((chain) => ({ ...placed(files, chain, scratch), cipher }));
-  return { ...chosen, chainsIn, leaveOut, files, cipher, lastMs };
+  const place: OpenedBackup['place'] = (chain, scratch) => ({ ...placed(files, chain, scratch), cipher });
+  const chainsIn = (scratch: string): ArchivedChain[] => chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
+  return { ...chosen, chainsIn, place, leaveOut, files, cipher, moments };
 }
 
-function placed(files: BackupReader, chain: ArchivedChain, scratch: string): ArchivedChain {
+function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scratch: string): Chain {
   if (files.fetch === undefined) return { ...chain, folder: path.join(files.location, chain.folder) };
   const folder = path.join(scratch, chain.folder);
   const fetch = async (): Promise<() => void> => {
@@ -77,32 +93,47 @@ function placed(files: BackupReader, chain: ArchivedChain, scratch: string): Arc
 const SAME_MS = 1_000;
 
 /** @param atMs null for the last moment   @throws ClusterRefused, naming the moments that can be restored, if that time cannot */
-export function chooseMoment(moments: readonly Moment[], atMs: number | null, backup: string): Choice {
-  const [first] = moments;
-  if (first === undefined) throw new ClusterRefused(`${backup} is not a backup, or has no complete one`);
-  const whole = (moment: Moment): Choice => {
-    const complete = moment.nodes.filter(({ isComplete }) => isComplete);
-    return { moment, atMs: moment.mark.sentAtMs, chains: chainsAt(moments, moment), canLack: withoutFolders(moment, complete) };
-  };
-  if (atMs === null) return whole(moments.at(-1)!);
+export function chooseMoment(moments: readonly Moment[], atMs: number | null, backup: string, { isExact = false }: ChoiceOptions = {}): Choice {
+  if (moments.length === 0) throw new ClusterRefused(`${backup} is not a backup, or has no complete one`);
+  if (atMs === null) return whole(moments, moments.at(-1)!);
   const same = momentAt(moments, atMs);
-  if (same !== undefined) return whole(same);
+  if (same?.mark.sentAtMs === atMs) return whole(moments, same);
+  // What was written after the last restore point is unknown, however soon after it.
+  if (same === undefined || same === moments.at(-1)) return cutAt(moments, atMs, backup);
+  try {
+    if (isExact) return cutAt(moments, atMs, backup);
+  } catch (error) {
+    if (!(error instanceof ClusterRefused)) throw error;
+  }
+  return whole(moments, same);
+}
+
+function whole(moments: readonly Moment[], moment: Moment): Choice {
+  const complete = moment.nodes.filter(({ isComplete }) => isComplete);
+  return { moment, atMs: moment.mark.sentAtMs, chains: chainsAt(moments, moment), canLack: withoutFolders(moment, complete) };
+}
+
+/** A time between two restore points. @throws as chooseMoment */
+function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice {
   const [pair, ...morePairs] = pairsAround(moments, atMs);
-  if (pair === undefined) throw new ClusterRefused(`the first moment in ${backup} is ${timeOf(first.mark.sentAtMs)}: choose that or a later time with --at`);
+  if (pair === undefined) throw new ClusterRefused(`the first moment in ${backup} is ${timeOf(moments[0]!.mark.sentAtMs)}: choose that or a later time with --at`);
   if (morePairs.length > 0) {
     const names = [pair, ...morePairs].map(([from, to]) => (to === undefined ? `after ${timeOf(from.mark.sentAtMs)}` : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`));
     throw new ClusterRefused(`the clock of the machine that ran backup was wrong, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these moments with --at`);
   }
   const [moment, next] = pair;
-  if (next === undefined) return whole(moment);
+  if (next === undefined) throw afterLast(backup, moment.mark.sentAtMs, atMs);
 
   const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(moment, part.node)));
   const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(moment, node)?.isComplete === true;
   const complete = cuttable.filter(wasComplete);
-  const canLack = withoutFolders(next, complete);
-  // A change of the members takes two epochs.
-  const hasSameMembers = next.epoch - moment.epoch < 2;
-  if (!hasSameMembers || !canLack(new Set())) {
+  // If a membership change ended in between, writes before its end are on the old replicas, and later ones on the new.
+  const coverages = [withoutFolders(moment, complete), withoutFolders(next, complete)];
+  const canLack: Choice['canLack'] = (folders) => coverages.every((covers) => covers(folders));
+  // Two epochs may hold a whole change, of which neither restore point knows.
+  const isSameChange = next.epoch - moment.epoch < 2;
+  const hasSameMembers = isSameChange && JSON.stringify(next.members) === JSON.stringify(moment.members);
+  if (!isSameChange || !canLack(new Set())) {
     const wereUp = next.nodes.filter((part) => wasComplete(part) && part.directory === partOf(moment, part.node)?.directory);
     const why = !hasSameMembers
       ? 'the members of the cluster changed'
@@ -117,6 +148,9 @@ export function chooseMoment(moments: readonly Moment[], atMs: number | null, ba
   return { moment, atMs, chains: [...cutChains, ...others], canLack };
 }
 
+const afterLast = (backup: string, lastMs: number, atMs: number): ClusterRefused =>
+  new ClusterRefused(`${backup} can be restored up to ${timeOf(lastMs)}, and ${timeOf(atMs)} is later: choose that or an earlier time, or run backup first`);
+
 /** @param complete the nodes that had everything at that time */
 function withoutFolders({ members, replicationFactor }: Moment, complete: readonly ChainPart[]): Choice['canLack'] {
   const { sets } = replicaSets(ringOf(members, replicationFactor));
@@ -126,7 +160,7 @@ function withoutFolders({ members, replicationFactor }: Moment, complete: readon
 /** The moment that a time means, if any. */
 function momentAt(moments: readonly Moment[], atMs: number): Moment | undefined {
   const close = moments.filter(({ mark }) => mark.sentAtMs <= atMs && atMs - mark.sentAtMs < SAME_MS);
-  const sentAtMs = Math.max(...close.map(({ mark }) => mark.sentAtMs));
+  const sentAtMs = close.reduce((latest, { mark }) => Math.max(latest, mark.sentAtMs), -Infinity);
   return close.findLast(({ mark }) => mark.sentAtMs === sentAtMs);
 }
 

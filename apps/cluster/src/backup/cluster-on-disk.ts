@@ -1,10 +1,11 @@
 /** A cluster of `npm start`: its store nodes are processes of this machine, and their files are read from its disk. */
 import { existsSync, readFileSync } from 'node:fs';
 import { TriptychError } from '@app/contracts';
-import type { Mark, MarkAnswer } from '@app/store';
+import type { BackupStanding, Mark, MarkAnswer } from '@app/store';
 import { NodeCopier, type ArchiveCipher } from '@app/store/adapters';
-import { adminCall } from '../admin-call.js';
+import { adminCall, type AdminCall } from '../admin-call.js';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
+import { ClusterRefused } from '../cluster-refused.js';
 import { absentStore, type BackedUpCluster, type BackedUpStore } from './backed-up-cluster.js';
 import { orRefuse } from './backup-storage.js';
 
@@ -15,7 +16,7 @@ export interface ClusterFiles {
   readonly authKeyFile: string;
 }
 
-const MARK_TIMEOUT_MS = 10_000;
+const CALL_TIMEOUT_MS = 10_000;
 
 /** @throws ClusterRefused if the keys cannot be read */
 export async function clusterOnDisk(cluster: ClusterRecord, { secretFile, adminTokenFile, authKeyFile }: ClusterFiles): Promise<BackedUpCluster> {
@@ -38,14 +39,22 @@ function storeOnDisk(process: ProcessRecord, directory: string, adminTokenFile: 
     // Its disk may be lost, or it may just be joining.
     return absentStore(name, (error as Error).message);
   }
-  const mark = async (sent: Mark): Promise<MarkAnswer | string> => {
-    if (process.state !== 'running') return `${name} is not running`;
-    try {
-      return await adminCall<MarkAnswer>(adminTokenFile, process, { method: 'POST', path: 'marks', body: sent, timeoutMs: MARK_TIMEOUT_MS });
-    } catch (error) {
-      return `${name} has not written the mark (${(error as Error).message})`;
-    }
-  };
+  if (process.state !== 'running') return { ...absentStore(name, 'it is not running'), close: () => copier.close() };
+  const call = <T>(request: Omit<AdminCall, 'timeoutMs'>): Promise<T> => adminCall<T>(adminTokenFile, process, { ...request, timeoutMs: CALL_TIMEOUT_MS });
+  const standing = (): Promise<BackupStanding | string | null> =>
+    call<BackupStanding>({ method: 'GET', path: 'backup-standing' })
+      .catch(nullIfRejected)
+      .catch((error: unknown) => `${name} does not respond (${(error as Error).message})`);
+  const mark = (body: Mark): Promise<MarkAnswer | string> =>
+    call<MarkAnswer>({ method: 'POST', path: 'marks', body })
+      .catch((error: unknown) => `${name} has not written the mark (${(error as Error).message})`);
+  const completed = async (body: Mark): Promise<void> => void (await call({ method: 'POST', path: 'completed-marks', body }).catch(nullIfRejected));
   const isLost = (error: unknown): boolean => error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT';
-  return { name, mark, copy: (...words) => copier.copy(...words), isLost, close: () => copier.close() };
+  return { name, standing, mark, completed, copy: (...words) => copier.copy(...words), isLost, close: () => copier.close() };
+}
+
+/** A node of an earlier release does not have the route. */
+function nullIfRejected(error: unknown): null {
+  if (error instanceof ClusterRefused) return null;
+  throw error;
 }

@@ -4,12 +4,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { PATTERNS } from '@app/contracts';
-import { processIdentity } from '@app/store';
+import { lastBackupMs, processIdentity } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, tlsNetwork, WireClient, WireServer } from '@app/wire';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile } from '../cluster-file.js';
+import { DirectoryStorage } from './directory-storage.js';
 import { restoreCluster } from './restore.js';
 import { CLUSTER_ID, WireCluster } from './testing/wire-cluster.js';
 
@@ -34,6 +35,17 @@ describe('a backup over the network', () => {
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
     expect(cluster.said).toEqual(expect.arrayContaining(['a1', 'b1', 'c1'].map((node) => expect.stringMatching(`^${node}: 1 new file, `) as unknown)));
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('a1'))).toEqual(['a1-000001']);
+  });
+
+  it('is remembered by the nodes, also after a restart, but only if it was complete', async () => {
+    const remembered = (): (number | null)[] => [...cluster.nodes.values()].map(({ engine }) => lastBackupMs(engine));
+    expect(remembered()).toEqual([null, null, null]);
+    const atMs = await cluster.backUp();
+    const write = vi.spyOn(DirectoryStorage.prototype, 'write').mockRejectedValue(new Error('the disk is gone'));
+    await expect(cluster.backUp().finally(() => write.mockRestore())).rejects.toThrow('the disk is gone');
+    await cluster.stopNode('a1');
+    await cluster.startNode('a1');
+    expect(remembered()).toEqual([atMs, atMs, atMs]);
   });
 
   it('can do without one zone, which may go while it is copied, but not without two', async () => {

@@ -81,7 +81,8 @@ async function storeOverWire(member: RingMember, run: string, cipher: ArchiveCip
       return `${name} has not written the mark (${reasonOf(error, ports)})`;
     }
   };
-  return { name, mark, copy: (...words) => node.copy(...words), isLost, close: () => node.close() };
+  const standing = () => node.standing().catch((error: unknown) => `${name} does not respond (${reasonOf(error, ports)})`);
+  return { name, standing, mark, completed: (sent) => node.completed(sent), copy: (...words) => node.copy(...words), isLost, close: () => node.close() };
 }
 
 function reasonOf(error: unknown, { identity }: WirePorts): string {

@@ -3,11 +3,12 @@ import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
 import type { Mark } from '@app/store';
-import type { CopiedFiles } from '@app/store/adapters';
+import { removeUnfinishedFiles, type CopiedFiles } from '@app/store/adapters';
 import { ClusterRefused } from '../cluster-refused.js';
-import type { Backup } from './backup.js';
+import type { Backup, LastPart } from './backup.js';
 import type { MarkedStore } from './mark-nodes.js';
 import type { ChainPart } from './moment.js';
+import { withCleanUp } from './stopping.js';
 
 /** Of more files, a restore would have to open too many. */
 const FILES_MAX = 2_000;
@@ -16,9 +17,11 @@ const PROGRESS_MS = 5_000;
 export interface NodeToCopy {
   readonly marked: MarkedStore;
   readonly mark: Mark;
+  /** Null if the backup has no chain of this node to continue. */
+  readonly previous: LastPart | null;
   /** A chain that began before is replaced by a new one when possible; null for no limit. ms since 1970. */
   readonly sinceMs: number | null;
-  /** Ends it after the file in progress. */
+  /** Ends it. */
   readonly ending?: AbortSignal | undefined;
 }
 
@@ -26,43 +29,50 @@ export interface NodeToCopy {
 export class NodeLost extends ClusterRefused {}
 
 /** @throws NodeLost, also if one of its files is damaged; ClusterRefused if the backup cannot be written */
-export async function copyNode(backup: Backup, { marked, mark, sinceMs, ending }: NodeToCopy, print: (line: string) => void): Promise<ChainPart> {
+export async function copyNode(backup: Backup, { marked, mark, previous, sinceMs, ending }: NodeToCopy, print: (line: string) => void): Promise<ChainPart> {
   const { store, segment, directory, isComplete } = marked;
   const { name } = store;
-  const last = backup.moments.flatMap(({ nodes }) => nodes).findLast(({ node }) => node === name);
-  const isContinued = last?.directory === directory;
-  const beganAtMs = last === undefined ? mark.sentAtMs : (last.beganAtMs ?? beginningOf(backup, last));
-  const files = isContinued ? filesIn(backup, last) : [];
-  const isOld = files.length > FILES_MAX || (sinceMs !== null && beganAtMs < sinceMs);
-  const chain = isContinued ? { ...last, sizeBytes: files.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0), isOld } : null;
+  const last = previous?.part;
+  const continued = last?.directory === directory ? { ...last, ...(await backup.chainOf(last)) } : null;
+  const isOld = continued !== null && (continued.chainSize.fileCount > FILES_MAX || (sinceMs !== null && continued.beganAtMs < sinceMs));
+  const chain = continued && { ...continued, sizeBytes: continued.chainSize.sizeBytes, isOld };
   try {
     const folders = { old: last?.folder ?? backup.newFolder(name), new: backup.newFolder(name) };
-    const copying = store.copy(chain, { id: mark.id, segment }, { old: backup.directoryOf(folders.old), new: backup.directoryOf(folders.new) });
+    const directories = { old: backup.directoryOf(folders.old), new: backup.directoryOf(folders.new) };
+    const copying = store.copy(chain, { id: mark.id, segment }, directories);
+    const removeUnfinished = (): void => {
+      if (ending?.aborted === true) Object.values(directories).forEach(removeUnfinishedFiles);
+    };
     let copiedBytes = 0;
     let printedMs = performance.now();
-    let step = await copying.next();
-    for (; step.done !== true; step = await copying.next()) {
-      copiedBytes += step.value;
-      for (const folder of new Set(Object.values(folders))) await backup.publish(folder, directory);
-      await nextTurn(); // for signals and timers
-      ending?.throwIfAborted();
-      if (performance.now() - printedMs < PROGRESS_MS) continue;
-      print(`${name}: ${sizeText(copiedBytes)} so far`);
-      printedMs = performance.now();
-    }
-    const { files: added, throughLsn, markLsn, checkpointLsn, ...copied }: CopiedFiles = step.value;
+    const { files: added, throughLsn, markLsn, checkpointLsn, ...copied } = await withCleanUp(removeUnfinished, async (): Promise<CopiedFiles> => {
+      for (;;) {
+        const step = await copying.next();
+        if (step.done === true) return step.value;
+        copiedBytes += step.value;
+        if (step.value > 0) for (const folder of new Set(Object.values(folders))) await backup.publish(folder, directory);
+        await nextTurn(); // for signals and timers
+        // This closes the file in progress.
+        if (ending?.aborted === true) await copying.throw(ending.reason);
+        if (performance.now() - printedMs < PROGRESS_MS) continue;
+        print(`${name}: ${sizeText(copiedBytes)} so far`);
+        printedMs = performance.now();
+      }
+    });
     const folder = path.basename(copied.folder);
-    const isSameChain = folder === last?.folder;
+    const before = folder === continued?.folder ? continued : null;
+    const { fileCount, sizeBytes } = before?.chainSize ?? { fileCount: 0, sizeBytes: 0 };
     print(`${name}: ${added.length} new ${added.length === 1 ? 'file' : 'files'}, ${sizeText(copiedBytes)}`);
     return {
       node: name,
       directory,
       folder,
-      beganAtMs: isSameChain ? beganAtMs : mark.sentAtMs,
+      beganAtMs: before?.beganAtMs ?? mark.sentAtMs,
       files: [...added],
+      chainSize: { fileCount: fileCount + added.length, sizeBytes: sizeBytes + copiedBytes },
       throughLsn,
       markLsn,
-      sinceLsn: checkpointLsn ?? (isSameChain ? last.sinceLsn : 0),
+      sinceLsn: checkpointLsn ?? before?.sinceLsn ?? 0,
       isComplete,
     };
   } catch (error) {
@@ -73,10 +83,3 @@ export async function copyNode(backup: Backup, { marked, mark, sinceMs, ending }
 }
 
 const sizeText = (bytes: number): string => (bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`);
-
-const filesIn = ({ moments }: Backup, { folder }: ChainPart): ChainPart['files'] =>
-  moments.flatMap(({ nodes }) => nodes.filter((part) => part.folder === folder).flatMap(({ files }) => files));
-
-/** For chains that older releases began. */
-const beginningOf = ({ moments }: Backup, { folder }: ChainPart): number =>
-  moments.find(({ nodes }) => nodes.some((part) => part.folder === folder))!.mark.sentAtMs;

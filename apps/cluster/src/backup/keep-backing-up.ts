@@ -1,19 +1,20 @@
 /**
  * `backup --to DIR --every 60s`: adds one moment after another, so that what was acknowledged is in the backup within that time. A run begins
- * early enough to be done by then. Failed runs are repeated until they succeed.
+ * early enough to be done by then. Failed runs are repeated until they succeed. The backup is open only during a run, so
+ * a single `backup` can add a restore point in between.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { backoffMs, systemRandom } from '@app/time';
-import { addMoment, openToWrite, type BackupRequest } from './back-up.js';
+import type { BackupRequest } from './back-up.js';
 import type { BackedUpCluster } from './backed-up-cluster.js';
-import type { Backup } from './backup.js';
 import { isBehind, type BackupState } from './backup-report.js';
+import { backUpInTurn } from './back-up-in-turn.js';
 
 export interface ContinuousRequest extends Omit<BackupRequest, 'cluster' | 'ending'> {
   /** Asked before each run, since processes come and go. */
   readonly readCluster: () => Promise<BackedUpCluster>;
   readonly everyMs: number;
-  /** Ends it, at the latest after the file in progress. */
+  /** Ends it. A run in progress adds nothing. */
   readonly ending: AbortSignal;
   readonly report: (state: Partial<BackupState>) => void;
 }
@@ -31,43 +32,32 @@ export const nextStartMs = (startedMs: number, endedMs: number, everyMs: number)
 /** @returns whether the backup was up to date at the end   @throws ClusterRefused if the first run fails: then something has to be changed */
 export async function keepBackingUp(request: ContinuousRequest): Promise<boolean> {
   const { everyMs, ending, print } = request;
-  let backup: Backup | null = null;
   let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
   let failures = 0;
   const report = (change: Partial<BackupState>): void => {
     state = { ...state, ...change };
     request.report({ withinMs: everyMs, ...change });
   };
-  try {
-    while (!ending.aborted) {
-      const startedMs = performance.now();
-      let waitMs: number;
-      try {
-        const cluster = await request.readCluster();
-        backup ??= await openToWrite({ ...request, cluster });
-        // The first run can take long. Later ones are alike.
-        const details = state.coveredMs === null ? print : () => {};
-        const coveredMs = await addMoment(backup, { ...request, cluster, print: details, warn: print });
-        print(`the cluster can be restored to ${new Date(coveredMs).toISOString()}`);
-        if (state.failure !== null) print('the backup is up to date again');
-        report({ coveredMs, failure: null });
-        waitMs = nextStartMs(startedMs, performance.now(), everyMs) - performance.now();
-        failures = 0;
-      } catch (error) {
-        if (ending.aborted) break;
-        report({ failure: (error as Error).message });
-        if (state.coveredMs === null) throw error;
-        // What another run has added is read again.
-        backup?.close();
-        backup = null;
-        waitMs = backoffMs(++failures, FIRST_RETRY_MS, LONGEST_RETRY_MS, systemRandom.fraction());
-        const behind = isBehind(state, Date.now()) ? `THE BACKUP IS BEHIND, it has everything until ${new Date(state.coveredMs).toISOString()}` : 'this backup failed';
-        print(`${behind}: ${(error as Error).message}; trying again in ${Math.ceil(waitMs / 1_000)} s`);
-      }
-      await delay(Math.max(0, waitMs), null, { signal: ending }).catch(() => {});
+  while (!ending.aborted) {
+    const startedMs = performance.now();
+    let waitMs: number;
+    try {
+      // The first run can take long. Later ones are alike.
+      const details = state.coveredMs === null ? print : () => {};
+      const coveredMs = await backUpInTurn({ ...request, cluster: await request.readCluster(), print: details, warn: print });
+      if (state.failure !== null) print('the backup is up to date again');
+      report({ coveredMs, failure: null });
+      waitMs = nextStartMs(startedMs, performance.now(), everyMs) - performance.now();
+      failures = 0;
+    } catch (error) {
+      if (ending.aborted) break;
+      report({ failure: (error as Error).message });
+      if (state.coveredMs === null) throw error;
+      waitMs = backoffMs(++failures, FIRST_RETRY_MS, LONGEST_RETRY_MS, systemRandom.fraction());
+      const behind = isBehind(state, Date.now()) ? `THE BACKUP IS BEHIND, it has everything until ${new Date(state.coveredMs).toISOString()}` : 'this backup failed';
+      print(`${behind}: ${(error as Error).message}; trying again in ${Math.ceil(waitMs / 1_000)} s`);
     }
-  } finally {
-    backup?.close();
+    await delay(Math.max(0, waitMs), null, { signal: ending }).catch(() => {});
   }
   const isUpToDate = !isBehind(state, Date.now()) && state.failure === null;
   // Nobody promises anything from here on.

@@ -20,6 +20,8 @@ const chainPart = z.object({
   beganAtMs: z.int().optional(),
   /** What this run added to the folder, in the order of a replay. In the oldest moment: all that it has. */
   files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
+  /** Of all files of the chain so far, so that the next run need not add them up. Absent from earlier releases. */
+  chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
   /** The chain shows the node as it was at any time after this batch. */
@@ -52,9 +54,11 @@ const momentSchema = z.object({
   authKey: z.string().optional(),
   /** The backup did not get the keys that sign the tokens of devices. An earlier run may have left some. */
   withoutKeys: z.boolean().optional(),
+  /** The `--every` of the continuous backup that added it, ms. */
+  everyMs: z.int().optional(),
   /** Earlier moments were pruned. If they are still there, they do not count. */
   isOldest: z.boolean().optional(),
-  /** All store nodes. Those that missed the mark are not in `nodes`. */
+  /** All store nodes; during a membership change, the old ones. Those that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),
 });

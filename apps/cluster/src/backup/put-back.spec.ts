@@ -3,7 +3,8 @@ import { MemoryListStore } from '@app/list-store/testing';
 import { SimClock } from '@app/time';
 import { concatMap, firstValueFrom, from, map } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
-import { fillLists, putBack, type RowToFill } from './put-back.js';
+import { ListChanges } from './list-changes.js';
+import { putBack, type RowToFill } from './put-back.js';
 
 const key = { table: 'favorites', row: 'ann' };
 const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'service', name: 'test' } };
@@ -18,17 +19,24 @@ const write = (item: string, operation: Operation) => firstValueFrom(store.write
 const add = (item: string) => write(item, { kind: 'add', value: Buffer.from('now') });
 const list = async () => (await firstValueFrom(store.list({ ...key, limit: 100 }, context))).items.map(({ item, value }) => `${item}=${Buffer.from(value).toString()}`);
 
+/** Returns how many items it added. */
+async function added(to: Parameters<typeof putBack>[0], row: RowToFill): Promise<number> {
+  let count = 0;
+  await putBack(to, row, { isDryRun: false, onChange: () => count++ });
+  return count;
+}
+
 it('adds what is missing at its former place, with its value and date, and leaves everything else as it is', async () => {
   for (const item of ['brazil', 'new', 'dune']) await add(item);
   const row = { key, items: itemsOf('alien', 'brazil', 'contact', 'dune', 'fargo'), wanted: new Set(['alien', 'brazil', 'contact', 'fargo']) };
-  expect(await putBack(store, row)).toBe(3);
+  expect(await added(store, row)).toBe(3);
   expect(await list()).toEqual(['alien=alien', 'brazil=now', 'contact=contact', 'new=now', 'dune=now', 'fargo=fargo']);
   expect((await firstValueFrom(store.get({ ...key, items: ['alien'] }, context))).items[0]!.writtenAtMs).toBe(1);
-  expect(await putBack(store, row)).toBe(0);
+  expect(await added(store, row)).toBe(0);
 });
 
 it('leaves out what is not wanted, and fills an empty list', async () => {
-  expect(await putBack(store, { key, items: itemsOf('alien', 'brazil', 'contact'), wanted: new Set(['alien', 'contact']) })).toBe(2);
+  expect(await added(store, { key, items: itemsOf('alien', 'brazil', 'contact'), wanted: new Set(['alien', 'contact']) })).toBe(2);
   expect(await list()).toEqual(['alien=alien', 'contact=contact']);
 });
 
@@ -39,7 +47,7 @@ it('adds an item last if its neighbour is removed in the meantime', async () => 
     list: (request, call) => store.list(request, call).pipe(concatMap((reply) => from(write('alien', { kind: 'remove' })).pipe(map(() => reply)))),
     write: (request, call) => store.write(request, call),
   };
-  expect(await putBack(removedAfterwards, { key, items: itemsOf('alien', 'brazil'), wanted: new Set(['alien', 'brazil']) })).toBe(1);
+  expect(await added(removedAfterwards, { key, items: itemsOf('alien', 'brazil'), wanted: new Set(['alien', 'brazil']) })).toBe(1);
   expect(await list()).toEqual(['dune=now', 'brazil=brazil']);
 });
 
@@ -51,15 +59,15 @@ it('goes on with all other lists if some have no room, and names those', async (
   };
   const said: string[] = [];
   const fill = async () => {
-    const filled = { items: 0, lists: 0, fullLists: 0 };
-    await fillLists(rows(), async ({ key: { row } }) => {
-      const code = codes.get(row);
+    const changes = new ListChanges(false, (line) => said.push(line));
+    await changes.apply(rows(), async (row, { onChange }) => {
+      const code = codes.get(row.key.row);
       if (code !== undefined) throw new TriptychError(code, 'no room');
-      return 2;
-    }, filled, (line) => said.push(line));
-    return filled;
+      for (const item of ['alien', 'brazil']) onChange({ key: row.key, item, kind: 'put back' });
+    });
+    return changes;
   };
-  expect(await fill()).toEqual({ items: 116, lists: 58, fullLists: 2 });
+  expect(await fill()).toMatchObject({ summary: '116 items put back, in 58 lists', fullLists: 2 });
   expect(said).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: not everything could be put back: no room`));
   codes.set('user-2', 'STORE_FAILED');
   await expect(fill()).rejects.toThrow('no room');

@@ -3,13 +3,14 @@
  * The files are still in their folders, so the next moment takes them over.
  */
 import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { orRefuse, type BackupReader } from './backup-storage.js';
 import { decodeMoment, MomentDamaged, type ChainPart, type Moment } from './moment.js';
 
 const MOMENT_FILE = /^moment-(\d{6,})\.json$/;
 /** Files of moments that are read at the same time. */
-const READS_AT_ONCE = 16;
+export const READS_AT_ONCE = 16;
 
 /** With the number in its file name. */
 export interface NumberedMoment {
@@ -28,27 +29,47 @@ export interface FoundMoments {
   readonly damaged: readonly DamagedMoment[];
 }
 
-export async function momentFiles(backup: BackupReader): Promise<{ name: string; number: number }[]> {
+export const digitsOf = (number: number): string => String(number).padStart(6, '0');
+export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
+
+/** The index of the oldest one that counts. Those before it are what an interrupted pruning has left. */
+export const oldestIn = (all: readonly NumberedMoment[]): number => Math.max(0, all.findLastIndex(({ moment }) => moment.isOldest));
+
+/** The numbers of all restore points, ascending. @throws ClusterRefused if the backup cannot be listed */
+export async function momentNumbers(backup: BackupReader): Promise<number[]> {
   const files = await orRefuse(backup.location, () => backup.list('moment-'));
-  const numbered = [...files.keys()].flatMap((name) => {
-    const digits = MOMENT_FILE.exec(name)?.[1];
-    return digits === undefined ? [] : [{ name, number: Number(digits) }];
-  });
-  return numbered.sort((a, b) => a.number - b.number);
+  return [...files.keys()].flatMap((name) => MOMENT_FILE.exec(name)?.[1] ?? []).map(Number).sort((a, b) => a - b);
 }
 
 /**
+ * All restore points that count, oldest first.
  * @param cipher null for a backup that is not encrypted
- * @throws ClusterRefused if the backup cannot be read, needs another key or none, has moments of a newer format, or only damaged ones
+ * @param onDamaged called for each that cannot be read; `isLast` if none after it can
+ * @throws as readNumbered; ClusterRefused if all are damaged
  */
-export async function findMoments(backup: BackupReader, cipher: ArchiveCipher | null): Promise<FoundMoments> {
-  const files = await momentFiles(backup);
+export async function readMoments(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  onDamaged: (one: DamagedMoment, isLast: boolean) => void = () => {},
+): Promise<Moment[]> {
+  const { all, damaged } = await readNumbered(backup, cipher, await momentNumbers(backup));
+  if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
+  for (const one of damaged) onDamaged(one, one.number > all.at(-1)!.number);
+  return (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).map(({ moment }) => moment);
+}
+
+/**
+ * Reads some restore points as they were written.
+ * @throws ClusterRefused if the backup cannot be read, needs another key or none, or has restore points of a newer format
+ */
+export async function readNumbered(backup: BackupReader, cipher: ArchiveCipher | null, numbers: readonly number[]): Promise<FoundMoments> {
   const all: NumberedMoment[] = [];
   const damaged: DamagedMoment[] = [];
-  for (let i = 0; i < files.length; i += READS_AT_ONCE) {
-    const some = files.slice(i, i + READS_AT_ONCE).map(async ({ name, number }) => {
-      const file = `${backup.location}/${name}`;
-      const bytes = await orRefuse(file, () => backup.read(name));
+  for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
+    await nextTurn(); // for signals
+    const some = numbers.slice(i, i + READS_AT_ONCE).map(async (number) => {
+      const file = `${backup.location}/${fileOf(number)}`;
+      const bytes = await orRefuse(file, () => backup.read(fileOf(number)));
       // A pruning that runs at the same time may have removed it.
       return bytes === null ? null : { number, found: decodedOrDamage(file, Buffer.from(bytes).toString(), cipher) };
     });
@@ -59,8 +80,7 @@ export async function findMoments(backup: BackupReader, cipher: ArchiveCipher | 
       else all.push({ number, moment: found });
     }
   }
-  if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-  return { all: damaged.length === 0 ? all : await withLostFiles(backup, cipher, all, damaged), damaged };
+  return { all, damaged };
 }
 
 function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | null): Moment | MomentDamaged {
@@ -73,7 +93,8 @@ function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | nul
 }
 
 /** Gives each chain the files that damaged moments had added to it. */
-async function withLostFiles(backup: BackupReader, cipher: ArchiveCipher | null, all: readonly NumberedMoment[], damaged: readonly DamagedMoment[]): Promise<NumberedMoment[]> {
+export async function withLostFiles(backup: BackupReader, cipher: ArchiveCipher | null, all: readonly NumberedMoment[], damaged: readonly DamagedMoment[]): Promise<readonly NumberedMoment[]> {
+  if (damaged.length === 0) return all;
   /** By folder: the last moment with a part of it, and the last file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
   const mended: NumberedMoment[] = [];

@@ -2,20 +2,18 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { FILM_TABLES, zoneId, type Operation } from '@app/contracts';
+import { FILM_TABLES, type Operation } from '@app/contracts';
 import { placeMark } from '@app/store';
-import { NodeCopier, type RestoredRows } from '@app/store/adapters';
+import { NodeCopier } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/nest';
-import { connectListStore, whenReady } from '@app/store-client';
 import { SkewedClock, systemClock } from '@app/time';
-import { firstValueFrom, from, lastValueFrom, toArray } from 'rxjs';
+import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile } from '../cluster-file.js';
 import { openDataDirectory } from '../data-directory.js';
 import { eventually } from '../testing/condition.js';
 import { Backup } from './backup.js';
 import { exportTable } from './export.js';
-import { putBack, removedBetween, rowsOfTable, rowsOfUser, sendAgain } from './put-back.js';
 import { withBackup } from './read-backup.js';
 import { restoreCluster } from './restore.js';
 import { memberOf } from './testing/members.js';
@@ -115,7 +113,7 @@ describe('a restore', () => {
     }
   });
 
-  it('can be read without a cluster: as JSON lines, and for what was removed between two times', async () => {
+  it('can be read without a cluster: as JSON lines', async () => {
     const lines: string[] = [];
     await exportTable('favorites', { backup: inScratch('backup'), atMs: null }, (line) => lines.push(line));
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
@@ -124,16 +122,6 @@ describe('a restore', () => {
       { row: 'ann', item: 'dune', writtenAt: expect.any(String), value: null },
     ]);
     await expect(exportTable('films', { backup: inScratch('backup'), atMs: null }, () => {})).rejects.toThrow('there is no table "films": choose one of favorites, catalog');
-
-    const at = (atMs: number, use: (rows: RestoredRows) => Promise<void> | void) => withBackup({ backup: inScratch('backup'), atMs, isExact: true }, use);
-    await at(1.5 * HOUR_MS, (before) => at(2 * HOUR_MS, async (after) => {
-      // Nothing was removed, but seen backwards one film was.
-      expect(await lastValueFrom(from(removedBetween(before, after)).pipe(toArray()))).toEqual([]);
-      expect(await lastValueFrom(from(removedBetween(after, before)).pipe(toArray()))).toMatchObject([{ key: { row: 'ann' }, wanted: new Set(['dune']) }]);
-      expect([...rowsOfUser(after, 'ann')]).toMatchObject([{ wanted: new Set(['alien', 'brazil', 'dune']) }]);
-      expect([...rowsOfUser(after, 'bob')]).toEqual([]);
-    }));
-    await expect(at(2 * HOUR_MS + 1, () => {})).rejects.toThrow('is of 1970-01-01T02:00:00.000Z: run backup first');
   });
 
   it('leaves nothing in the temporary directory if it is interrupted while it is read', async () => {
@@ -158,30 +146,20 @@ describe('a restore', () => {
     }
   });
 
-  it('gives a running cluster back what its table has lost, but nothing that was removed since, unless asked', async () => {
-    // This cluster is restored to the first moment, so it has lost what was added later.
-    await restore(HOUR_MS);
-    const { clusterId } = readClusterFile(inScratch('new'))!;
-    await start(clusterId, inScratch('new', 'a1', 'data'));
-    await add('new');
-    await remove('alien');
-    const connection = connectListStore({ seeds: [running!.address], clusterId, nodeName: 'test', zone: zoneId('zone-a') });
-    try {
-      await whenReady(connection);
-      await withBackup({ backup: inScratch('backup'), atMs: null }, async (rows) => {
-        const [row, ...others] = rowsOfTable(rows, 'favorites');
-        expect(others).toEqual([]);
-        expect(await sendAgain(connection.store, rows, row!)).toBe(2);
-        expect(await films()).toEqual(['brazil', 'dune', 'new']);
-        await remove('dune');
-        expect(await sendAgain(connection.store, rows, row!)).toBe(0);
-        expect(await films()).toEqual(['brazil', 'new']);
-        expect(await putBack(connection.store, row!)).toBe(2);
-        expect(await films()).toEqual(['alien', 'brazil', 'dune', 'new']);
-      });
-    } finally {
-      connection.close();
-    }
+  it('that a signal ends removes its scratch files, and leaves a directory that no cluster starts in', async () => {
+    const other = vi.fn<() => void>();
+    process.on('SIGTERM', other); // else this process would end
+    const left: string[][] = [];
+    const stopAfterMerge = (line: string): void => {
+      if (!line.includes(' rows')) return;
+      left.push(fs.readdirSync(inScratch('new', 'restoring')));
+      process.emit('SIGTERM', 'SIGTERM');
+      left.push(fs.readdirSync(inScratch('new', 'restoring')));
+      throw new Error('ended');
+    };
+    await expect(restore(null, inScratch('new'), stopAfterMerge).finally(() => process.off('SIGTERM', other))).rejects.toThrow('ended');
+    expect(left).toEqual([['scratch'], []]);
+    await expect(openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false })).rejects.toThrow('was interrupted');
   });
 
   it('is refused before the first moment, into a directory that is not empty, and from one that is no backup', async () => {

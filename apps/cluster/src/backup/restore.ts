@@ -19,6 +19,7 @@ import { PRIVATE_KEY_FILE } from '../local-issuer.js';
 import { readSecret } from './backup.js';
 import { orRefuse } from './backup-storage.js';
 import { openBackup, timeOf } from './choose-moment.js';
+import { withRestoreScratch } from './restore-scratch.js';
 
 export interface RestoreRequest {
   readonly backup: string;
@@ -42,7 +43,7 @@ export async function restoreCluster({ backup, atMs, keyFile, dataDirectory, lay
     const plan = planCluster({ zones, nodesPerZone }, ANY_PORT, dataDirectory);
     const stores = plan.processes.filter(({ role }) => role === 'store');
     const clusterId = randomUUID();
-    await restoreNodes({
+    await withRestoreScratch(dataDirectory, () => restoreNodes({
       chains: chainsIn(path.join(dataDirectory, RESTORING, 'fetched')),
       clusterId,
       replicationFactor: plan.replicationFactor,
@@ -54,7 +55,7 @@ export async function restoreCluster({ backup, atMs, keyFile, dataDirectory, lay
         const damage = damagedRows === 0 ? '' : `, of which ${damagedRows} were damaged and are completed from other nodes`;
         say(`${path.basename(folder)}: ${rows} rows${damage}`);
       },
-    });
+    }));
     const secret = await readSecret(files, cipher, moment);
     if (secret === null) say('This backup has no keys, so the cluster gets new ones, and devices need new session tokens.');
     else writeFileSync(path.join(dataDirectory, SECRET_FILE), secret, { mode: 0o600, flush: true });

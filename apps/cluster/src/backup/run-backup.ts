@@ -1,14 +1,15 @@
 /** The command `backup`: once, or with `--every` until Ctrl-C. */
-import { backupLocation, onStopSignals } from '@app/config';
+import { backupLocation } from '@app/config';
 import type { ClusterRecord } from '../cluster-file.js';
 import { ClusterRefused } from '../cluster-refused.js';
 import { secretFilesIn } from '../data-directory.js';
 import type { BackedUpCluster } from './backed-up-cluster.js';
-import { backUp } from './back-up.js';
-import { writeReport, type BackupState } from './backup-report.js';
+import { backUpInTurn } from './back-up-in-turn.js';
+import { isBehind, writeReport, type BackupState } from './backup-report.js';
 import { clusterOnDisk } from './cluster-on-disk.js';
 import { readDuration } from './duration.js';
 import { keepBackingUp } from './keep-backing-up.js';
+import { untilStopped } from './stopping.js';
 
 export interface BackupWords {
   readonly to: string;
@@ -53,21 +54,27 @@ export async function runBackupOf({ to, keep, every }: BackupWords, { keyFile, r
   const location = backupLocation(to);
   const keepMs = keep === undefined ? null : readDuration('--keep', keep);
   const request = { to: location, keyFile, keepMs, print };
-  const report = (state: Partial<BackupState>): void => reportOf(location, state);
-  if (every !== undefined) {
-    const everyMs = readDuration('--every', every);
-    if (everyMs < SHORTEST_MS) throw new ClusterRefused(`--every is ${JSON.stringify(every)}: expected at least ${SHORTEST_MS / 1_000}s`);
-    const ending = new AbortController();
-    onStopSignals(() => ending.abort(), () => process.exit(1));
-    const isUpToDate = await keepBackingUp({ ...request, readCluster, everyMs, ending: ending.signal, report });
-    return isUpToDate ? 0 : 1;
-  }
-  const cluster = await readCluster();
-  try {
-    report({ coveredMs: await backUp({ ...request, cluster }), withinMs: null, failure: null });
-  } catch (error) {
-    report({ failure: (error as Error).message });
-    throw error;
-  }
-  return 0;
+  const everyMs = every === undefined ? null : readDuration('--every', every);
+  if (everyMs !== null && everyMs < SHORTEST_MS) throw new ClusterRefused(`--every is ${JSON.stringify(every)}: expected at least ${SHORTEST_MS / 1_000}s`);
+  let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
+  const report = (change: Partial<BackupState>): void => {
+    state = { ...state, ...change };
+    reportOf(location, change);
+  };
+  /** Why a command that is stopped now has done less than it was asked; null if it has not. */
+  const shortfall = (): string | null => {
+    if (state.coveredMs === null) return 'the backup was not complete; repeat it to continue';
+    return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;
+  };
+  return untilStopped(shortfall, async (ending) => {
+    if (everyMs !== null) return (await keepBackingUp({ ...request, readCluster, everyMs, ending, report })) ? 0 : 1;
+    const cluster = await readCluster();
+    try {
+      report({ coveredMs: await backUpInTurn({ ...request, cluster, ending }), withinMs: null, failure: null });
+    } catch (error) {
+      report({ failure: (error as Error).message });
+      throw error;
+    }
+    return 0;
+  });
 }

@@ -1,6 +1,8 @@
 import fs from 'node:fs';
 import { expect, it } from 'vitest';
+import { backUp } from './back-up.js';
 import type { Moment } from './moment.js';
+import { withRemovals } from './removed-between.js';
 import { OneNodeCluster } from './testing/one-node-cluster.js';
 
 it('a backup says if a node has removed log that it lacked, and a restore to a time in between says why not', async () => {
@@ -23,6 +25,22 @@ it('a backup says if a node has removed log that it lacked, and a restore to a t
     const sentAtMs = moment.mark.sentAtMs + 60_000;
     fs.writeFileSync(file, JSON.stringify({ ...moment, mark: { ...moment.mark, sentAtMs } }));
     await expect(cluster.films(cluster.in('backup'), null, sentAtMs - 30_000)).rejects.toThrow('nodes removed a part of their logs before it was backed up (back up more often): choose one of these two');
+  } finally {
+    await cluster.end();
+  }
+});
+
+it('--undo-removals names the period in which it cannot find items that were both added and removed', async () => {
+  const cluster = await OneNodeCluster.start();
+  try {
+    await cluster.add('alien');
+    const run = async (): Promise<number> => backUp({ ...cluster.request, cluster: await cluster.backedUp() });
+    const fromMs = await run();
+    for (const film of ['brazil', 'contact', 'dune']) await cluster.addWithCheckpoint(film);
+    const toMs = await run();
+    const gaps: (string | null)[] = [];
+    await withRemovals({ backup: cluster.in('backup'), fromMs, toMs, print: cluster.print }, async ({ gap }) => void gaps.push(gap));
+    expect(gaps).toEqual([`between ${new Date(fromMs).toISOString()} and ${new Date(toMs).toISOString()}`]);
   } finally {
     await cluster.end();
   }

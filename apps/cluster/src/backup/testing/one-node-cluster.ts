@@ -7,8 +7,10 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { text } from 'node:stream/consumers';
 import { FILM_TABLES, nodeId, zoneId } from '@app/contracts';
-import { placeMark, type Mark } from '@app/store';
+import { backupStanding, type Mark } from '@app/store';
+import { answerCompleted, answerMark } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/nest';
+import { systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import type { ClusterRecord, ProcessRecord } from '../../cluster-file.js';
 import { eventually } from '../../testing/condition.js';
@@ -33,13 +35,14 @@ export class OneNodeCluster {
     const scratch = fs.mkdtempSync(path.join(tmpdir(), 'one-node-'));
     const directory = path.join(scratch, 'data');
     const node = await startNode({ zone: 'zone-a', node: 'a1', clusterId: 'one', directory, tables: FILM_TABLES });
+    const respond = async (url: string | undefined, body: string): Promise<unknown> => {
+      if (url === '/admin/backup-standing') return backupStanding(node.node);
+      const mark = JSON.parse(body) as Mark;
+      return url === '/admin/marks' ? firstValueFrom(answerMark(node, mark)) : firstValueFrom(answerCompleted(node, mark.sentAtMs, systemClock));
+    };
+    await eventually('the node votes', () => node.node.standing !== 'unknown', 30_000);
     const admin = createServer((request, response) => {
-      void text(request).then((body) =>
-        placeMark(node.engine, JSON.parse(body) as Mark, (_, segment) => {
-          const { witness, membership } = node.node.stats();
-          response.end(JSON.stringify({ ...membership, segment, directory: witness.directory.id, isComplete: true }));
-        }),
-      );
+      void text(request).then(async (body) => response.end(JSON.stringify(await respond(request.url, body))));
     });
     await once(admin.listen(0, '127.0.0.1'), 'listening');
     const cluster = new OneNodeCluster(scratch, node, admin);

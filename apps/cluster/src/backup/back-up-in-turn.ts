@@ -1,0 +1,22 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import { backUp, type BackupRequest } from './back-up.js';
+
+/** A run of a continuous backup takes seconds. A longer one is making a full copy, or is stuck. */
+const PATIENCE_MS = 30_000;
+const RETRY_MS = 1_000;
+/** What every kind of storage says when two runs meet. */
+const IS_BUSY = /another backup to .* is running/;
+
+/** As backUp, but waits a while if another run is writing to the same backup. */
+export async function backUpInTurn(request: BackupRequest): Promise<number> {
+  const untilMs = performance.now() + PATIENCE_MS;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await backUp(request);
+    } catch (error) {
+      if (!IS_BUSY.test((error as Error).message) || performance.now() > untilMs) throw error;
+      if (attempt === 0) request.print(`another backup to ${request.to} is running: waiting for it to end`);
+    }
+    await delay(RETRY_MS, null, { signal: request.ending });
+  }
+}

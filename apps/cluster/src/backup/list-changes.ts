@@ -1,0 +1,94 @@
+/** What all kinds of restore into a running cluster share: reading lists, changing some at a time, and counting the changes. */
+import { TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { systemClock } from '@app/time';
+import { lastValueFrom } from 'rxjs';
+
+const PAGE = 500;
+const LISTS_AT_ONCE = 8;
+/** Errors of one list, which say nothing about others. */
+const HAS_NO_ROOM: ReadonlySet<string> = new Set(['LIST_FULL', 'POSITION_EXHAUSTED']);
+const CALL_TIMEOUT_MS = 10_000;
+
+export interface Change {
+  readonly key: RowKey;
+  readonly item: string;
+  readonly kind: 'put back' | 'remove';
+}
+
+export interface ChangeOptions {
+  /** Reports the changes without making them. */
+  readonly isDryRun: boolean;
+  readonly onChange: (change: Change) => void;
+}
+
+export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
+
+/** One restore. A dry run prints each change instead of making it. */
+export class ListChanges {
+  readonly #counts = { 'put back': 0, remove: 0, lists: 0 };
+  #fullLists = 0;
+
+  constructor(
+    private readonly isDryRun: boolean,
+    private readonly print: (line: string) => void,
+  ) {}
+
+  /** The lists that had no room for everything. */
+  get fullLists(): number {
+    return this.#fullLists;
+  }
+
+  /** Of the changes so far. */
+  get summary(): string {
+    const { 'put back': items, remove: removed, lists } = this.#counts;
+    const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed again`}`;
+    return `${items} ${items === 1 ? 'item' : 'items'} ${what}, in ${lists} ${lists === 1 ? 'list' : 'lists'}`;
+  }
+
+  /** Changes some lists at a time. Names those that have no room, and continues with the others. @throws any other error of `change` */
+  async apply<Row extends { readonly key: RowKey }>(rows: Rows<Row>, change: (row: Row, options: ChangeOptions) => Promise<void>): Promise<void> {
+    const changeSome = async (): Promise<void> => {
+      for await (const row of rows) {
+        try {
+          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList() });
+        } catch (error) {
+          if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
+          this.#fullLists++;
+          this.print(`${row.key.table} of ${row.key.row}: not everything could be put back: ${error.message}`);
+        }
+      }
+    };
+    // All must have ended before the caller closes the backup.
+    const outcomes = await Promise.allSettled(Array.from({ length: LISTS_AT_ONCE }, changeSome));
+    for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
+  }
+
+  #counterOfOneList(): ChangeOptions['onChange'] {
+    let isFirst = true;
+    return ({ key, item, kind }) => {
+      this.#counts[kind]++;
+      if (isFirst) this.#counts.lists++;
+      isFirst = false;
+      if (this.isDryRun) this.print(`${key.table} of ${key.row}: would ${kind} ${item}`);
+    };
+  }
+}
+
+/** A whole row at a quorum: its items by name, and `seen` of the first page. */
+export async function readList(store: Pick<ListStore, 'list'>, key: RowKey): Promise<{ items: Map<string, Item>; seen: Uint8Array }> {
+  const read = (after?: Item) => lastValueFrom(store.list({ ...key, limit: PAGE, level: 'QUORUM', ...(after && { after }) }, callContext()));
+  const items = new Map<string, Item>();
+  const first = await read();
+  for (let page = first; ; page = await read(page.items.at(-1))) {
+    for (const item of page.items) items.set(item.item, item);
+    if (!page.more || page.items.length === 0) return { items, seen: first.seen };
+  }
+}
+
+export const callContext = (): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + CALL_TIMEOUT_MS,
+  traceId: 'restore',
+  priority: 'background',
+  principal: { kind: 'service', name: 'restore' },
+});

@@ -1,0 +1,46 @@
+/**
+ * `restore --table`: repeats the adds and removals of a backup that a running cluster has lost (core/backup/lost-writes.ts in libs/store).
+ * Lost adds are sent again as the very writes that they were, so replicas that know of a later removal ignore them.
+ */
+import type { Item, Operation, RowKey } from '@app/contracts';
+import type { RestoredRows } from '@app/store/adapters';
+import type { connectListStore } from '@app/store-client';
+import { lastValueFrom } from 'rxjs';
+import { callContext, readList, type ChangeOptions } from './list-changes.js';
+
+export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], 'list' | 'write' | 'prepare'>;
+
+const REMOVE: Operation = { kind: 'remove' };
+
+/** Repeating it after a failure continues with what is still wrong. @throws the errors of the store */
+export async function repairRow(store: RepairedStore, backup: RestoredRows, key: RowKey, { isDryRun, onChange }: ChangeOptions): Promise<void> {
+  const { items: present, seen } = await readList(store, key);
+  const lost = backup.lostWrites(key, seen);
+  if (lost.isEmpty) return;
+  const backedUp = new Map(backup.items(key).map((item) => [item.item, item]));
+  const commit = async (item: string, operation: Operation, delta: Uint8Array): Promise<void> => {
+    const write = { ...key, item, operation };
+    if (!isDryRun) await lastValueFrom(store.write({ ...write, level: 'QUORUM', pending: { ...write, delta, result: null } }, callContext()));
+  };
+  const sentAgain: string[] = [];
+  for (const item of new Set([...present.keys(), ...backedUp.keys()])) {
+    const [now, then] = [present.get(item), backedUp.get(item)];
+    if (now !== undefined && then !== undefined && isSame(now, then)) continue;
+    // PREPARE has no effect. It names the versions that a quorum has, and the removal can never take any other.
+    const prepare = () => lastValueFrom(store.prepare({ ...key, item, operation: REMOVE, level: 'QUORUM' }, callContext()));
+    const removal = now === undefined ? null : (await prepare()).delta;
+    const { writes, isOutdated } = removal === null ? lost.ofAbsent(item) : lost.ofPresent(item, removal);
+    if (then !== undefined && writes.length > 0) {
+      for (const delta of writes) await commit(item, { kind: 'add', value: then.value }, delta);
+      sentAgain.push(item);
+    }
+    if (removal === null || !isOutdated) continue;
+    await commit(item, REMOVE, removal);
+    if (sentAgain.at(-1) !== item) onChange({ key, item, kind: 'remove' });
+  }
+  const after = isDryRun || sentAgain.length === 0 ? backedUp : (await readList(store, key)).items;
+  for (const item of sentAgain) if (after.has(item)) onChange({ key, item, kind: 'put back' });
+}
+
+const isSame = (a: Item, b: Item): boolean =>
+  a.position === b.position && a.writtenAtMs === b.writtenAtMs && Buffer.compare(a.value, b.value) === 0;

@@ -1,0 +1,13 @@
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import path from 'node:path';
+import { RESTORING } from '../data-directory.js';
+import { whenStopped } from './stopping.js';
+
+/** Empties the work folder of a restore if a signal ends it. The folder itself stays, so that no node starts on the incomplete data. */
+export function withRestoreScratch(dataDirectory: string, restore: () => Promise<void>): Promise<void> {
+  const folder = path.join(dataDirectory, RESTORING);
+  const empty = (): void => {
+    for (const name of existsSync(folder) ? readdirSync(folder) : []) rmSync(path.join(folder, name), { recursive: true, force: true, maxRetries: 3 });
+  };
+  return whenStopped(empty, restore);
+}

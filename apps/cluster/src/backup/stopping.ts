@@ -1,0 +1,75 @@
+/** How the commands for backups end on Ctrl-C, SIGTERM and SIGHUP: promptly, without their scratch files, and with an error if work was left. */
+import { constants } from 'node:os';
+import { STOP_SIGNALS } from '@app/config';
+import { ClusterRefused } from '../cluster-refused.js';
+
+/** How long a command may take to end in order. A node or a bucket that hangs is not waited for. */
+const GRACE_MS = 1_000;
+
+/** Runs `cleanUp` after `work`, or when the process exits before that. */
+export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  // Inner ones first, as without an exit.
+  process.prependListener('exit', cleanUp);
+  try {
+    return await work();
+  } finally {
+    process.off('exit', cleanUp);
+    cleanUp();
+  }
+}
+
+/** As withCleanUp, for work that a signal may end at any point. */
+export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> => withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
+
+/** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
+export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  const forget = onStop((signal) => {
+    forget();
+    cleanUp();
+    // The last listener ends the process.
+    if (process.listenerCount(signal) > 0) return;
+    process.stderr.write(`triptych: stopped by ${signal} before the command was complete; repeat it\n`);
+    process.kill(process.pid, signal);
+    // Its own signals have no effect on the first process of a container.
+    process.exit(128 + constants.signals[signal]);
+  });
+  try {
+    return await work();
+  } finally {
+    forget();
+  }
+}
+
+/**
+ * Runs work that a signal asks to end. If it has not ended a second later, the process exits.
+ * @param shortfall what is left undone if the work ends now; null if nothing
+ * @param work `ending` is aborted with a ClusterRefused that names the signal
+ */
+export async function untilStopped<T>(shortfall: () => string | null, work: (ending: AbortSignal) => Promise<T>): Promise<T> {
+  const ending = new AbortController();
+  const forget = onStop((signal) => {
+    if (ending.signal.aborted) return;
+    const reason = (): string => `stopped by ${signal}: ${shortfall() ?? 'the backup is up to date'}`;
+    ending.abort(new ClusterRefused(reason()));
+    setTimeout(() => {
+      if (process.exitCode === undefined && shortfall() !== null) process.stderr.write(`triptych: ${reason()}\n`);
+      process.exit(process.exitCode ?? (shortfall() === null ? 0 : 1));
+    }, GRACE_MS).unref();
+  });
+  try {
+    return await work(ending.signal);
+  } catch (error) {
+    throw ending.signal.aborted ? ending.signal.reason : error;
+  } finally {
+    // A terminal and npm may both pass on one Ctrl-C, and the second must not replace the exit code.
+    if (!ending.signal.aborted) forget();
+  }
+}
+
+/** @returns a function that removes the listener */
+function onStop(listener: (signal: NodeJS.Signals) => void): () => void {
+  for (const signal of STOP_SIGNALS) process.on(signal, listener);
+  return () => {
+    for (const signal of STOP_SIGNALS) process.off(signal, listener);
+  };
+}
