@@ -10,11 +10,16 @@ metadata:
   name: backup
 spec:
   schedule: "*/15 * * * *"
-  concurrencyPolicy: Forbid
+  # Under Forbid, a pod on a lost node would block all later runs, because its Job may never end. Replace would kill every full copy that
+  # takes longer than 15 minutes. Runs may overlap: the first to finish adds its restore point, and the others repeat or fail.
+  concurrencyPolicy: Allow
+  startingDeadlineSeconds: 600
   jobTemplate:
     spec:
       # The next one continues with what is missing.
       backoffLimit: 0
+      # Ends a run that is stuck. It must be longer than a full copy, which gets about 55 GB an hour at the default --rate.
+      activeDeadlineSeconds: 10800
       template:
         metadata:
           labels:
