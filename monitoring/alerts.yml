@@ -100,6 +100,27 @@ groups:
           description: Run "npm run cluster -- status", which says why.
           runbook: docs/MONITORING.md#tickets
 
+      - alert: TriptychBackupOld
+        # Raise the two hours if you back up less often than hourly.
+        expr: time() - max(triptych_last_backup_timestamp_seconds > 0) > 2 * 3600
+        for: 15m
+        labels:
+          severity: ticket
+        annotations:
+          summary: 'The last complete backup is {{ $value | humanizeDuration }} old'
+          description: Check that the timer, the CronJob or the process that makes backups still runs, and read its log.
+          runbook: docs/MONITORING.md#tickets
+
+      - alert: TriptychNoBackup
+        expr: max(triptych_last_backup_timestamp_seconds) == 0
+        for: 6h
+        labels:
+          severity: ticket
+        annotations:
+          summary: This cluster has never been backed up
+          description: Set up backups, or read the log of those that fail. A restored cluster needs a new backup location.
+          runbook: docs/MONITORING.md#tickets
+
       - alert: TriptychDamagedRows
         expr: triptych_damaged_rows > 0
         for: 30m

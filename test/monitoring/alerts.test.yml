@@ -142,6 +142,34 @@ tests:
           - { labels: '{alertname="FavoritesLost", severity="page"}', value: 1 }
           - { labels: '{alertname="MembershipChangeStuck", severity="page"}', value: 1 }
 
+  - name: backups stop after five hours, and one node has never taken part
+    interval: 1m
+    input_series:
+      - { series: 'triptych_last_backup_timestamp_seconds{job="triptych", instance="a1"}', values: '60+60x299 18000x300' }
+      - { series: 'triptych_last_backup_timestamp_seconds{job="triptych", instance="b1"}', values: '60x600' }
+      - { series: 'triptych_last_backup_timestamp_seconds{job="triptych", instance="c1"}', values: '0x600' }
+    alert_rule_test:
+      - { alertname: TriptychBackupOld, eval_time: 7h, exp_alerts: [] }
+      - { alertname: TriptychNoBackup, eval_time: 8h, exp_alerts: [] }
+      - alertname: TriptychBackupOld
+        eval_time: 8h
+        exp_alerts:
+          - exp_labels: { severity: ticket }
+            exp_annotations:
+              summary: The last complete backup is 3h 0m 0s old
+              description: Check that the timer, the CronJob or the process that makes backups still runs, and read its log.
+              runbook: docs/MONITORING.md#tickets
+
+  - name: no backup has ever completed
+    interval: 1m
+    input_series:
+      - { series: 'triptych_last_backup_timestamp_seconds{job="triptych", instance="a1"}', values: '0x600' }
+    promql_expr_test:
+      - { expr: 'count(ALERTS{alertname=~".*Backup.*", alertstate="firing"})', eval_time: 5h, exp_samples: [] }
+      - expr: 'count by (alertname) (ALERTS{alertname=~".*Backup.*", alertstate="firing"})'
+        eval_time: 7h
+        exp_samples: [{ labels: '{alertname="TriptychNoBackup"}', value: 1 }]
+
   - name: each ticket
     interval: 1m
     input_series:
