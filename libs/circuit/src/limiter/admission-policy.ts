@@ -8,10 +8,11 @@ import type { LimitPolicy } from './concurrency-limit.js';
  * 100 ms: a store that is slower is full.
  *
  * At most 512 in flight, which at 1,000 requests a second is half a second. At least 24: with fewer, three gateways leave a
- * one-core cluster idle at times, and a gateway that has just started refuses the requests of a page or two.
+ * one-core cluster idle at times. The limit starts below that, because a gateway that has just started is still compiling its code: requests
+ * beyond its capacity should get a quick 503 instead of slowing down all others. Under load the limit reaches 24 within a second.
  */
 export const gatewayLimit: LimitPolicy = Object.freeze({
-  initial: 32,
+  initial: 16,
   min: 24,
   max: 512,
   windowMs: 100,

@@ -148,7 +148,7 @@ describe('an admission queue', () => {
   });
 
   it.each<[VisitEnd, number]>([['declined', 32], ['left', 28], ['dropped', 28]])('learns from requests that end late, except declined ones: %s leaves a limit of %i', (end, limit) => {
-    const { clock, queue, enter } = scene({ ...SMALL, limit: gatewayLimit });
+    const { clock, queue, enter } = scene({ ...SMALL, limit: { ...gatewayLimit, initial: 32 } });
     const inside = Array.from({ length: 32 }, () => enter());
     clock.advance(500);
     inside.toReversed().forEach((visit) => visit.leave(end));

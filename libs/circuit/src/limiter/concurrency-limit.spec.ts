@@ -217,3 +217,14 @@ describe('the limit', () => {
     expect(made({})).not.toThrow();
   });
 });
+
+it('a limit that starts below its minimum climbs to it under load, however slow the responses are', () => {
+  const clock = new SimClock();
+  const limit = new ConcurrencyLimit({ ...gatewayLimit, initial: 16, min: 20 }, clock);
+  const limits = Array.from({ length: 6 }, () => {
+    clock.advance(gatewayLimit.windowMs);
+    for (let i = 0; i < gatewayLimit.windowSamples; i++) limit.sample({ latencyMs: 900, inFlight: 16, isDropped: true });
+    return limit.limit;
+  });
+  expect(limits).toEqual([17, 18, 19, 20, 20, 20]);
+});

@@ -23,7 +23,10 @@ import type { Clock } from '@app/time';
 import { assertCounts, assertDurations, assertRates } from '../circuit-policy.js';
 
 export interface LimitPolicy {
-  /** Initial value and bounds of the limit, counts of requests in flight. */
+  /**
+   * Initial value and bounds of the limit, counts of requests in flight. An `initial` below `min` is a slow start: the limit then grows by
+   * one in every window that uses it, whatever the latency, until it reaches `min`.
+   */
   readonly initial: number;
   readonly min: number;
   readonly max: number;
@@ -74,7 +77,8 @@ export class ConcurrencyLimit {
   ) {
     const { initial, min, max } = policy;
     assertCounts({ min, max });
-    assert(min <= initial && initial <= max, `initial must be from min to max, is ${initial}`);
+    assert(min <= max, `min must be at most max, is ${min}`);
+    assert(1 <= initial && initial <= max, `initial must be from 1 to max, is ${initial}`);
     assertDurations({ windowMs: policy.windowMs, measureEveryMs: policy.measureEveryMs });
     assertCounts({ windowSamples: policy.windowSamples });
     assertRates({ smoothing: policy.smoothing, dropShare: policy.dropShare });
@@ -134,7 +138,8 @@ export class ConcurrencyLimit {
   }
 
   #setLimit(limit: number): void {
-    this.#limit = Math.min(this.policy.max, Math.max(this.policy.min, limit));
+    const { min, max } = this.policy;
+    this.#limit = Math.min(max, Math.max(Math.min(min, this.#limit + 1), limit));
   }
 
   #startWindow(isMeasuring: boolean): void {
