@@ -1,42 +1,14 @@
-/**
- * Listens on one port with several sockets (SO_REUSEPORT, Linux only). libuv accepts one connection per listening socket and turn of the
- * event loop (since 1.45, libuv #3696), and under overload a turn takes tens of milliseconds. With a single socket most devices would hang
- * up and reconnect before they are accepted, which adds to the overload. Refused: a short backlog, which makes the kernel drop packets and
- * devices wait a second; and a process that accepts for others (node:cluster), which adds a hop.
- *
- * Two processes could share the port by mistake, so it is first bound without SO_REUSEPORT. Another process can still take it in between.
- */
-import { once } from 'node:events';
+/** Makes the gateway listen with several sockets on one port, so that it accepts connections quickly under overload. */
 import type { Server as HttpServer } from 'node:http';
-import { type AddressInfo, createServer, type ListenOptions, type Server } from 'node:net';
+import type { Server } from 'node:net';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-
-const SOCKETS = process.platform === 'linux' ? 16 : 1;
-/** Connections waiting to be accepted, per socket. Together about as many as a gateway serves in a second. */
-const BACKLOG = 64;
+import { listenOnSharedPort } from '@app/admin';
 
 /**
- * @param port 0 for any free port
+ * @param address with port 0 for any free port
  * @returns the additional sockets, to be closed with the application
  * @throws EADDRINUSE and other errors of binding
  */
-export async function listen(app: NestFastifyApplication, { host, port }: { readonly host: string; readonly port: number }): Promise<readonly Server[]> {
-  const options = { host, backlog: BACKLOG, reusePort: SOCKETS > 1 };
-  if (options.reusePort && port !== 0) await requireFreePort({ host, port });
-  await app.listen({ ...options, port });
-  const http = app.getHttpServer() as HttpServer;
-  const shared = { ...options, port: (http.address() as AddressInfo).port };
-  return Promise.all(Array.from({ length: SOCKETS - 1 }, () => extraSocket(http, shared)));
-}
-
-async function extraSocket(http: HttpServer, options: ListenOptions): Promise<Server> {
-  const server = createServer({ noDelay: true }, (socket) => http.emit('connection', socket)); // as Node's HTTP server has it
-  await once(server.listen(options), 'listening');
-  return server;
-}
-
-async function requireFreePort(options: ListenOptions): Promise<void> {
-  const probe = createServer();
-  await once(probe.listen(options), 'listening');
-  await new Promise((resolve) => probe.close(resolve));
+export function listen(app: NestFastifyApplication, address: { readonly host: string; readonly port: number }): Promise<readonly Server[]> {
+  return listenOnSharedPort(app.getHttpServer() as HttpServer, address, (options) => app.listen(options));
 }
