@@ -20,6 +20,7 @@ import { SkewedClock, systemClock } from '@app/time';
 import { tlsNetwork } from '@app/wire';
 import { startFailure } from './start-failure.js';
 import { startStoreProcess } from './store-process.js';
+import { warmUp } from './warm-up.js';
 
 /** If the supervisor is gone, the rest of the cluster is stopping too, so there is little to wait for, ms. */
 const ORPHAN_GRACE_MS = 500;
@@ -81,7 +82,7 @@ async function main(): Promise<void> {
   const injectable = { ...(clock instanceof SkewedClock && { clock }), ...fullable };
   const release = releaseIn(BUILD);
   const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env);
-  const starting = startStoreProcess({ configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die });
+  const starting = warmUp(dataDirectory, log).then(() => startStoreProcess({ configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die }));
   const store = await starting;
   if (isStopping) return;
 

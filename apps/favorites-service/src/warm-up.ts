@@ -1,0 +1,103 @@
+/**
+ * Runs the code of adds and lists before a store node listens. Code that has never run costs several times as much CPU, so a node that
+ * starts under load would be the slow replica of every request for seconds.
+ *
+ * The requests go to a scratch cluster in this process, with its own id, loopback ports and temporary directory. Reserved rows in the real
+ * cluster would appear in counts, exports and backups, and their causal contexts would grow with every start.
+ */
+import { createHash, randomUUID } from 'node:crypto';
+import { mkdirSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import type { Logger } from 'pino';
+import { concatMap, count, lastValueFrom, mergeMap, type Observable, range, retry, takeUntil, timer } from 'rxjs';
+import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
+import type { ListStore } from '@app/list-store';
+import { storedFavorites } from '@app/services';
+import { type ClusterMember, type RunningNode, startNode } from '@app/store/nest';
+import { connectListStore } from '@app/store-client';
+import { systemClock } from '@app/time';
+import { tcpNetwork, type WireNetwork } from '@app/wire';
+
+export interface WarmUpSize {
+  /** Each round is one add and one list. */
+  readonly rounds: number;
+  /** The remaining rounds are skipped after this time, ms. */
+  readonly timeoutMs: number;
+}
+
+const SIZE: WarmUpSize = { rounds: 48, timeoutMs: 3_000 };
+const CONCURRENCY = 8;
+const USERS = 16;
+const RETRY_MS = 20;
+const HOST = '127.0.0.1';
+/** The ports are placeholders: see `onFreePorts`. */
+const MEMBERS: readonly ClusterMember[] = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
+
+/**
+ * Never rejects: a node that cannot warm up logs a warning and starts cold.
+ * @param dataDirectory of the real node, which must hold its lock. It is not accessed. It determines the name of the temporary directory,
+ * so the next start removes what a killed process left behind.
+ */
+export async function warmUp(dataDirectory: string, log: Pick<Logger, 'info' | 'warn'>, size: WarmUpSize = SIZE): Promise<void> {
+  const beganMs = systemClock.monotonicMs();
+  const name = createHash('sha256').update(path.resolve(dataDirectory)).digest('hex').slice(0, 16);
+  const directory = path.join(tmpdir(), `triptych-warm-up-${name}`);
+  try {
+    rmSync(directory, { recursive: true, force: true });
+    mkdirSync(directory, { mode: 0o700 });
+    const rounds = await runScratchCluster(directory, size).finally(() => rmSync(directory, { recursive: true, force: true }));
+    log.info({ adds: rounds, lists: rounds, durationMs: Math.round(systemClock.monotonicMs() - beganMs) }, 'warmed up');
+  } catch (error) {
+    log.warn({ reason: String(error) }, 'could not warm up: the first requests will be slow');
+  }
+}
+
+/** @returns the number of completed rounds */
+async function runScratchCluster(directory: string, size: WarmUpSize): Promise<number> {
+  const shared = { clusterId: randomUUID(), tables: FILM_TABLES, network: onFreePorts(tcpNetwork()) };
+  const nodes: RunningNode[] = [];
+  try {
+    for (const { zone } of MEMBERS) {
+      nodes.push(await startNode({ ...shared, zone, members: MEMBERS, directory: path.join(directory, zone) }));
+    }
+    const client = connectListStore({ ...shared, seeds: MEMBERS, nodeName: 'warm-up', zone: zoneId('a') });
+    return await lastValueFrom(addAndList(client.store, size)).finally(() => client.close());
+  } finally {
+    await Promise.allSettled(nodes.map((node) => node.stop(0)));
+  }
+}
+
+/** Emits the number of completed rounds. A round is retried, because the new cluster needs a moment to form. */
+function addAndList(store: ListStore, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
+  const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
+  const deadlineMs = systemClock.monotonicMs() + timeoutMs;
+  const context: CallContext = { deadlineMs, traceId: 'warm-up', priority: 'write', principal: { kind: 'service', name: 'warm-up' } };
+  const run = (round: number): Observable<unknown> => {
+    const user = `user-${round % USERS}`;
+    return favorites.add({ user, film: `film-${round}` }, context).pipe(
+      concatMap(() => favorites.page({ user, limit: 20 }, context)),
+      retry({ delay: RETRY_MS }),
+    );
+  };
+  return range(rounds).pipe(mergeMap(run, CONCURRENCY), takeUntil(timer(timeoutMs)), count());
+}
+
+/** Members must know each other's ports in advance, but free ports are known only after listening. This maps the former to the latter. */
+function onFreePorts(network: WireNetwork): WireNetwork {
+  const ports = new Map<number, number>();
+  return {
+    defer: (task) => network.defer(task),
+    listen: ({ host, port }, accept, settled) =>
+      network.listen({ host, port: 0 }, accept, (error, free) => {
+        ports.set(port, free);
+        settled(error, port);
+      }),
+    connect({ host, port }, events) {
+      const free = ports.get(port);
+      if (free !== undefined) return network.connect({ host, port: free }, events);
+      setImmediate(() => events.closed(new Error('the node does not listen yet')));
+      return { send() {}, unsentBytes: 0, end() {}, destroy() {} };
+    },
+  };
+}
