@@ -24,6 +24,7 @@ import { endpointsIn } from './endpoints/own-endpoints.js';
 import type { GatewayPorts } from './gateway-ports.js';
 import { FirstSettings } from './health/first-settings.js';
 import { readinessObstacle } from './health/health-routes.js';
+import { rehearse } from './health/rehearsal.js';
 import { allowEverything } from './access/policy.js';
 import { listen } from './http/listening-sockets.js';
 import { gatewayMonitor } from './monitor/gateway-monitor.js';
@@ -103,7 +104,7 @@ async function main(): Promise<void> {
   const { app, drain, counters, admission, services, warmUp } = await createGateway(ports, undefined, undefined, [...ENDPOINTS, ...endpoints]);
   const followingSettings = followSettings(settings, { store: lists.store, clock: systemClock }).subscribe();
   lists.begin();
-  const endWarmUp = warmUp.begin();
+  const endWarmUp = warmUp.begin(rehearse(ports, lists));
   admission.eventLoopLag.start();
   const changePorts = { store: lists.migration?.unheld ?? lists.store, clock: systemClock, random: systemRandom, copies: configuration.replicationFactor };
   const obstacle = () => readinessObstacle(ports, drain, warmUp)?.message ?? null;

@@ -15,7 +15,7 @@ export function readinessObstacle({ obstacle }: Pick<GatewayPorts, 'obstacle'>, 
   if (drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
   const why = obstacle();
   if (why !== null) return why;
-  return warmUp.isOver ? null : new TriptychError('GATEWAY_STARTING', 'this gateway prepares its first pages');
+  return warmUp.isOver ? null : new TriptychError('GATEWAY_STARTING', 'this gateway is warming up');
 }
 
 export function healthRoutes(ports: GatewayPorts, drain: Drain, warmUp: WarmUp): Route[] {

@@ -2,6 +2,7 @@ import { TriptychError } from '@app/contracts';
 import { countingSessionMemory } from '@app/list-store/testing';
 import { readFilms } from '@app/films';
 import { FakeServices } from '@app/services/testing';
+import { NEVER } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { serviceLayerOver } from '../testing/request-services.js';
 import { testGateway } from '../testing/test-gateway.js';
@@ -54,6 +55,13 @@ describe('the warm-up of a gateway', () => {
     fakes.hanging('ratings');
     warmUp.begin();
     expect(tookMs()).toBe(5_000);
+  });
+
+  it('rehearses adds and lists first, for at most three seconds', () => {
+    warmUp.begin(NEVER);
+    fakes.clock.advance(2_999);
+    expect([warmUp.isOver, fakes.calls('rows.rows').made]).toEqual([false, 0]);
+    expect(tookMs()).toBeLessThan(20);
   });
 
   it('can be ended, and leaves nothing behind', () => {

@@ -1,7 +1,8 @@
 /**
- * Prepares a gateway for its first home pages. A page has 300 ms, which is not enough while nothing is cached, connections are new and the
- * code has never run. So it first reads the lists behind the rows, one after the other and without hurry, and then makes pages until one is
- * whole. The gateway is not ready before; but if that takes too long, it is better than none.
+ * Keeps a gateway from being ready until it is warm. Once the store is reachable, the gateway rehearses adds and lists (rehearsal.ts) and
+ * then prepares its home pages. A page has 300 ms, which is not enough while nothing is cached, connections are new and the code has never
+ * run. So it reads the lists behind the rows one after the other, and then builds pages until one is complete. Both steps have a timeout,
+ * because a cold gateway is better than none.
  */
 import { catchError, concat, concatMap, defer, EMPTY, expand, filter, from, ignoreElements, map, type Observable, of, take } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
@@ -13,7 +14,8 @@ import { home } from '../home/home.js';
 import { servicesFor } from '../services/bound-services.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 
-const WARM_UP_MAX_MS = 5_000;
+const REHEARSAL_MAX_MS = 3_000;
+const PAGES_MAX_MS = 5_000;
 const RETRY_MS = 100;
 const LIST_TIMEOUT_MS = 2_000;
 /** As many rows as a page can have. */
@@ -40,14 +42,15 @@ export class WarmUp {
     return this.#isOver;
   }
 
-  /** Begins at once. Returns a function that ends it. */
-  begin(): () => void {
+  /** Begins at once. Returns a function that ends it. @param rehearsal$ completes when adds and lists have been exercised */
+  begin(rehearsal$: Observable<never> = EMPTY): () => void {
     this.#isOver = false;
     const { clock } = this.ports;
-    const steps$ = defer(() => concat(this.#readLists(), this.#makePages()).pipe(withDeadline(clock, clock.monotonicMs() + WARM_UP_MAX_MS)));
-    const subscription = concat(this.#untilReachable(), steps$)
-      .pipe(catchError(() => EMPTY))
-      .subscribe({ complete: () => (this.#isOver = true) });
+    const within = (timeoutMs: number, step$: Observable<never>): Observable<never> =>
+      defer(() => step$.pipe(withDeadline(clock, clock.monotonicMs() + timeoutMs))).pipe(catchError(() => EMPTY));
+    const pages$ = concat(this.#readLists(), this.#makePages());
+    const steps$ = concat(this.#untilReachable(), within(REHEARSAL_MAX_MS, rehearsal$), within(PAGES_MAX_MS, pages$));
+    const subscription = steps$.subscribe({ complete: () => (this.#isOver = true) });
     return () => subscription.unsubscribe();
   }
 

@@ -1,0 +1,31 @@
+import { lastValueFrom, throwError } from 'rxjs';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { ID_PATTERN, TriptychError } from '@app/contracts';
+import { countingSessionMemory } from '@app/list-store/testing';
+import { AchievedLevels } from '../admin/achieved-levels.js';
+import { testGateway, type TestGateway } from '../testing/test-gateway.js';
+import { rehearse } from './rehearsal.js';
+
+let gateway: TestGateway;
+beforeEach(async () => void (gateway = await testGateway({ levels: new AchievedLevels() })));
+afterEach(() => gateway.close());
+
+const run = (): Promise<null> =>
+  lastValueFrom(rehearse(gateway.ports, { store: gateway.store, sessionMemory: countingSessionMemory }, 20), { defaultValue: null });
+
+it('the rehearsal serves adds and lists over HTTP, but only reads rows that no user can have, and is not counted', async () => {
+  const [write, get, list] = [vi.spyOn(gateway.store, 'write'), vi.spyOn(gateway.store, 'get'), vi.spyOn(gateway.store, 'list')];
+  await run();
+  expect(gateway.logged).toMatchObject([{ msg: 'warmed up', adds: 20, lists: 20 }]);
+  const rows = [...get.mock.calls, ...list.mock.calls].map(([{ row }]) => row);
+  expect([rows.length, rows.filter((row) => ID_PATTERN.test(row)), write.mock.calls]).toEqual([40, [], []]);
+  expect([gateway.counters.routes, gateway.ports.levels!.byLevel.size, gateway.admission.state().lines.write.admitted]).toEqual([[], 0, 0]);
+});
+
+it('the rehearsal ends although the store fails', async () => {
+  const failure = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'down'));
+  vi.spyOn(gateway.store, 'get').mockImplementation(failure);
+  vi.spyOn(gateway.store, 'list').mockImplementation(failure);
+  await run();
+  expect(gateway.logged).toMatchObject([{ adds: 0, lists: 0 }]);
+});
