@@ -19,6 +19,7 @@ import {
 } from '@app/admin';
 import type { ErrorCode } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
+import { Backlog } from './round-robin-backlog.js';
 
 export interface GatewayAddress {
   readonly host: string;
@@ -55,10 +56,14 @@ const CONNECTION_HEADERS = new Set([
 export function createRoundRobin(gateways: readonly GatewayAddress[], options: Partial<RoundRobinOptions> = {}): Server {
   const { answerTimeoutMs, streamTimeoutMs, keepAliveMs, cors } = { ...DEFAULTS, ...options };
   const agent = new Agent({ keepAlive: true, timeout: answerTimeoutMs });
+  const backlogs = gateways.map(() => new Backlog(systemClock));
   let turn = 0;
 
   function forward(incoming: IncomingMessage, outgoing: ServerResponse, first: number, attempt: number): void {
     const gateway = gateways[(first + attempt) % gateways.length] as GatewayAddress;
+    const backlog = backlogs[(first + attempt) % gateways.length] as Backlog;
+    // A browser would report a rejected preflight as a network error.
+    if (backlog.isFull && incoming.method !== 'OPTIONS') return refuseWith(incoming, outgoing, cors, OVERLOADED);
     const upstream = httpRequest({
       agent,
       host: gateway.host,
@@ -68,6 +73,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       headers: requestHeadersOf(incoming, gateway),
       maxHeaderSize: HEADERS_MAX_BYTES,
     });
+    const settle = backlog.add();
     const leave = () => {
       // A gateway may answer before it has read the whole body. The client can read the answer only once it has sent the rest.
       incoming.unpipe(upstream).resume();
@@ -80,6 +86,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       upstream.destroy();
     });
     upstream.on('response', (answer) => {
+      settle('response');
       readRestBeforeClosing(incoming, outgoing);
       outgoing.writeHead(answer.statusCode as number, answer.statusMessage, endToEnd(answer.rawHeaders, answer.headers.connection, true));
       if (answer.headers['content-type'] === EVENT_STREAM) answer.socket.setTimeout(streamTimeoutMs);
@@ -87,6 +94,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       answer.pipe(outgoing);
     });
     upstream.on('error', (error: NodeJS.ErrnoException) => {
+      settle('failure');
       outgoing.off('close', leave);
       if (outgoing.destroyed || outgoing.writableEnded) return;
       const refuse = (status: number, code: ErrorCode, detail: string) => refuseWith(incoming, outgoing, cors, { status, code, detail });
@@ -156,13 +164,21 @@ interface Refusal {
   readonly status: number;
   readonly code: ErrorCode;
   readonly detail: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
+
+const OVERLOADED: Refusal = {
+  status: 503,
+  code: 'GATEWAY_OVERLOADED',
+  detail: 'too many requests are waiting; nothing was sent',
+  headers: { 'Retry-After': '1' },
+};
 
 /**
  * Answers like the gateways: with a problem, which an EventSource gets as an event, because it would give up for good on any other
  * status.
  */
-function refuseWith(incoming: IncomingMessage, outgoing: ServerResponse, cors: Cors, { status, code, detail }: Refusal): void {
+function refuseWith(incoming: IncomingMessage, outgoing: ServerResponse, cors: Cors, { status, code, detail, headers: own }: Refusal): void {
   const { headers } = incoming;
   readRestBeforeClosing(incoming, outgoing);
   incoming.unpipe().resume();
@@ -172,6 +188,6 @@ function refuseWith(incoming: IncomingMessage, outgoing: ServerResponse, cors: C
     outgoing.end(unavailableStream(problem, Math.round(500 + 1_000 * systemRandom.fraction())));
     return;
   }
-  outgoing.writeHead(status, { ...cors.headersFor(headers), 'Content-Type': PROBLEM_JSON });
+  outgoing.writeHead(status, { ...cors.headersFor(headers), ...own, 'Content-Type': PROBLEM_JSON, 'Content-Length': Buffer.byteLength(problem) });
   outgoing.end(problem);
 }

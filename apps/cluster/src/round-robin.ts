@@ -1,8 +1,10 @@
 /** Runs the round robin as a process of its own, so that it can be killed, paused and measured like the others. */
 import { once } from 'node:events';
-import { Cors, MetricsText, processMetrics, type ProcessNames, serveMetrics } from '@app/admin';
+import type { Server } from 'node:net';
+import { Cors, listenOnSharedPort, MetricsText, processMetrics, type ProcessNames, serveMetrics } from '@app/admin';
 import { answerHelp, ConfigurationRefused, createLogger, PROCESS_VARIABLES, roundRobinConfiguration, usageOfProcess } from '@app/config';
 import { createRoundRobin } from './round-robin-server.js';
+import { warmUpRoundRobin } from './round-robin-warm-up.js';
 
 function metricsOf(names: ProcessNames): string {
   const text = new MetricsText();
@@ -15,10 +17,11 @@ try {
   const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics } = roundRobinConfiguration(process.env);
   const log = createLogger({ role: 'round-robin', node: nodeId }, logLevel);
   const server = createRoundRobin(gateways, { cors: new Cors(corsOrigins) });
-  process.once('SIGTERM', () => server.close(() => process.exit(0)));
   process.once('disconnect', () => process.exit(1));
-  server.listen(httpPort, host);
-  await once(server, 'listening');
+  let servers: readonly Server[] = [];
+  process.once('SIGTERM', () => void Promise.all(servers.map((each) => once(each.close(), 'close'))).then(() => process.exit(0)));
+  log.info(await warmUpRoundRobin(), 'warmed up');
+  servers = [server, ...(await listenOnSharedPort(server, { host, port: httpPort }))];
   log.info({ host, port: httpPort, gateways }, 'listening');
   if (metrics !== undefined) serveMetrics(metrics, { metrics: () => metricsOf({ role: 'round-robin', node: nodeId, clusterId, release: null }), obstacle: () => null, log });
   process.send?.({ type: 'listening', ports: { http: httpPort } });
