@@ -14,7 +14,7 @@ import { concatMap, count, lastValueFrom, mergeMap, type Observable, range, retr
 import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
-import { type ClusterMember, type RunningNode, startNode } from '@app/store/nest';
+import { type RunningNode, startNode } from '@app/store/nest';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { tcpNetwork, type WireNetwork } from '@app/wire';
@@ -32,7 +32,7 @@ const USERS = 16;
 const RETRY_MS = 20;
 const HOST = '127.0.0.1';
 /** The ports are placeholders: see `onFreePorts`. */
-const MEMBERS: readonly ClusterMember[] = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
+const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: index + 1 }));
 
 /**
  * Never rejects: a node that cannot warm up logs a warning and starts cold.
