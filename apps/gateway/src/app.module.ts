@@ -3,6 +3,7 @@ import { type DynamicModule, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { CircuitModule, CircuitRegistry } from '@app/circuit';
+import { RejectionLog } from './access/rejections.js';
 import { RequestCounters } from './admin/request-counters.js';
 import type { Endpoint } from './endpoints/endpoint.js';
 import { endpointRoute } from './endpoints/endpoint-route.js';
@@ -68,7 +69,8 @@ export async function createGateway(
   admission = new Admission(ports),
   endpoints: readonly Endpoint[] = ENDPOINTS,
 ): Promise<Gateway> {
-  const filter = new ProblemFilter(ports.errorLog ?? ports.log);
+  const rejections = new RejectionLog(ports.log, ports.clock);
+  const filter = new ProblemFilter(ports.errorLog ?? ports.log, rejections);
   const counters = new RequestCounters(ports.clock);
   const adapter = httpAdapter(ports, filter, drain, counters, admission);
   const app = await NestFactory.create<NestFastifyApplication>(AppModule.over(ports, drain, endpoints), adapter, {
@@ -80,6 +82,7 @@ export async function createGateway(
   app.useGlobalFilters(filter);
   const routes = app.get<Route[]>(ROUTES);
   const server = adapter.getInstance();
+  server.addHook('onClose', () => rejections.flush());
   serveRoutes(server, routes, filter);
   serveDocs(app, routes);
   await app.init();

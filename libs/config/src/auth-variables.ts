@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { isLoopback } from './hosts.js';
 import { localPathSetting } from './locations.js';
-import { someText } from './values.js';
+import { oneOf, someText, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
 const KEYS_EXPECTED = 'a file with a JSON Web Key Set, or the https URL of one';
@@ -16,21 +16,41 @@ function keysPlaceIn(text: string): string | undefined {
   return isTrusted && username === '' && password === '' ? href : undefined;
 }
 
+/** A single issuer or audience may contain commas itself, so the whole text is accepted as well as its parts. */
+const alternatives = variable('a text, or several with commas between', (text) => {
+  const parts = text.split(',').map((part) => part.trim());
+  return text.trim() === text && !parts.includes('') ? [...new Set([...parts, text])] : undefined;
+});
+
 export const authVariables = {
   TRIPTYCH_AUTH_KEYS: variable(KEYS_EXPECTED, keysPlaceIn).optional(),
-  TRIPTYCH_AUTH_ISSUER: someText.optional(),
-  TRIPTYCH_AUTH_AUDIENCE: someText.optional(),
-  TRIPTYCH_AUTH_USER_CLAIM: someText.default('sub'),
-  TRIPTYCH_AUTH_ROLES_CLAIM: someText.default('roles'),
+  TRIPTYCH_AUTH_ISSUER: alternatives.optional(),
+  TRIPTYCH_AUTH_AUDIENCE: alternatives.optional(),
+  TRIPTYCH_AUTH_AUDIENCE_CLAIM: someText.default('aud'),
+  TRIPTYCH_AUTH_USER_CLAIM: someText.optional(),
+  TRIPTYCH_AUTH_ROLES_CLAIM: someText.optional(),
+  TRIPTYCH_AUTH_MAP_USERS: oneOf('on', 'off').default('off'),
+  TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS: wholeNumber(0, 300).default(15),
 };
 
 /** Keys, issuer and audience only work together. One that is forgotten must not leave the gateway open, or open to tokens for others. */
 export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context: z.RefinementCtx) {
   const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH_ISSUER: issuer, TRIPTYCH_AUTH_AUDIENCE: audience } = read;
+  const mapsUsers = read.TRIPTYCH_AUTH_MAP_USERS === 'on';
   if (keys !== undefined && issuer !== undefined && audience !== undefined) {
-    return { keys, issuer, audience, userClaim: read.TRIPTYCH_AUTH_USER_CLAIM, rolesClaim: read.TRIPTYCH_AUTH_ROLES_CLAIM };
+    return {
+      keys,
+      issuers: issuer,
+      audiences: audience,
+      audienceClaim: read.TRIPTYCH_AUTH_AUDIENCE_CLAIM,
+      userClaim: read.TRIPTYCH_AUTH_USER_CLAIM,
+      rolesClaim: read.TRIPTYCH_AUTH_ROLES_CLAIM,
+      mapsUsers,
+      toleranceS: read.TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS,
+    };
   }
-  if (keys === undefined && issuer === undefined && audience === undefined) return null;
+  // Without tokens, all devices that use `me` would share one list.
+  if (keys === undefined && issuer === undefined && audience === undefined && !mapsUsers) return null;
   const missing = { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH_ISSUER: issuer, TRIPTYCH_AUTH_AUDIENCE: audience };
   const expected = { TRIPTYCH_AUTH_KEYS: KEYS_EXPECTED, TRIPTYCH_AUTH_ISSUER: 'the `iss` of the tokens to accept', TRIPTYCH_AUTH_AUDIENCE: 'the `aud` of the tokens to accept' };
   for (const name of Object.keys(missing) as (keyof typeof missing)[]) {

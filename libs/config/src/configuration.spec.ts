@@ -232,7 +232,7 @@ describe('the configuration of a child', () => {
 
     it('names the keys, the issuer and the audience', () => {
       expect(gatewayConfiguration(GATEWAY).auth).toBeNull();
-      const auth = { keys: path.resolve('keys.json'), issuer: 'https://id.example/', audience: 'triptych', userClaim: 'sub', rolesClaim: 'roles' };
+      const auth = { keys: path.resolve('keys.json'), issuers: ['https://id.example/'], audiences: ['triptych'], audienceClaim: 'aud', mapsUsers: false, toleranceS: 15 };
       expect(gatewayConfiguration({ ...GATEWAY, ...AUTH }).auth).toEqual(auth);
       const url = 'https://id.example/.well-known/jwks.json';
       expect(gatewayConfiguration({ ...GATEWAY, ...AUTH, TRIPTYCH_AUTH_KEYS: url }).auth).toMatchObject({ keys: url });

@@ -19,14 +19,14 @@ export interface AccessControl {
 
 /** Rejects with an Error of one line if the keys cannot be used. An address that does not answer is tried again instead. */
 export async function startAccessControl(
-  { keys, issuer, audience, userClaim, rolesClaim }: NonNullable<GatewayConfiguration['auth']>,
+  { keys, userClaim, rolesClaim, ...rules }: NonNullable<GatewayConfiguration['auth']>,
   clock: Clock,
   log: Logger,
 ): Promise<AccessControl> {
   const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, log);
   await keyRing.start();
   return {
-    authenticator: new TokenAuthenticator(keyRing, { issuer, audience, user: userClaim, roles: rolesClaim }, clock),
+    authenticator: new TokenAuthenticator(keyRing, { ...rules, user: userClaim, roles: rolesClaim }, clock),
     accessPolicy: ownLists,
     obstacle: () => (keyRing.current === null ? noKeys() : null),
     stop: () => keyRing.stop(),

@@ -9,6 +9,7 @@ import { preparedProblem, refusalOf, sendRefusal } from '../http/refusal.js';
 import type { Authenticator, Caller } from './caller.js';
 import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
+import { ME } from './user-ids.js';
 
 /** Health checks and the description of the API, which holds no data. */
 const OPEN = /^\/(?:health|docs)(?:\/|$)/;
@@ -33,8 +34,13 @@ function authenticate(authenticator: Authenticator, fairUse: FairUse, request: F
     const { principal } = caller;
     const refusal = fairUse.refusalOfUser(principal, request.raw, reply.raw);
     if (refusal !== null) return sendRefusal(request, reply, refusal);
-    const { userId } = request.params as { readonly userId?: string };
-    if (userId === undefined || mayActFor(principal, userId)) return done();
+    const params = request.params as { userId?: string };
+    // Routes, tokens and cursors only ever see the real id.
+    if (params.userId === ME && caller.me !== undefined) {
+      if (caller.me === null) return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} names no user for "${ME}"`));
+      params.userId = caller.me;
+    }
+    if (params.userId === undefined || mayActFor(principal, params.userId)) return done();
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
   const refuse = (error: unknown): void => {
@@ -52,7 +58,8 @@ function authenticate(authenticator: Authenticator, fairUse: FairUse, request: F
   else admit(caller);
 }
 
-/** RFC 6750, 3: without a token there is no error to tell. The messages have neither backslashes nor, apart from names of claims, quotes. */
+/** RFC 6750, 3: without a token there is no error to tell. A description is printable ASCII without quotes and backslashes. */
 function challengeOf({ headers }: FastifyRequest, { message }: Error): string {
-  return headers.authorization ? `Bearer error="invalid_token", error_description="${message.replaceAll('"', "'")}"` : 'Bearer';
+  const description = message.replaceAll('"', "'").replace(/[^ -~]|\\/g, '?');
+  return headers.authorization ? `Bearer error="invalid_token", error_description="${description}"` : 'Bearer';
 }

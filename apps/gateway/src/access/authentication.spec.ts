@@ -9,7 +9,7 @@ import { pino } from 'pino';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { EventListener } from '../testing/event-listener.js';
-import { AUDIENCE, IdentityProvider, ISSUER } from '../testing/identity-provider.js';
+import { AUDIENCE, IdentityProvider, ISSUER, RULES } from '../testing/identity-provider.js';
 import { type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
 import { until } from '../testing/until.js';
 import { startAccessControl, warnOfOpenDoor } from './access-control.js';
@@ -265,7 +265,7 @@ it('a gateway without access control warns at its start if others than this mach
 });
 
 describe('TRIPTYCH_AUTH_KEYS', () => {
-  const settings = { issuer: ISSUER, audience: AUDIENCE, userClaim: 'sub', rolesClaim: 'roles' };
+  const settings = { ...RULES, userClaim: undefined, rolesClaim: undefined, mapsUsers: false };
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-keys-'));
   const file = path.join(directory, 'keys.json');
   afterEach(() => rmSync(file, { force: true }));

@@ -1,6 +1,8 @@
 import { ID_PATTERN } from '@app/contracts';
 import { expect, it } from 'vitest';
-import { type Claims, namesIn, principalOf } from './claims.js';
+import { type ClaimRules, type Claims, holderOf, namesIn } from './claims.js';
+
+const principalOf = (claims: Claims, rules: ClaimRules) => holderOf(claims, rules, () => claims).principal;
 
 const SERVICE = ['triptych-service'];
 const ADMIN = ['triptych-admin'];

@@ -1,15 +1,26 @@
 /** Reads from the claims of a verified token who its holder is: the user whose lists these are, a service, or an administrator. */
-import { ID_PATTERN, type Principal, TriptychError } from '@app/contracts';
+import type { Principal } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
+import { claimAt, type Claims } from './claim-path.js';
+import { tokenRejected } from './rejections.js';
+import { isUserId, mappedUserId } from './user-ids.js';
 
-export type Claims = Readonly<Record<string, unknown>>;
+export type { Claims };
 
-/** The names of the claims that are read. */
-export interface ClaimNames {
-  /** Holds the user's id. */
-  readonly user: string;
-  /** Holds the roles: an array, or a text with spaces between them. */
-  readonly roles: string;
+/** Which claims are read. Names are paths: see `claimAt`. The default claims must have their standard types. */
+export interface ClaimRules {
+  /** Holds the user's id: a string or an integer. Default: `sub`, a string. */
+  readonly user?: string | undefined;
+  /** Holds the roles: an array, a string with spaces between them, or an object with them as keys. Default: `roles`, not an object. */
+  readonly roles?: string | undefined;
+  /** Whether a value of the user claim that is not a valid id is mapped to one. Default: such a token is rejected. */
+  readonly mapsUsers?: boolean;
+}
+
+export interface Holder {
+  readonly principal: Principal;
+  /** Null for a service or an administrator whose token names no user. */
+  readonly userId: string | null;
 }
 
 /** Names of our own, because tokens often carry the roles that their holder has in other applications too. */
@@ -18,27 +29,41 @@ export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as
 /** At most as long as OpenID Connect allows. A name with a NUL could pass for two parts where names are signed. */
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
-/** @throws AUTHENTICATION_REQUIRED if the token names nobody */
-export function principalOf(claims: Claims, names: ClaimNames): Principal {
-  const kind = kindOf(rolesIn(claims[names.roles]));
-  const id = claims[names.user];
-  if (isId(id)) return { kind, name: id };
+/**
+ * @param exactClaims returns the claims with each number as the text that the token has. Called only if the user claim is a number
+ * @throws AUTHENTICATION_REQUIRED if the token names nobody
+ */
+export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => Claims): Holder {
+  const { user: claim = 'sub', mapsUsers = false } = rules;
+  const kind = kindOf(rolesIn(claims, rules));
+  const value = claimAt(claims, claim);
+  const isNumeric = typeof value === 'number' && (rules.user !== undefined || mapsUsers);
+  const subject = isNumeric ? integerIn(claimAt(exactClaims(), claim)) : value;
+  const userId = mapsUsers ? mappedUserId(subject) : isUserId(subject) ? subject : null;
   // Many identity providers give an id to users, but not to services.
-  const name = kind === 'device' ? null : nameOfSubject(claims);
-  if (name !== null) return { kind, name };
-  throw new TriptychError('AUTHENTICATION_REQUIRED', `the token's claim ${JSON.stringify(names.user)} is not the id of a user`, { claim: names.user });
+  const name = kind === 'device' ? userId : isUserId(subject) ? subject : (nameOfSubject(claims) ?? userId);
+  if (name !== null) return { principal: { kind, name }, userId };
+  const message = `the token's claim ${JSON.stringify(claim)} is not the id of a user`;
+  throw tokenRejected(message, { claim, expected: expectedUser(rules, value), actual: value }, { claim });
 }
+
+function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): string {
+  if (value === undefined) return 'a user id; TRIPTYCH_AUTH_USER_CLAIM names the claim';
+  if (typeof value === 'number') return user === undefined && !mapsUsers ? 'a string; set TRIPTYCH_AUTH_USER_CLAIM to accept integers' : 'an integer';
+  if (mapsUsers) return 'a non-empty string of well-formed Unicode';
+  return '1 to 128 characters of A-Z a-z 0-9 . _ ~ -; set TRIPTYCH_AUTH_MAP_USERS=on to accept other strings';
+}
+
+const integerIn = (text: unknown): unknown => (/^-?\d+$/.test(String(text)) ? text : undefined);
 
 /** Real tokens have fewer claims that could be an id, and made-up ones must not cost more. */
 const NAMES_MAX = 20;
 
-/** Every name that `principalOf` might give the holder, whichever claim holds the user's id. */
+/** The names that `holderOf` is likely to give the holder, whichever claim holds the user's id. */
 export function namesIn(claims: Claims): string[] {
   const name = nameOfSubject(claims);
-  return [...Object.values(claims).filter(isId).slice(0, NAMES_MAX), ...(name === null ? [] : [name])];
+  return [...Object.values(claims).filter(isUserId).slice(0, NAMES_MAX), ...(name === null ? [] : [name])];
 }
-
-const isId = (claim: unknown): claim is string => typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
 
 /** The name of a service or an administrator without an id. No user's id has a colon, so it cannot be taken for one. */
 const nameOfSubject = ({ sub }: Claims): string | null => (typeof sub === 'string' && SUBJECT.test(sub) && sub !== ANONYMOUS ? `sub:${sub}` : null);
@@ -48,7 +73,12 @@ function kindOf(roles: readonly unknown[]): Principal['kind'] {
   return roles.includes(ROLES.service) ? 'service' : 'device';
 }
 
-function rolesIn(claim: unknown): readonly unknown[] {
-  if (typeof claim === 'string') return claim.split(' ');
-  return Array.isArray(claim) ? claim : [];
+/** In an object, a key is a role if its value is `true` or, as with Zitadel, a non-empty object or array. */
+export function rolesIn(claims: Claims, { roles }: ClaimRules): readonly unknown[] {
+  const value = claimAt(claims, roles ?? 'roles');
+  if (typeof value === 'string') return value.split(' ');
+  if (Array.isArray(value)) return value;
+  if (roles === undefined || typeof value !== 'object' || value === null) return [];
+  const isGranted = (grant: unknown): boolean => grant === true || (typeof grant === 'object' && Object.keys(grant ?? {}).length > 0);
+  return Object.entries(value).flatMap(([role, grant]) => (isGranted(grant) ? [role] : []));
 }

@@ -2,23 +2,29 @@
  * Checks bearer tokens: JSON Web Tokens that an identity provider has signed. A token that was checked lately is only looked up, so it costs
  * a request next to nothing. Only signatures with a public key count; with a shared key, every gateway could issue tokens.
  *
- * Sources: RFC 7519 (JWT), RFC 6750 (bearer tokens), RFC 8725 (best practices: one issuer, one audience, fixed algorithms).
+ * Sources: RFC 7519 (JWT), RFC 6750 (bearer tokens), RFC 8725 (best practices: fixed issuers, audiences and algorithms).
  */
-import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTPayload, type JWTVerifyOptions } from 'jose';
+import { base64url, decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTPayload, type JWTVerifyOptions } from 'jose';
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { Authenticator, Caller } from './caller.js';
-import { type ClaimNames, type Claims, principalOf } from './claims.js';
+import { claimAt } from './claim-path.js';
+import { type ClaimRules, type Claims, holderOf, rolesIn } from './claims.js';
 import type { KeyRing, KeySet } from './key-ring.js';
+import { tokenRejected, truncated } from './rejections.js';
+import { rejectionOf } from './token-faults.js';
 
-export interface TokenRules extends ClaimNames {
-  readonly issuer: string;
-  readonly audience: string;
+export interface TokenRules extends ClaimRules {
+  /** A token must have one of these as `iss`. Compared exactly. */
+  readonly issuers: readonly string[];
+  /** A token must have one of these in `audienceClaim`. */
+  readonly audiences: readonly string[];
+  readonly audienceClaim: string;
+  /** How far the clocks of issuer and gateway may differ, s. */
+  readonly toleranceS: number;
 }
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'];
-/** How far the clocks of issuer and gateway may differ, s. */
-const TOLERANCE_S = 5;
 /** Characters. Longer tokens are checked each time, so that the memory of those remembered is bounded. */
 const REMEMBERED_LENGTH_MAX = 4_096;
 const REMEMBERED_MAX = 10_000;
@@ -61,13 +67,33 @@ export class TokenAuthenticator implements Authenticator {
 
   async #check(token: string): Promise<Caller> {
     const { payload, keys } = await this.#verified(token);
-    const caller = { principal: principalOf(payload, this.rules), expiresAtMs: (payload.exp! + TOLERANCE_S) * 1_000 };
+    this.#requireAudience(payload);
+    const caller = this.#callerOf(payload, token);
     if (token.length <= REMEMBERED_LENGTH_MAX) {
       const [oldest] = this.#remembered.keys();
       if (this.#remembered.size >= REMEMBERED_MAX) this.#remembered.delete(oldest!);
       this.#remembered.set(token, { caller, keys });
     }
     return caller;
+  }
+
+  #requireAudience(claims: Claims): void {
+    const { audienceClaim: claim, audiences: expected } = this.rules;
+    const actual = claimAt(claims, claim);
+    if (expected.some((audience) => [actual].flat().includes(audience))) return;
+    const reason = actual === undefined ? `the token has no claim "${claim}"` : 'the token is for another audience';
+    throw tokenRejected(reason, { claim, expected, actual });
+  }
+
+  #callerOf(payload: JWTPayload, token: string): Caller {
+    const { rules } = this;
+    const { principal, userId } = holderOf(payload, rules, () => exactClaimsIn(token));
+    return {
+      principal,
+      expiresAtMs: (payload.exp! + rules.toleranceS) * 1_000,
+      ...(rules.mapsUsers === true && { me: userId }),
+      roles: { claim: rules.roles ?? 'roles', values: truncated(rolesIn(payload, rules)) },
+    };
   }
 
   async #verified(token: string, isRepeated = false): Promise<{ readonly payload: JWTPayload; readonly keys: KeySet }> {
@@ -81,7 +107,7 @@ export class TokenAuthenticator implements Authenticator {
         if (this.keyRing.current !== keys) return this.#verified(token, true);
         if (!isRead && this.#mayHaveNewKey(token)) throw new TriptychError('GATEWAY_STARTING', 'this gateway could not read the key yet that the token is signed with');
       }
-      throw new TriptychError('AUTHENTICATION_REQUIRED', refusalOf(error), {}, { cause: error });
+      throw rejectionOf(error, token, { ...this.rules, keys, algorithms: ALGORITHMS, nowS: Math.floor(this.clock.wallMs() / 1_000) });
     }
   }
 
@@ -90,20 +116,19 @@ export class TokenAuthenticator implements Authenticator {
    * cannot be, the holder needs another token, and must learn that even while made-up keys use up all readings.
    */
   #mayHaveNewKey(token: string): boolean {
-    const { iss, exp = 0, iat = Infinity } = claimsIn(token);
-    const isAfter = (timeS: number, ms: number): boolean => (timeS + TOLERANCE_S) * 1_000 > ms;
-    return iss === this.rules.issuer && isAfter(exp, this.clock.wallMs()) && isAfter(iat, this.keyRing.readAtMs);
+    const { iss = '', exp = 0, iat = Infinity } = claimsIn(token);
+    const isAfter = (timeS: number, ms: number): boolean => (timeS + this.rules.toleranceS) * 1_000 > ms;
+    return this.rules.issuers.includes(iss) && isAfter(exp, this.clock.wallMs()) && isAfter(iat, this.keyRing.readAtMs);
   }
 
   /** Checks a token with the key that it names, or with each key in turn if several may be meant. Rejects with an error of jose. */
   async #payloadOf(token: string, keys: KeySet): Promise<JWTPayload> {
-    const { issuer, audience } = this.rules;
+    const { issuers, toleranceS } = this.rules;
     const options: JWTVerifyOptions = {
-      issuer,
-      audience,
+      issuer: [...issuers],
       algorithms: ALGORITHMS,
       requiredClaims: ['exp'],
-      clockTolerance: TOLERANCE_S,
+      clockTolerance: toleranceS,
       currentDate: new Date(this.clock.wallMs()),
     };
     try {
@@ -140,18 +165,9 @@ function claimsIn(token: string): JWTPayload {
   }
 }
 
-/** Says what is wrong with a token, in the words of its claims, and quotes nothing of it. */
-function refusalOf(error: unknown): string {
-  if (error instanceof errors.JWTExpired) return 'the token has expired';
-  if (error instanceof errors.JWTClaimValidationFailed) {
-    const { claim, reason } = error;
-    if (reason === 'missing') return `the token has no claim "${claim}"`;
-    if (claim === 'aud') return 'the token is for another audience';
-    if (claim === 'iss') return 'the token is from another issuer';
-    return claim === 'nbf' ? 'the token is not valid yet' : `the token's claim "${claim}" is not valid`;
-  }
-  if (error instanceof errors.JWKSNoMatchingKey) return 'the token is signed with an unknown key';
-  if (error instanceof errors.JWSSignatureVerificationFailed) return "the token's signature is wrong";
-  if (error instanceof errors.JOSEAlgNotAllowed) return 'the token is signed with an algorithm that is not accepted, or not at all';
-  return 'the token is not a valid JSON Web Token';
+/** The claims of a verified token, with each number as its source text: a double would give two users with long ids the same one. */
+function exactClaimsIn(token: string): Claims {
+  const asSource = (_: string, value: unknown, context?: { readonly source?: string }): unknown =>
+    typeof value === 'number' ? context?.source : value;
+  return JSON.parse(new TextDecoder().decode(base64url.decode(token.split('.')[1]!)), asSource) as Claims;
 }

@@ -3,11 +3,15 @@ import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/admin';
 import { TriptychError } from '@app/contracts';
+import type { RejectionLog } from '../access/rejections.js';
 import { echoRetryToken } from './retry-token-header.js';
 
 @Catch()
 export class ProblemFilter implements ExceptionFilter {
-  constructor(private readonly log: ErrorLog) {}
+  constructor(
+    private readonly log: ErrorLog,
+    private readonly rejections: RejectionLog,
+  ) {}
 
   catch(thrown: unknown, host: ArgumentsHost): void {
     const http = host.switchToHttp();
@@ -15,6 +19,7 @@ export class ProblemFilter implements ExceptionFilter {
   }
 
   refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply): void {
+    this.rejections.record(thrown, request);
     const isTokenWrong = thrown instanceof TriptychError && thrown.code === 'RETRY_TOKEN_INVALID';
     if (!isTokenWrong && !reply.sent && !reply.hasHeader('retry-token')) void reply.headers(echoRetryToken(request));
     if (!request.raw.complete && !reply.sent) {

@@ -1,5 +1,5 @@
 /** Issues tokens as an identity provider would, with keys of its own, and tells the gateway its public ones. */
-import { exportJWK, generateKeyPair, type GenerateKeyPairResult, type JWK, type JWTHeaderParameters, SignJWT } from 'jose';
+import { CompactSign, exportJWK, generateKeyPair, type GenerateKeyPairResult, type JWK, type JWTHeaderParameters, SignJWT } from 'jose';
 import { pino } from 'pino';
 import type { Clock } from '@app/time';
 import { KeyRing, type KeySource } from '../access/key-ring.js';
@@ -9,6 +9,8 @@ import type { GatewayPorts } from '../gateway-ports.js';
 
 export const ISSUER = 'https://id.example/';
 export const AUDIENCE = 'triptych';
+
+export const RULES = { issuers: [ISSUER], audiences: [AUDIENCE], audienceClaim: 'aud', toleranceS: 5 };
 
 export interface TokenOptions {
   readonly claims?: Readonly<Record<string, unknown>>;
@@ -72,10 +74,15 @@ export class IdentityProvider {
       .sign(this.#keys.get(kid)!);
   }
 
+  /** For claims that JSON.stringify cannot write. @param claims JSON */
+  sign(claims: string): Promise<string> {
+    return new CompactSign(Buffer.from(claims)).setProtectedHeader({ alg: 'ES256', kid: this.#newest }).sign(this.#keys.get(this.#newest)!);
+  }
+
   /** What locks a gateway with this provider's keys. */
   async lock(): Promise<Pick<GatewayPorts, 'authenticator' | 'accessPolicy'>> {
     const keyRing = new KeyRing(this.source, this.clock, pino({ level: 'silent' }));
     await keyRing.start();
-    return { authenticator: new TokenAuthenticator(keyRing, { issuer: ISSUER, audience: AUDIENCE, user: 'sub', roles: 'roles' }, this.clock), accessPolicy: ownLists };
+    return { authenticator: new TokenAuthenticator(keyRing, RULES, this.clock), accessPolicy: ownLists };
   }
 }

@@ -1,0 +1,71 @@
+/**
+ * Tells the operator why callers get 401 or 403. The response names only the reason. The log also has the expected and the actual value,
+ * but never the token. Anybody can cause these lines, so repeats are summarized and values are truncated.
+ */
+import type { FastifyRequest } from 'fastify';
+import { type LineLog, SummarizedLog } from '@app/admin';
+import { type ErrorDetails, TriptychError } from '@app/contracts';
+import type { Clock } from '@app/time';
+
+export interface Evidence {
+  /** The claim or header parameter of the token. */
+  readonly claim: string;
+  readonly expected: unknown;
+  /** Undefined if the token lacks it. */
+  readonly actual: unknown;
+}
+
+/** Not in the error's details, which the caller would see. */
+const evidenceOf = new WeakMap<Error, Evidence>();
+
+const VALUE_MAX_LENGTH = 300;
+/** Claims that are compared after the signature was verified and have few values. Each value gets its own line. */
+const CONFIGURED = /^the token is (?:for another audience|from another issuer)$/;
+
+/** @param reason must quote nothing from the token, so that there is a fixed number of reasons */
+export function tokenRejected(reason: string, evidence: Evidence | null, details: ErrorDetails = {}): TriptychError {
+  const error = new TriptychError('AUTHENTICATION_REQUIRED', reason, details);
+  if (evidence !== null) evidenceOf.set(error, evidence);
+  return error;
+}
+
+export class RejectionLog {
+  readonly #log: SummarizedLog;
+
+  constructor(log: LineLog, clock: Clock) {
+    this.#log = new SummarizedLog(log, clock);
+  }
+
+  /** Ignores other errors, and requests without credentials. */
+  record(error: unknown, request: FastifyRequest): void {
+    if (!(error instanceof TriptychError) || !request.headers.authorization) return;
+    if (error.code === 'AUTHENTICATION_REQUIRED') this.#recordToken(error, request);
+    if (error.code === 'ACCESS_DENIED') this.#recordDenial(error, request);
+  }
+
+  /** Logs the pending counts. */
+  flush(): void {
+    this.#log.flush();
+  }
+
+  #recordToken(error: Error, { id }: FastifyRequest): void {
+    const reason = error.message;
+    const evidence = evidenceOf.get(error);
+    const values = evidence && { claim: evidence.claim, expected: evidence.expected, actual: truncated(evidence.actual) };
+    const kind = CONFIGURED.test(reason) ? `${reason} ${JSON.stringify(values?.actual)}` : reason;
+    this.#log.record(kind, { level: 'warn', message: 'token rejected', fields: { traceId: id, reason, ...values } });
+  }
+
+  #recordDenial({ message }: Error, { id, params, caller: { principal, roles } }: FastifyRequest): void {
+    const { userId } = params as { readonly userId?: string };
+    const users = userId !== undefined && { expected: truncated(userId), actual: principal.name };
+    const fields = { traceId: id, reason: message, ...users, ...(roles && { rolesClaim: roles.claim, roles: roles.values }) };
+    this.#log.record(`denied ${principal.kind}`, { level: 'warn', message: 'access denied', fields });
+  }
+}
+
+/** A short value as it is, a long one as the beginning of its JSON, a missing one as null. */
+export function truncated(value: unknown = null): unknown {
+  const text = JSON.stringify(value);
+  return text.length <= VALUE_MAX_LENGTH ? value : `${text.slice(0, VALUE_MAX_LENGTH)}...`;
+}

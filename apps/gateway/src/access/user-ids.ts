@@ -1,0 +1,24 @@
+/**
+ * Maps the subjects of an identity provider, such as `auth0|123` or an e-mail address, to user ids. The ids name stored lists, so the mapping
+ * must never change. It is a hash, because no reversible encoding fits every subject into the 128 characters of an id.
+ */
+import { hash } from 'node:crypto';
+import { ID_PATTERN } from '@app/contracts';
+import { ANONYMOUS } from './caller.js';
+
+/** In a path, the user of the token. */
+export const ME = 'me';
+
+const PREFIX = 'sha256~';
+
+export const isUserId = (claim: unknown): claim is string => typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
+
+/**
+ * A valid id stays as it is, unless it is reserved or could be the result for another subject.
+ * @returns null unless the subject is a non-empty, well-formed string: UTF-8 would turn all lone surrogates into the same bytes
+ */
+export function mappedUserId(subject: unknown): string | null {
+  if (typeof subject !== 'string' || subject === '' || /\p{Surrogate}/u.test(subject)) return null;
+  const isKept = subject !== ME && !subject.startsWith(PREFIX) && isUserId(subject);
+  return isKept ? subject : PREFIX + hash('sha256', subject, 'hex');
+}
