@@ -38,7 +38,8 @@ export class LocalIssuer {
     write(keysFile, { keys: [publicKey] });
     const accepted = { TRIPTYCH_AUTH_KEYS: keysFile, TRIPTYCH_AUTH_ISSUER: ISSUER, TRIPTYCH_AUTH_AUDIENCE: clusterId };
     // The environment may have the names of another issuer's claims.
-    return new LocalIssuer(key, { ...accepted, TRIPTYCH_AUTH_USER_CLAIM: 'sub', TRIPTYCH_AUTH_ROLES_CLAIM: 'roles' });
+    const claims = { TRIPTYCH_AUTH_AUDIENCE_CLAIM: 'aud', TRIPTYCH_AUTH_USER_CLAIM: 'sub', TRIPTYCH_AUTH_ROLES_CLAIM: 'roles' };
+    return new LocalIssuer(key, { ...accepted, ...claims });
   }
 
   /** @throws ClusterRefused if the user's name is no id */
