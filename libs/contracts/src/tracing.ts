@@ -13,10 +13,14 @@ export interface Tracing {
 }
 
 export interface TraceParent {
-  /** 32 lowercase hexadecimal digits; requests with other ids are not traced. */
+  /** 32 lowercase hexadecimal digits. */
   readonly traceId: string;
   /** 16 lowercase hexadecimal digits. */
   readonly span?: string;
+  /** Whether the caller records `span`. Default: true. */
+  readonly isSampled?: boolean;
+  /** The caller's W3C `tracestate`. */
+  readonly state?: string;
 }
 
 export interface Span {
