@@ -89,6 +89,7 @@ it('a node that reaches its peers, but cannot be reached by them, is not ready',
   start('c1', { TRIPTYCH_PORT_WIRE: String(processes.port('c1', 'HTTP')) });
   await logged('c1', 'listening').toHaveLength(1);
   await health('c1').toMatch(/^503 .*a1 has not connected to this node, b1 has not connected/);
+  expect(await processes.health('a1')).toBe('200');
 });
 
 it('a node with a certificate of another cluster is not ready, and both ends report the failed handshakes', async () => {
