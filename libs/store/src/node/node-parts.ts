@@ -16,6 +16,7 @@ import { namesOf } from '../core/row/row-names.js';
 import { PERIODIC_UNSYNCED } from '../core/sync/unsynced-slots.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { backgroundCall } from './ask-peer.js';
+import { dropLastBackupIfDamaged } from './backup/last-backup.js';
 import { TABLES } from './default-tables.js';
 import { ringOf, type ClusterView } from './membership/cluster-view.js';
 import type { EngineStats, Recovery, StorageEngine } from '../ports/storage-engine.js';
@@ -295,6 +296,7 @@ export class NodeParts {
           this.members.rewriteRecords();
           this.slotSync.rewriteRecord();
           this.witness.rewriteRecords();
+          dropLastBackupIfDamaged(engine);
         },
       },
       options.scrub ?? SCRUB_SETTINGS,

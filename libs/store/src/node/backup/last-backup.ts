@@ -18,6 +18,11 @@ export function recordLastBackup(engine: Pick<StorageEngine, 'write'>, atMs: num
   engine.write([{ key: RECORD_KEY, value: writer.finish() }], settled);
 }
 
+/** For the scrubber. A damaged record would make every checkpoint fail, and nothing in memory can replace it. */
+export function dropLastBackupIfDamaged(engine: Pick<StorageEngine, 'get' | 'write'>): void {
+  if (lastBackupMs(engine) === null) engine.write([{ key: RECORD_KEY, value: null }], () => {});
+}
+
 /** @returns ms since 1970; null if this node knows of no backup, or cannot read its record. The next backup writes it again. */
 export function lastBackupMs(engine: Pick<StorageEngine, 'get'>): number | null {
   try {

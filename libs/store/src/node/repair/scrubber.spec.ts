@@ -15,6 +15,7 @@ import { encodeDelta, type Delta } from '../../core/row/delta.js';
 import { INLINE_ROW_BYTES } from '../../core/row/inline-items.js';
 import { RowHasher } from '../../core/row/row-header.js';
 import { nodeKey, RowKeys, ROWS_START } from '../../core/row/row-keys.js';
+import { recordLastBackup } from '../backup/last-backup.js';
 import { namesOf } from '../../core/row/row-names.js';
 import { tokenIndexKey } from '../../core/row/token-index.js';
 import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-engine.js';
@@ -459,6 +460,18 @@ describe('[V4] in a cluster that nobody reads', () => {
     cluster.restart('a1');
     cluster.advance(10_000);
     expect(cluster.node('a1').standing).toBe('healthy');
+  });
+
+  it('a rotten record of the last backup is dropped, since no checkpoint could be taken with it', () => {
+    const cluster = filled();
+    const engine = cluster.engine('a1');
+    recordLastBackup(engine, 1_000, () => {});
+    cluster.advance(5_000);
+    const key = nodeKey('n\0last-backup');
+    cluster.table('a1').rot(key);
+    expect(() => engine.get(key)).toThrow();
+    cluster.advance(10_000);
+    expect(engine.get(key)).toBeUndefined();
   });
 
   it.each(kinds)('rot in %s is found and healed, and removed films stay removed', (_, inlineRowBytes, keyOf) => {
