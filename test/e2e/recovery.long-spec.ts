@@ -56,7 +56,7 @@ it('a node cannot join under a wrong address, so the cluster still survives the 
   await start('c1');
 });
 
-it('the loss of two disks is reported in the log, the state and the metrics, until it is dismissed', async () => {
+it('the loss of two disks is reported in the log, the state and the metrics, until it is dismissed, and a backup repairs it', async () => {
   await write('PUT', 'removed');
   await expect.poll(() => processes.admin('a1', 'GET', 'rows/favorites/ann'), SOON).toMatchObject({ items: [{ item: 'removed' }] });
   await processes.stop('a1');
@@ -78,6 +78,8 @@ it('the loss of two disks is reported in the log, the state and the metrics, unt
     expect(await processes.admin(name, 'DELETE', 'possible-loss')).toMatchObject({ dismissed: { nodes: ['b1', 'c1'] } });
     expect((await stateOf(name)).problems).not.toContainEqual(line({ kind: 'data-loss' }));
   }
+  await runMachinesProgram(['restore', '--from', backup, '--table', 'favorites'], { ...cluster.shared, TRIPTYCH_ZONE: 'zone-a' });
+  expect(await filmsOf('ann')).toEqual(['added']);
 });
 
 it('nodes that were restored to different times reject each other, and serve the right time once that is corrected', async () => {

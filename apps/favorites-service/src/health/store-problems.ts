@@ -26,5 +26,5 @@ function dataLoss({ slotSync: { possibleLoss } }: StoreNodeStats): string | null
   const { nodes, slotCount, detectedAtMs } = possibleLoss;
   const cause = `${nodes.join(', ')} lost their data at the same time (detected at ${new Date(detectedAtMs).toISOString()})`;
   const effect = `In ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
-  return `${cause}. ${effect}. Repair the tables from a backup, then dismiss this report with DELETE /admin/possible-loss`;
+  return `${cause}. ${effect}. Repair the tables from an earlier backup, then dismiss this report with DELETE /admin/possible-loss`;
 }
