@@ -52,7 +52,7 @@ async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWi
   if (last?.everyMs === undefined || !isLacking(last)) return;
   const { everyMs, mark } = last;
   // The run that begins next may be too early for that time, and each may take as long again.
-  const leftMs = mark.sentAtMs + 3 * everyMs - Date.now();
+  const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
   if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
   print(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
   const untilMs = performance.now() + leftMs;

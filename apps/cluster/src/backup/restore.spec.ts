@@ -47,7 +47,6 @@ async function write(film: string, operation: Operation): Promise<void> {
 }
 
 const add = (film: string, value = ''): Promise<void> => write(film, { kind: 'add', value: Buffer.from(value) });
-const remove = (film: string): Promise<void> => write(film, { kind: 'remove' });
 
 async function films(): Promise<string[]> {
   const { items } = await firstValueFrom(running!.node.list({ table: 'favorites', row: 'ann', limit: 10 }, running!.context()));

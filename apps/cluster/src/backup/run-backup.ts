@@ -67,7 +67,11 @@ export async function runBackupOf({ to, keep, every }: BackupWords, { keyFile, r
     return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;
   };
   return untilStopped(shortfall, async (ending) => {
-    if (everyMs !== null) return (await keepBackingUp({ ...request, readCluster, everyMs, ending, report })) ? 0 : 1;
+    if (everyMs !== null) {
+      if (await keepBackingUp({ ...request, readCluster, everyMs, ending, report })) return 0;
+      print((ending.reason as Error).message);
+      return 1;
+    }
     const cluster = await readCluster();
     try {
       report({ coveredMs: await backUpInTurn({ ...request, cluster, ending }), withinMs: null, failure: null });
