@@ -13,6 +13,8 @@ const PROMPT_MS = 5_000;
 const NAMELESS = `data:text/javascript,import os from 'node:os'; import { syncBuiltinESMExports } from 'node:module';
   os.userInfo = () => { throw new Error('uv_os_get_passwd'); }; syncBuiltinESMExports();`;
 
+const stoppedBy = (signal: string): unknown[] => [1, `triptych: stopped by ${signal} before the command was complete`];
+
 describe('migrate', () => {
   let cluster: LocalCluster;
   beforeAll(async () => {
@@ -20,19 +22,23 @@ describe('migrate', () => {
   });
   afterAll(async () => cluster?.end());
 
-  function begin(args: readonly string[], env: NodeJS.ProcessEnv = { TRIPTYCH_DATA: cluster.dataDirectory }, nodeArgs: string[] = []) {
+  function begin(
+    args: readonly string[],
+    env: NodeJS.ProcessEnv = { TRIPTYCH_DATA: cluster.dataDirectory },
+    nodeArgs: string[] = [],
+  ) {
     const child = spawn(process.execPath, [...nodeArgs, path.resolve('dist/apps/migrate/main.js'), ...args], { env });
     onTestFinished(() => void child.kill('SIGKILL'));
     let said = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => void (said += String(bytes)));
     const ended = once(child, 'close').then(([code]) => code as number | null);
-    const stopsOn = async (signal: NodeJS.Signals): Promise<void> => {
+    /** @returns the exit code and the last line */
+    const stop = async (signal: NodeJS.Signals): Promise<unknown[]> => {
       child.kill(signal);
       await eventually(() => child.exitCode !== null || child.signalCode !== null, PROMPT_MS, 'the command stops');
-      expect(await ended, said).toBe(1);
-      expect(said).toContain(`stopped by ${signal}`);
+      return [await ended, said.trim().split('\n').at(-1)];
     };
-    return { pid: child.pid!, said: () => said, ended, stopsOn };
+    return { pid: child.pid!, said: () => said, ended, stop };
   }
 
   function fileWith(name: string, content: string | Buffer): string {
@@ -51,8 +57,11 @@ describe('migrate', () => {
 
   it.skipIf(!existsSync('/proc/self/fd'))('stops while it checks a large file', async () => {
     const emptyRows = gzipSync(',\n'.repeat(2 ** 20));
-    const file = fileWith('large.csv.gz', Buffer.concat([gzipSync('user,film\nann,a\n'), ...Array<Buffer>(2_000).fill(emptyRows)]));
-    const { pid, stopsOn } = begin(['from', file]);
+    const file = fileWith(
+      'large.csv.gz',
+      Buffer.concat([gzipSync('user,film\nann,a\n'), ...Array<Buffer>(2_000).fill(emptyRows)]),
+    );
+    const { pid, stop } = begin(['from', file]);
     const isOpen = (): boolean => {
       try {
         return readdirSync(`/proc/${pid}/fd`).some((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`).endsWith('large.csv.gz'));
@@ -61,27 +70,27 @@ describe('migrate', () => {
       }
     };
     await eventually(isOpen, 30_000, 'the file is read');
-    await stopsOn('SIGTERM');
+    expect(await stop('SIGTERM')).toEqual(stoppedBy('SIGTERM'));
   });
 
   it('stops while it copies', async () => {
-    const { said, stopsOn } = begin(['from', fileWith('slow.csv', 'user,film\nann,a\nbob,a\n'), '--rate', '0.001']);
+    const { said, stop } = begin(['from', fileWith('slow.csv', 'user,film\nann,a\nbob,a\n'), '--rate', '0.001']);
     await eventually(() => said().includes('2 films'), 30_000, 'the file is checked');
-    await stopsOn('SIGINT');
+    expect(await stop('SIGINT')).toEqual(stoppedBy('SIGINT'));
   });
 
   it('stops while Redis does not respond', async () => {
     const { at, contacted } = await silentServer();
-    const { stopsOn } = begin(['from', `redis://${at}`, '--key', 'f:{user}', '--follow']);
+    const { stop } = begin(['from', `redis://${at}`, '--key', 'f:{user}', '--follow']);
     await contacted;
-    await stopsOn('SIGINT');
+    expect(await stop('SIGINT')).toEqual(stoppedBy('SIGINT'));
   });
 
   it('stops while the store does not respond', async () => {
     const { at, contacted } = await silentServer();
-    const { stopsOn } = begin(['check'], { TRIPTYCH_CLUSTER_ID: 'c', TRIPTYCH_ZONE: 'zone-a', TRIPTYCH_SEEDS: at });
+    const { stop } = begin(['check'], { TRIPTYCH_CLUSTER_ID: 'c', TRIPTYCH_ZONE: 'zone-a', TRIPTYCH_SEEDS: at });
     await contacted;
-    await stopsOn('SIGTERM');
+    expect(await stop('SIGTERM')).toEqual(stoppedBy('SIGTERM'));
   });
 
   it('runs as a uid without a passwd entry', async () => {

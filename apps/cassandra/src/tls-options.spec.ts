@@ -18,7 +18,12 @@ function pemOf(names: string): { readonly cert: string; readonly key: string } {
 }
 
 /** Opens a session and reads once. @returns the names that the nodes received by SNI */
-async function connect(names: string, host: string, tls: Partial<CqlSessionOptions['tls']> = {}, server: TlsOptions = {}): Promise<string[]> {
+async function connect(
+  names: string,
+  host: string,
+  tls: Partial<CqlSessionOptions['tls']> = {},
+  server: TlsOptions = {},
+): Promise<string[]> {
   const own = pemOf(names);
   const sent = new Set<string>();
   const SNICallback: TlsOptions['SNICallback'] = (name, done) => {
@@ -29,7 +34,8 @@ async function connect(names: string, host: string, tls: Partial<CqlSessionOptio
   onTestFinished(() => cassandra.close());
   const contactPoints = [{ host, port: cassandra.contactPoints[0]!.port }];
   const session = await openCqlSession({ contactPoints, datacenter: 'eu', rack: 'zone-b', tls: { ca: own.cert, ...tls } });
-  await session.execute({ query: 'SELECT', parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 10_000 }).finally(() => session.close());
+  onTestFinished(() => session.close());
+  await session.execute({ query: 'SELECT', parameters: [] }, { consistency: 'LOCAL_ONE', timeoutMs: 10_000 });
   return [...sent];
 }
 
@@ -37,7 +43,9 @@ async function connect(names: string, host: string, tls: Partial<CqlSessionOptio
 describe.skipIf(!HAS_OPENSSL || process.platform === 'darwin')('a session over TLS', () => {
   it('sends and expects the configured name', async () => {
     expect(await connect('DNS:nodes.test', '127.0.0.1', { serverName: 'nodes.test' })).toEqual(['nodes.test']);
-    await expect(connect('DNS:nodes.test,IP:127.0.0.1', '127.0.0.1', { serverName: 'other.test' })).rejects.toThrow(/other\.test/);
+    await expect(connect('DNS:nodes.test,IP:127.0.0.1', '127.0.0.1', { serverName: 'other.test' })).rejects.toThrow(
+      /other\.test/,
+    );
   });
 
   it('otherwise accepts the name of a contact point, or the address of the node', async () => {
@@ -54,6 +62,8 @@ describe.skipIf(!HAS_OPENSSL || process.platform === 'darwin')('a session over T
     const client = pemOf('DNS:client.test');
     const server = { ca: client.cert, requestCert: true };
     expect(await connect('DNS:nodes.test', '127.0.0.1', { serverName: 'nodes.test', client }, server)).toEqual(['nodes.test']);
-    await expect(connect('DNS:nodes.test', '127.0.0.1', { serverName: 'nodes.test' }, server)).rejects.toThrow();
+    await expect(connect('DNS:nodes.test', '127.0.0.1', { serverName: 'nodes.test' }, server)).rejects.toThrow(
+      /All host\(s\) tried/,
+    );
   });
 });

@@ -1,16 +1,20 @@
 /**
- * TLS to the nodes. The driver reaches every node by its address, so by itself it sends no name and accepts only certificates that list that
- * address.
+ * TLS to the nodes. The driver reaches every node by its address, so by itself it sends no name and accepts only certificates
+ * that list that address.
  */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions, createSecureContext, type PeerCertificate } from 'node:tls';
 import type { CqlSessionOptions } from '@app/cassandra-store';
 
 /**
- * With `serverName`, every certificate must have that name. Otherwise it must have the address of its node or the name of a contact point.
+ * With `serverName`, every certificate must have that name. Otherwise it must have the address of its node or the name of a
+ * contact point.
  * @throws Error if the client certificate or its key cannot be used
  */
-export function tlsOptionsOf({ ca, serverName, client }: NonNullable<CqlSessionOptions['tls']>, hosts: readonly string[]): ConnectionOptions {
+export function tlsOptionsOf(
+  { ca, serverName, client }: NonNullable<CqlSessionOptions['tls']>,
+  hosts: readonly string[],
+): ConnectionOptions {
   try {
     if (client !== undefined) createSecureContext(client);
   } catch (error) {
@@ -26,8 +30,9 @@ export function tlsOptionsOf({ ca, serverName, client }: NonNullable<CqlSessionO
     checkServerIdentity(this: ConnectionOptions | undefined, sent: string, certificate: PeerCertificate): Error | undefined {
       const expected = [this?.host ?? sent, ...names];
       if (expected.some((name) => checkServerIdentity(name, certificate) === undefined)) return undefined;
+      const actual = certificate.subjectaltname ?? String(certificate.subject.CN);
       return new Error(
-        `the certificate is for ${certificate.subjectaltname ?? String(certificate.subject.CN)}, not for ${expected.join(' or ')}: ` +
+        `the certificate is for ${actual}, not for ${expected.join(' or ')}: ` +
           'set the expected name with TRIPTYCH_CASSANDRA_SERVER_NAME, or with servername in the URL of a table',
       );
     },

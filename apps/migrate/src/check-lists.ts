@@ -24,7 +24,16 @@ export interface CheckRequest {
 }
 
 /** @returns how many lists differ, or could not be compared, and are not mended   @throws the reason of `ending` */
-export async function checkLists({ source, target, pace, workers, report, isMending, ending, print }: CheckRequest): Promise<number> {
+export async function checkLists({
+  source,
+  target,
+  pace,
+  workers,
+  report,
+  isMending,
+  ending,
+  print,
+}: CheckRequest): Promise<number> {
   const unlessEnded = async <T>(work$: Observable<T>): Promise<T> => {
     ending.throwIfAborted();
     const result = await lastValueFrom(work$.pipe(takeUntil(fromEvent(ending, 'abort'))), { defaultValue: null });
@@ -56,7 +65,12 @@ export async function checkLists({ source, target, pace, workers, report, isMend
   const items = different.reduce((sum, { difference }) => sum + (difference === null ? 0 : difference.missing.length + difference.extra.length + difference.changed.length + difference.misplaced.length), 0);
   print(`${lists} lists compared: ${different.length === 0 ? 'all are equal' : `${different.length} differ, in ${items} items: see ${report}`}`);
   if (!isMending || different.length === 0) return different.length;
-  const left = await unlessEnded(mendLists({ source, target, context, clock: systemClock, atOnce: workers }, different.map(({ key }) => key)));
+  const left = await unlessEnded(
+    mendLists(
+      { source, target, context, clock: systemClock, atOnce: workers },
+      different.map(({ key }) => key),
+    ),
+  );
   print(left === 0 ? 'all are mended' : `${left} are still different: their users change them, or a store did not answer. Check again`);
   return left;
 }

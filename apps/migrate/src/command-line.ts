@@ -52,7 +52,9 @@ export function commandLineOf(args: readonly string[]): CommandLine | null {
   if (!Object.hasOwn(COMMANDS, name)) throw new MigrateRefused(USAGE);
   const verb = name as Verb;
   const expected = COMMANDS[verb].argument;
-  if (more.length > 0 || !(expected === null ? argument === undefined : expected.test(argument ?? ''))) throw new MigrateRefused(USAGE);
+  if (more.length > 0 || !(expected === null ? argument === undefined : expected.test(argument ?? ''))) {
+    throw new MigrateRefused(USAGE);
+  }
   for (const token of tokens) {
     if (token.kind !== 'option') continue;
     const owners = Object.entries(COMMANDS).flatMap(([owner, { options }]) => (token.name in options ? [owner] : []));

@@ -26,7 +26,11 @@ export interface ImportRequest extends Pick<CopyRequest, 'clock' | 'context' | '
   readonly openCql?: OpenCqlSession;
 }
 
-/** @param values of the options of the source   @returns the exit code: 0 if the last round that ended had copied everything   @throws SourceRefused */
+/**
+ * @param values of the options of the source
+ * @returns the exit code: 0 if the last round that ended had copied everything
+ * @throws SourceRefused
+ */
 export async function importLists(from: string, values: Parameters<typeof openSource>[1], { target, follows, openCql = (options) => cassandraDriverIn(BUILD)(options), ...request }: ImportRequest): Promise<number> {
   const { clock = systemClock, context = ownContext } = request;
   if (follows && !isServer(from)) throw new SourceRefused('--follow is for Redis and Cassandra: a file is copied once');

@@ -37,7 +37,9 @@ async function main(ending: AbortSignal): Promise<number> {
   const directory = path.resolve(values.data ?? process.env['TRIPTYCH_DATA'] ?? '.triptych');
   const environment = process.env['TRIPTYCH_SEEDS'] === undefined || values.data !== undefined ? environmentOfCluster(directory, process.env) : process.env;
   const workers = Number(values.workers ?? 8);
-  if (!Number.isInteger(workers) || workers < 1 || workers > 256) throw new MigrateRefused('--workers: expected a whole number from 1 to 256');
+  if (!Number.isInteger(workers) || workers < 1 || workers > 256) {
+    throw new MigrateRefused('--workers: expected a whole number from 1 to 256');
+  }
   const pace = paceOf(values.rate, values.between);
   const configuration = migrateConfiguration(environment);
   const writesAs = verb === 'from' ? `import-${hostname()}-${process.pid}` : null;
@@ -53,7 +55,9 @@ async function main(ending: AbortSignal): Promise<number> {
   /** With the stores that lists are copied from and to. The second takes no more writes once the plan has changed. */
   const whileMarked = async <T>(run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>, onRefusal: (refusal: MigrateRefused) => void = () => {}): Promise<T> => {
     const sides = connection.sides();
-    if (await unlessAborted(isCopying(connection.reports, systemClock), ending)) throw new MigrateRefused('lists are being copied already, by another command: end it first');
+    if (await unlessAborted(isCopying(connection.reports, systemClock), ending)) {
+      throw new MigrateRefused('lists are being copied already, by another command: end it first');
+    }
     const mark = await markCopying({ store: connection.engine.migration!.unheld, plan: connection.plan, clock: systemClock });
     const { serving } = connection.plan();
     try {
@@ -66,7 +70,16 @@ async function main(ending: AbortSignal): Promise<number> {
     const refused = new AbortController();
     const isComplete = await whileMarked(
       async (source, target) =>
-        copyLists({ source, target, progress: await progressTo(otherSide(connection.plan().serving)), pace, workers, isOnce, ending: AbortSignal.any([ending, refused.signal]), print: say }),
+        copyLists({
+          source,
+          target,
+          progress: await progressTo(otherSide(connection.plan().serving)),
+          pace,
+          workers,
+          isOnce,
+          ending: AbortSignal.any([ending, refused.signal]),
+          print: say,
+        }),
       (refusal) => refused.abort(refusal),
     );
     if (refused.signal.aborted) throw refused.signal.reason as MigrateRefused;
@@ -98,13 +111,28 @@ async function main(ending: AbortSignal): Promise<number> {
         const sides = connection.sides();
         const { serving } = connection.plan();
         const compare = (source: CheckPorts['target'], target: CheckPorts['target'], isMending: boolean): Promise<number> =>
-          checkLists({ source, target, pace, workers, report: path.resolve(values.report ?? 'differences.jsonl'), isMending, ending, print: say });
+          checkLists({
+            source,
+            target,
+            pace,
+            workers,
+            report: path.resolve(values.report ?? 'differences.jsonl'),
+            isMending,
+            ending,
+            print: say,
+          });
         const different = values.mend === true ? whileMarked((source, target) => compare(source, target, true)) : compare(sides[serving].store, sides[otherSide(serving)].store, false);
         return (await different) === 0 ? 0 : 1;
       }
       case 'shadow':
         connection.sides();
-        await follow(connection.steps.follow({ ...(values.writes !== undefined && { shadowWrites: shareIn('--writes', values.writes) }), ...(values.reads !== undefined && { shadowReads: shareIn('--reads', values.reads) }) }), ending);
+        await follow(
+          connection.steps.follow({
+            ...(values.writes !== undefined && { shadowWrites: shareIn('--writes', values.writes) }),
+            ...(values.reads !== undefined && { shadowReads: shareIn('--reads', values.reads) }),
+          }),
+          ending,
+        );
         say('all gateways follow');
         return 0;
       case 'both': {
@@ -121,13 +149,24 @@ async function main(ending: AbortSignal): Promise<number> {
         if (!writesBoth) record({ writesBoth: false });
         await follow(connection.steps.follow({ writesBoth }), ending);
         record({ writesBoth });
-        say(writesBoth ? 'from now on, a write is acknowledged once both stores have it' : 'from now on, only the store that serves gets the writes');
+        say(
+          writesBoth
+            ? 'from now on, a write is acknowledged once both stores have it'
+            : 'from now on, only the store that serves gets the writes',
+        );
         return 0;
       }
       case 'serve':
         return await serve(argument as Side, connection, copy, ending).finally(record);
       case 'from':
-        return await importLists(argument, values, { target: connection.engine.store, follows: values.follow ?? false, pace, workers, ending, print: say });
+        return await importLists(argument, values, {
+          target: connection.engine.store,
+          follows: values.follow ?? false,
+          pace,
+          workers,
+          ending,
+          print: say,
+        });
     }
   } finally {
     await connection.close();
@@ -135,7 +174,12 @@ async function main(ending: AbortSignal): Promise<number> {
 }
 
 /** @returns the exit code */
-async function serve(side: Side, connection: Connection, copy: (isOnce: boolean) => Promise<boolean>, ending: AbortSignal): Promise<number> {
+async function serve(
+  side: Side,
+  connection: Connection,
+  copy: (isOnce: boolean) => Promise<boolean>,
+  ending: AbortSignal,
+): Promise<number> {
   connection.sides();
   const plan = connection.plan();
   if (plan.serving === side) {

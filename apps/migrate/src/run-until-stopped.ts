@@ -1,12 +1,15 @@
 /** Ends the process promptly after SIGTERM or Ctrl-C, whatever the command is waiting for. */
 import { onStopSignals } from '@app/config';
 
-/** For withdrawing reports, and for a cutover to release the writes that it holds. After that, the gateways do both themselves. */
+/**
+ * For withdrawing reports, and for a cutover to release the writes that it holds. After that, the gateways do both themselves.
+ */
 const CLEAN_UP_MS = 3_000;
 
 /**
  * Runs the command and sets the exit code. After a signal, the code is 1 unless the command still returns 0.
- * @param command returns its exit code, and should end soon after its signal is aborted   @throws what the command throws before a signal
+ * @param command returns its exit code, and should end soon after its signal is aborted
+ * @throws what the command throws before a signal
  */
 export async function runUntilStopped(command: (ending: AbortSignal) => Promise<number>): Promise<void> {
   const ending = new AbortController();

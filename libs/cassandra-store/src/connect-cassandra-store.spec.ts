@@ -72,9 +72,14 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
     'the default system_auth',
     { films: BY_RACK, system_auth: { class: SIMPLE, replication_factor: '1' } },
     true,
-    [/system_auth has 1 of 3 copies and uses SimpleStrategy.* \{'class': 'NetworkTopologyStrategy', 'eu': '3'\}.*repair --full system_auth/],
+    [/1 of 3 copies and uses SimpleStrategy.* \{'class': 'NetworkTopologyStrategy', 'eu': '3'\}.*repair --full system_auth/],
   ],
-  ['one copy of system_auth', { films: BY_RACK, system_auth: { ...BY_RACK, eu: '1', us: '2' } }, true, [/1 of 3 copies, .*'eu': '3', 'us': '2'/]],
+  [
+    'one copy of system_auth',
+    { films: BY_RACK, system_auth: { ...BY_RACK, eu: '1', us: '2' } },
+    true,
+    [/1 of 3 copies, .*'eu': '3', 'us': '2'/],
+  ],
   [
     'SimpleStrategy in both keyspaces',
     { films: { class: SIMPLE, replication_factor: '3' }, system_auth: { class: SIMPLE, replication_factor: '3' } },
@@ -87,11 +92,18 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
 ])('starts, and warns about %s', async (_, keyspaces, hasPassword, expected) => {
   const rowsFor = (query: string, replication: object | Error | undefined): Record<string, unknown>[] => {
     if (replication instanceof Error) throw replication;
-    if (query.includes('.columns')) return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+    if (query.includes('.columns')) {
+      return Object.entries(COLUMNS).map(([column_name, type]) => ({ table_name: 'favorites', column_name, type }));
+    }
     return query.includes('.keyspaces') && replication !== undefined ? [{ replication }] : [];
   };
   const session: CqlSession = {
-    execute: async ({ query, parameters: [name] }) => ({ rows: rowsFor(query, keyspaces[name as string]), hasMore: false, coordinator: null, isHedged: false }),
+    execute: async ({ query, parameters: [name] }) => ({
+      rows: rowsFor(query, keyspaces[name as string]),
+      hasMore: false,
+      coordinator: null,
+      isHedged: false,
+    }),
     batch: () => Promise.reject(new Error('nothing is written')),
     nodes: () => [{ address: '10.0.0.1', rack: 'zone-a', isUp: true }],
     close: async () => {},

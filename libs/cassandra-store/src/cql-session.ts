@@ -56,7 +56,10 @@ export interface CqlSessionOptions {
   readonly tls?: {
     /** The authorities to trust, in PEM; undefined: those of Node. */
     readonly ca: string | undefined;
-    /** The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact point. */
+    /**
+     * The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact
+     * point.
+     */
     readonly serverName?: string;
     /** A client certificate and its key, in PEM. */
     readonly client?: { readonly cert: string; readonly key: string };

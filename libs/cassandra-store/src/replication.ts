@@ -27,7 +27,8 @@ export function copiesMissing(keyspace: string, replication: Replication, datace
 export function racksIgnored(keyspace: string, replication: Replication, datacenter: string): string | null {
   if (!isSimple(replication)) return null;
   return (
-    `Cassandra: the keyspace ${keyspace} uses SimpleStrategy, which ignores racks, so one zone can hold several copies of a list. ` +
+    `Cassandra: the keyspace ${keyspace} uses SimpleStrategy, which ignores racks, ` +
+    'so one zone can hold several copies of a list. ' +
     `Change it with ${change(keyspace, byRack(replication, datacenter, copiesIn(replication, datacenter)))}. ` +
     'This can move copies to other nodes, so stop the gateways until the repair has ended'
   );
@@ -37,10 +38,13 @@ export function racksIgnored(keyspace: string, replication: Replication, datacen
 export function loginsAtRisk(replication: Replication, datacenter: string, wanted: number): string | null {
   if (Object.keys(replication).length === 0) return null;
   const copies = copiesIn(replication, datacenter);
-  const faults = [...(copies < wanted ? [`has ${copies} of ${wanted} copies`] : []), ...(isSimple(replication) ? ['uses SimpleStrategy'] : [])];
+  const faults = [
+    ...(copies < wanted ? [`has ${copies} of ${wanted} copies`] : []),
+    ...(isSimple(replication) ? ['uses SimpleStrategy'] : []),
+  ];
   if (faults.length === 0) return null;
   return (
-    `Cassandra: the keyspace system_auth ${faults.join(' and ')}, so all logins and calls can fail when a node or zone is lost. ` +
+    `Cassandra: the keyspace system_auth ${faults.join(' and ')}, so all calls can fail when a node or zone is lost. ` +
     `Change it with ${change('system_auth', byRack(replication, datacenter, Math.max(copies, wanted)))}`
   );
 }
@@ -54,7 +58,8 @@ const byRack = (replication: Replication, datacenter: string, copies: number): R
 
 function change(keyspace: string, replication: Replication): string {
   const options = Object.entries(replication).map(([name, value]) => `${textOf(name)}: ${textOf(value)}`);
-  return `ALTER KEYSPACE ${keyspace} WITH replication = {${options.join(', ')}} and then "nodetool repair --full ${keyspace}" on every node`;
+  const statement = `ALTER KEYSPACE ${keyspace} WITH replication = {${options.join(', ')}}`;
+  return `${statement} and then "nodetool repair --full ${keyspace}" on every node`;
 }
 
 const textOf = (text: string): string => `'${text.replaceAll("'", "''")}'`;

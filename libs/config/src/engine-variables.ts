@@ -12,18 +12,27 @@ export const engine = oneOf(...ENGINES);
 
 export const cassandraVariables = {
   TRIPTYCH_CASSANDRA_DATACENTER: someText.default('datacenter1'),
-  TRIPTYCH_CASSANDRA_KEYSPACE: variable('1 to 48 characters of a-z 0-9 _, the first one a letter', (text) => (/^[a-z][a-z0-9_]{0,47}$/.test(text) ? text : undefined)).default('triptych'),
+  TRIPTYCH_CASSANDRA_KEYSPACE: variable('1 to 48 characters of a-z 0-9 _, the first one a letter', (text) =>
+    /^[a-z][a-z0-9_]{0,47}$/.test(text) ? text : undefined,
+  ).default('triptych'),
   TRIPTYCH_CASSANDRA_SCHEMA: oneOf('check', 'create').default('check'),
   TRIPTYCH_CASSANDRA_USER: someText.optional(),
   TRIPTYCH_CASSANDRA_PASSWORD_FILE: file.optional(),
   TRIPTYCH_CASSANDRA_TLS: oneOf('off', 'on').default('off'),
   TRIPTYCH_CASSANDRA_CA: file.optional(),
-  TRIPTYCH_CASSANDRA_SERVER_NAME: variable('a DNS name', (text) => (/^[\w.-]+$/.test(text) && isIP(text) === 0 ? text : undefined)).optional(),
+  TRIPTYCH_CASSANDRA_SERVER_NAME: variable('a DNS name', (text) =>
+    /^[\w.-]+$/.test(text) && isIP(text) === 0 ? text : undefined,
+  ).optional(),
   TRIPTYCH_CASSANDRA_CERT: file.optional(),
   TRIPTYCH_CASSANDRA_KEY: file.optional(),
 };
 
-const NEED_TLS = ['TRIPTYCH_CASSANDRA_CA', 'TRIPTYCH_CASSANDRA_SERVER_NAME', 'TRIPTYCH_CASSANDRA_CERT', 'TRIPTYCH_CASSANDRA_KEY'] as const;
+const NEED_TLS = [
+  'TRIPTYCH_CASSANDRA_CA',
+  'TRIPTYCH_CASSANDRA_SERVER_NAME',
+  'TRIPTYCH_CASSANDRA_CERT',
+  'TRIPTYCH_CASSANDRA_KEY',
+] as const;
 
 export interface CassandraSettings {
   readonly datacenter: string;
@@ -35,7 +44,10 @@ export interface CassandraSettings {
   readonly tls?: {
     /** The authorities to trust, in PEM; undefined: those of Node. */
     readonly ca: string | undefined;
-    /** The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact point. */
+    /**
+     * The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact
+     * point.
+     */
     readonly serverName?: string;
     /** A client certificate and its key, in PEM. */
     readonly client?: { readonly cert: string; readonly key: string };
@@ -58,9 +70,15 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
   if (user !== undefined && passwordFile === undefined) refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the file with the password of TRIPTYCH_CASSANDRA_USER');
   if (user === undefined && passwordFile !== undefined) refuse('TRIPTYCH_CASSANDRA_USER', 'the user whose password is in TRIPTYCH_CASSANDRA_PASSWORD_FILE');
   const needsTls = NEED_TLS.find((name) => read[name] !== undefined);
-  if (needsTls !== undefined && read.TRIPTYCH_CASSANDRA_TLS === 'off') refuse('TRIPTYCH_CASSANDRA_TLS', `on, because ${needsTls} is set`);
-  if (cert !== undefined && key === undefined) refuse('TRIPTYCH_CASSANDRA_KEY', 'the file with the key of TRIPTYCH_CASSANDRA_CERT');
-  if (cert === undefined && key !== undefined) refuse('TRIPTYCH_CASSANDRA_CERT', 'the file with the certificate of TRIPTYCH_CASSANDRA_KEY');
+  if (needsTls !== undefined && read.TRIPTYCH_CASSANDRA_TLS === 'off') {
+    refuse('TRIPTYCH_CASSANDRA_TLS', `on, because ${needsTls} is set`);
+  }
+  if (cert !== undefined && key === undefined) {
+    refuse('TRIPTYCH_CASSANDRA_KEY', 'the file with the key of TRIPTYCH_CASSANDRA_CERT');
+  }
+  if (cert === undefined && key !== undefined) {
+    refuse('TRIPTYCH_CASSANDRA_CERT', 'the file with the certificate of TRIPTYCH_CASSANDRA_KEY');
+  }
   const tlsOf = (): NonNullable<CassandraSettings['tls']> => ({
     ca: ca === undefined ? undefined : textOf('TRIPTYCH_CASSANDRA_CA', ca),
     ...(serverName !== undefined && { serverName }),

@@ -175,7 +175,10 @@ export interface FakeCassandra {
 
 /** All nodes of a cluster have the same port. */
 export async function fakeCassandra(datacenter = 'eu', tls?: TlsOptions): Promise<FakeCassandra> {
-  const nodes = ['a', 'b', 'c'].map((zone, at): FakeNode => new FakeNode(`127.0.0.${at + 1}`, `zone-${zone}`, datacenter, () => nodes.filter((node) => node !== nodes[at]), tls));
+  const nodes = ['a', 'b', 'c'].map(
+    (zone, at): FakeNode =>
+      new FakeNode(`127.0.0.${at + 1}`, `zone-${zone}`, datacenter, () => nodes.filter((node) => node !== nodes[at]), tls),
+  );
   const close = (): void => nodes.forEach((node) => node.close());
   try {
     const port = await nodes[0]!.listen(0);

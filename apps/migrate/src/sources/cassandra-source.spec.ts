@@ -113,7 +113,9 @@ describe('a table of one’s own in Cassandra', () => {
     [['other', 'regular', 'int'], '--column date=nope', /--column date=NAME/],
   ])('is not misread with the column %j and "%s"', async (column, options, message) => {
     table.columns = [...COLUMNS, column];
-    const importing = imported('cassandra://db/shop/favorites', `--undated 2020-01-01 ${options}`, { openCql: async () => table });
+    const importing = imported('cassandra://db/shop/favorites', `--undated 2020-01-01 ${options}`, {
+      openCql: async () => table,
+    });
     await expect(importing).rejects.toThrow(message);
   });
 

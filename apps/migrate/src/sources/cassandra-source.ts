@@ -25,7 +25,8 @@ const CQL_PORT = 9042;
 const AT_ONCE = 8;
 const FORM: UrlForm = {
   expected:
-    'this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, with ?datacenter=NAME if that is not datacenter1',
+    'this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, ' +
+    'with ?datacenter=NAME if that is not datacenter1',
   parameters: ['datacenter', 'tls'],
   tlsSwitch: 'tls=on',
 };
@@ -60,7 +61,9 @@ function placeOf(text: string): { readonly keyspace: string; readonly table: str
   if (keyspace === '' || table === '' || more.length > 0) throw malformedUrl(FORM);
   if (user === '' && password !== '') throw new SourceRefused('the URL has a password but no user');
   const tlsMode = parameters.get('tls') ?? 'off';
-  if (tlsMode !== 'on' && tlsMode !== 'off') throw new SourceRefused(`the URL parameter tls: expected on or off, not ${quoted(tlsMode)}`);
+  if (tlsMode !== 'on' && tlsMode !== 'off') {
+    throw new SourceRefused(`the URL parameter tls: expected on or off, not ${quoted(tlsMode)}`);
+  }
   const tls = tlsOf(url, tlsMode === 'on', FORM);
   const connection: CqlSessionOptions = {
     contactPoints: [{ host, port }],

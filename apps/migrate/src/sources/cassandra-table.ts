@@ -20,7 +20,8 @@ export interface UserPage {
 const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = { int: Number, smallint: Number, tinyint: Number, bigint: BigInt };
 const TEXTS = new Set(['text', 'varchar', 'ascii', 'uuid', 'timeuuid']);
 /** Types whose values have no faithful text: collections, tuples, user-defined types and blobs. */
-const isOpaque = (type: string): boolean => !/^(?:text|varchar|ascii|(?:time)?uuid|\w*int|float|double|decimal|date|time|timestamp|counter|inet)$/.test(type);
+const isOpaque = (type: string): boolean =>
+  !/^(?:text|varchar|ascii|(?:time)?uuid|\w*int|float|double|decimal|date|time|timestamp|counter|inet)$/.test(type);
 
 export class CassandraTable {
   private constructor(
@@ -51,7 +52,9 @@ export class CassandraTable {
     }
     if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS)) throw new SourceRefused(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
     const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
-    if (opaque !== undefined) throw new SourceRefused(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected a text, a number or a date`);
+    if (opaque !== undefined) {
+      throw new SourceRefused(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected a text, a number or a date`);
+    }
     return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
   }
 
@@ -81,11 +84,14 @@ export class CassandraTable {
 }
 
 /** Dates as ISO 8601. Empty for a cell without a value. */
-const textOf = (value: unknown): string => (value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string));
+const textOf = (value: unknown): string =>
+  value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string);
 
 /** The point of a float or a decimal is the decimal sign, whatever `--decimal` says about texts. */
 const fieldText = (field: Field, value: unknown): string =>
-  typeof value !== 'string' && (field === 'order' || field === 'seconds' || field === 'stars') ? unambiguous(textOf(value)) : textOf(value);
+  typeof value !== 'string' && (field === 'order' || field === 'seconds' || field === 'stars')
+    ? unambiguous(textOf(value))
+    : textOf(value);
 
 const identifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 

@@ -1,5 +1,6 @@
 /** Decides whether the backslashes of a CSV file are escapes, by reading the file in both ways. */
-import { type CsvRecord, csvRecords, type Escapes } from './csv-records.js';
+import { type CsvRecord, csvRecords } from './csv-records.js';
+import type { Escapes } from './field-rows.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import { nameOf, type TextFile } from './text-file.js';
 
@@ -11,7 +12,10 @@ const CQLSH_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?[+-]\d{4}$/;
  * @throws SourceRefused if both readings are valid, they differ in a used column, and nothing shows that cqlsh wrote the file
  */
 export async function escapesOf(file: TextFile, separator: string, used: readonly number[]): Promise<Escapes> {
-  const [plainRecords, escapedRecords] = [csvRecords(file, { separator, escapes: 'none' }), csvRecords(file, { separator, escapes: 'backslash' })];
+  const [plainRecords, escapedRecords] = [
+    csvRecords(file, { separator, escapes: 'none' }),
+    csvRecords(file, { separator, escapes: 'backslash' }),
+  ];
   let ambiguity: SourceRefused | undefined;
   let isFromCqlsh = false;
   try {
@@ -24,8 +28,11 @@ export async function escapesOf(file: TextFile, separator: string, used: readonl
       isFromCqlsh ||= plain.cells.some((cell) => CQLSH_TIMESTAMP.test(cell));
       const at = used.find((place) => plain.cells[place] !== escaped.cells[place]);
       if (at === undefined) continue;
-      const cause = `the backslash in ${quoted(nameOf(plain.cells[at] ?? ''))} can be an escape, as cqlsh writes it, or ordinary text`;
-      ambiguity ??= new SourceRefused(`${file.name}, line ${plain.line}: ${cause}: choose with --escapes backslash or --escapes none`);
+      const value = quoted(nameOf(plain.cells[at] ?? ''));
+      const cause = `the backslash in ${value} can be an escape, as cqlsh writes it, or ordinary text`;
+      ambiguity ??= new SourceRefused(
+        `${file.name}, line ${plain.line}: ${cause}: choose with --escapes backslash or --escapes none`,
+      );
     }
   } finally {
     await Promise.all([plainRecords.return(null), escapedRecords.return(null)]);

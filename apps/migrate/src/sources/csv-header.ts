@@ -1,9 +1,9 @@
 /** Finds the separator and the columns of a CSV file. */
 import { ID_PATTERN } from '@app/contracts';
 import { type Columns, columnsOf, type NamedColumns } from './columns.js';
-import { type CsvRecord, csvRecords, type Escapes } from './csv-records.js';
+import { type CsvRecord, csvRecords } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
-import { within } from './field-rows.js';
+import { type Escapes, within } from './field-rows.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import { nameOf, type TextFile } from './text-file.js';
 
@@ -52,7 +52,8 @@ export async function findHeader(file: TextFile, named: NamedColumns): Promise<H
   const needed = Object.keys({ user: 0, film: 0, ...named }).join(', ');
   const asked = Object.entries(named).map(([field, name]) => ` --column ${field} names ${quoted(name)}.`).join('');
   throw new SourceRefused(
-    `${file.name} has no header with columns for ${needed}. It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ` +
+    `${file.name} has no header with columns for ${needed}. ` +
+      `It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ` +
       'Say what its columns are called, such as --column user=Customer --column film=Title_ID, ' +
       'or name them all if it has no header: --header user,film,date',
   );
@@ -65,7 +66,9 @@ function headerIn(file: TextFile, { records, separator }: FirstRecords, named: N
     const lost = records.slice(0, index).find((above) => above.cells.length === cells.length && isFilm(above.cells, columns));
     if (lost === undefined) return { columns, cells, separator, line };
     const text = quoted(lost.cells.join(separator));
-    throw new SourceRefused(`${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`);
+    throw new SourceRefused(
+      `${file.name}, line ${lost.line}: ${text} looks like a film, but is above the header in line ${line}: move or delete it`,
+    );
   }
   return null;
 }
@@ -84,7 +87,9 @@ export async function givenHeader(file: TextFile, header: readonly string[], nam
   const tries = await Promise.all(dialects.map(({ separator, escapes }) => firstRecords(file, separator, escapes, 1)));
   const fitting = tries.find(({ records }) => records[0]?.cells.length === header.length);
   if (fitting === undefined) {
-    throw tries[0]!.error ?? new SourceRefused(`${file.name} does not begin with ${header.length} values, as many as --header names`);
+    throw (
+      tries[0]!.error ?? new SourceRefused(`${file.name} does not begin with ${header.length} values, as many as --header names`)
+    );
   }
   const { cells, line } = fitting.records[0]!;
   const isRepeated = Object.values(columns).every((at) => cells[at]!.trim() === header[at]!.trim());

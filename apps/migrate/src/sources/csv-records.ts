@@ -1,16 +1,13 @@
 /**
  * Splits separated values into records, as spreadsheets (RFC 4180) or cqlsh write them.
  *
- * csv-parse is not used here: its size limit ignores separators and padding, it reads backslash escapes only inside quotes, and the mode
- * that tolerates `"Big" TV` also lets a stray quote swallow the next rows.
+ * csv-parse is not used here: its size limit ignores separators and padding, it reads backslash escapes only inside quotes, and
+ * the mode that tolerates `"Big" TV` also lets a stray quote swallow the next rows.
  */
-import { within } from './field-rows.js';
+import { type Escapes, within } from './field-rows.js';
 import { RECORD_MAX_BYTES, RECORD_MAX_VALUES, tooLarge, tooManyValues } from './record-limits.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
-
-/** `none`: a quote in a quoted value is doubled. `backslash`: `\"`, `\\`, `\n`, `\r`, `\t` and `\xHH`, with or without quotes. */
-export type Escapes = 'none' | 'backslash';
 
 export interface CsvRecord {
   /** Bytes as Latin-1, whatever they are: see `textOf`. */
@@ -28,7 +25,8 @@ export interface CsvDialect {
 
 /**
  * The records that are not blank.
- * @param lastLine no record that begins after this line is read   @throws SourceRefused with the line, after the records before it
+ * @param lastLine no record that begins after this line is read
+ * @throws SourceRefused with the line, after the records before it
  */
 export async function* csvRecords(
   file: Pick<TextFile, 'name' | 'stream'>,
@@ -109,7 +107,9 @@ class RecordScanner {
     if (this.text.charCodeAt(open) !== QUOTE) return this.#unquoted(from);
     const close = this.#closingQuote(open + 1);
     if (close === -1) {
-      if (this.text.length - this.#start > RECORD_MAX_BYTES) throw tooLarge(': a quoted value is too long, or its closing quote (") is missing');
+      if (this.text.length - this.#start > RECORD_MAX_BYTES) {
+        throw tooLarge(': a quoted value is too long, or its closing quote (") is missing');
+      }
       if (this.isLast) throw new SourceRefused('a quote (") is opened here and never closed');
       return null;
     }
@@ -122,7 +122,9 @@ class RecordScanner {
     }
     // As in `"Big" TV`, the quotes are part of the value. That is certain only if they enclose no separator and no line end.
     if (!this.hasEscapes && lineEnds === 0 && !content.includes(this.separator)) return this.#unquoted(from);
-    throw new SourceRefused(`a quote (") is opened here, and text follows the quote that closes it: ${quoted(this.text.slice(open, this.#at + 1))}`);
+    throw new SourceRefused(
+      `a quote (") is opened here, and text follows the quote that closes it: ${quoted(this.text.slice(open, this.#at + 1))}`,
+    );
   }
 
   #unquoted(from: number): string {
@@ -162,6 +164,8 @@ function unescaped(cell: string): string {
     if (name.length === 3) return Buffer.from(String.fromCharCode(Number.parseInt(name.slice(1), 16))).toString('latin1');
     const character = ESCAPED[name];
     if (character !== undefined) return character;
-    throw new SourceRefused(`${quoted(escape)} is not a valid escape: if backslashes are ordinary text in this file, add --escapes none`);
+    throw new SourceRefused(
+      `${quoted(escape)} is not a valid escape: if backslashes are ordinary text in this file, add --escapes none`,
+    );
   });
 }

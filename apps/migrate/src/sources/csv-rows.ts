@@ -2,9 +2,9 @@
 import type { Field } from './columns.js';
 import { escapesOf } from './csv-escapes.js';
 import { findHeader, givenHeader } from './csv-header.js';
-import { csvRecords, type Escapes } from './csv-records.js';
+import { csvRecords } from './csv-records.js';
 import { looksLikeDate } from './date-order.js';
-import { asksForDate, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
+import { asksForDate, type Escapes, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
 import { bare, isEmpty, isPlaceholder } from './film-record.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
@@ -12,7 +12,12 @@ import { nameOf, type TextFile, textOf } from './text-file.js';
 /** @throws SourceRefused if the columns are unclear */
 export async function csvTable(file: TextFile, options: TableOptions): Promise<FieldRows> {
   const { header, columns: named } = options;
-  const { columns, cells, separator, line: headerLine } = await (header === undefined ? findHeader(file, named) : givenHeader(file, header, named));
+  const {
+    columns,
+    cells,
+    separator,
+    line: headerLine,
+  } = await (header === undefined ? findHeader(file, named) : givenHeader(file, header, named));
   const fields = Object.entries(columns) as [Field, number][];
   const used = fields.map(([, at]) => at);
   const others = columns.date === undefined && asksForDate(options) ? [...cells.keys()].filter((at) => !used.includes(at)) : [];
@@ -51,10 +56,16 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
   };
 }
 
-/** `="007"` and `'007` keep a spreadsheet from changing an id. @returns the value, and what to report if it differs from the text */
+/**
+ * `="007"` and `'007` keep a spreadsheet from changing an id.
+ * @returns the value, and what to report if it differs from the text
+ */
 function clean(field: Field, text: string, exactIds: boolean): [value: string, note?: string] {
   const content = bare(text);
   if (field === 'device' && isPlaceholder(content)) return ['', 'placeholders mean no device'];
   if (content === '' || (field !== 'user' && field !== 'film')) return [content];
-  return [exactIds ? content : content.replace(/^="(.*)"$/, '$1').replace(/^'/, ''), 'spaces and spreadsheet marks around ids are removed'];
+  return [
+    exactIds ? content : content.replace(/^="(.*)"$/, '$1').replace(/^'/, ''),
+    'spaces and spreadsheet marks around ids are removed',
+  ];
 }

@@ -17,7 +17,10 @@ export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text
 /** Such dates have the day first unless the user says otherwise. */
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
 
-/** The orders in which the text is a date. 31/01/24 does not begin with a year while 2031 is in the future. @param nowMs ms since 1970 */
+/**
+ * The orders in which the text is a date. 31/01/24 does not begin with a year while 2031 is in the future.
+ * @param nowMs ms since 1970
+ */
 export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
   DAY_ORDERS.filter((order) => {
     const date = dateOf(text, order);
@@ -31,7 +34,9 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
   if (dates !== undefined || !dependsOnOrder(text)) {
     const date = dateOf(text, dates ?? 'day-first');
     if (date !== null) return date;
-    throw dates !== undefined && ordersOf(text, nowMs).length > 0 ? rejected(`does not have ${partOf(dates)} first, as --dates says`) : unknown();
+    throw dates !== undefined && ordersOf(text, nowMs).length > 0
+      ? rejected(`does not have ${partOf(dates)} first, as --dates says`)
+      : unknown();
   }
   const valid = ordersOf(text, nowMs);
   if (valid.length === 0) throw unknown();
@@ -39,14 +44,20 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
   if (fitting.length === 0) throw rejected(`does not have ${possibleOrders.map(partOf).join(' or ')} first, as others do`);
   const likely = isDotted(text) && valid.includes('day-first') ? fitting.filter((order) => order !== 'month-first') : fitting;
   const readings = likely.map((order) => dateOf(text, order)!);
-  if (likely[0] !== undefined && likely[0] !== 'year-first' && readings.every(({ ms }) => ms === readings[0]!.ms)) return readings[0]!;
+  if (likely[0] !== undefined && likely[0] !== 'year-first' && readings.every(({ ms }) => ms === readings[0]!.ms)) {
+    return readings[0]!;
+  }
   const choices = fitting.length > 1 ? fitting : valid;
-  throw rejected(`can have ${choices.map(partOf).join(' or ')} first: choose with ${choices.map((order) => `--dates ${order}`).join(' or ')}`);
+  throw rejected(
+    `can have ${choices.map(partOf).join(' or ')} first: choose with ${choices.map((order) => `--dates ${order}`).join(' or ')}`,
+  );
 }
 
 const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`;
 
-/** Whether a value of an unknown column is probably a date. Numbers of fewer than 8 digits are usually not days of a spreadsheet. */
+/**
+ * Whether a value of an unknown column is probably a date. Numbers of fewer than 8 digits are usually not days of a spreadsheet.
+ */
 export function looksLikeDate(value: string): boolean {
   const text = value.trim();
   if (!/\d\d/.test(text) || /^\d{1,7}(?:[.,]\d+)?$/.test(text)) return false;

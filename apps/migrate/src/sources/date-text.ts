@@ -75,7 +75,12 @@ const ANY_ORDER = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{1,2})$/;
 function dayIn(text: string, order: DayOrder): number | null {
   const words = text.split(/[\s,]+/).filter((word) => word !== '' && !IGNORED.has(word.replace(/\.$/, '')));
   const [only = ''] = words;
-  if (words.length > 1 || /[a-z]/.test(only)) return dayInWords(words.flatMap((word) => word.split(/[-/.]/)).filter((word) => word !== ''), order);
+  if (words.length > 1 || /[a-z]/.test(only)) {
+    return dayInWords(
+      words.flatMap((word) => word.split(/[-/.]/)).filter((word) => word !== ''),
+      order,
+    );
+  }
   const yearFirst = YEAR_FIRST.exec(only);
   if (yearFirst !== null) return dayOf(Number(yearFirst[1]), Number(yearFirst[3]), Number(yearFirst[4]));
   const numbers = ANY_ORDER.exec(only);
@@ -102,8 +107,9 @@ function dayInWords(words: readonly string[], order: DayOrder): number | null {
 const yearOf = (digits: string): number => (digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900));
 
 /**
- * The unit of a time since 1970, told by its size, and the power of ten that makes it ms. Seconds begin in March 1973, because smaller numbers
- * are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, above 202401051304 and the ticks of .NET.
+ * The unit of a time since 1970, told by its size, and the power of ten that makes it ms. Seconds begin in March 1973, because
+ * smaller numbers are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, above 202401051304
+ * and the ticks of .NET.
  */
 const UNITS: readonly (readonly [from: number, below: number, power: number])[] = [
   [1e8, 1e10, 3],

@@ -11,7 +11,9 @@ const datesOf = async (dates: string[], options = ''): Promise<string[]> =>
   (await listsOf(dated(...dates), `${options} --order rows`))['u']!.map((film) => film.split(' ')[1]!);
 
 describe('an id', () => {
-  const characters = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code)).filter((one) => ID_PATTERN.test(`a${one}`));
+  const characters = Array.from({ length: 128 }, (_, code) => String.fromCharCode(code)).filter((one) =>
+    ID_PATTERN.test(`a${one}`),
+  );
   const ids = [...new Set(characters.flatMap((one) => [`${one}q`, `q${one}`, `${one}${one}q${one}${one}`]))];
   const expected = Object.fromEntries(ids.map((id) => [id, [`${id} 2020-01-01 (${id})/`]]));
   const utf16 = (text: string): Buffer => Buffer.from(text, 'utf16le');
@@ -45,14 +47,21 @@ describe('an id', () => {
 
   it('keeps the digits that it has in JSON', async () => {
     const json = '{"user":12345678901234567890,"film":1.10}\n{"user":1e3,"film":-0}';
-    expect(await listsOf(json, `${UNDATED} --exact-ids`)).toEqual({ '12345678901234567890': ['1.10 2020-01-01'], '1e3': ['-0 2020-01-01'] });
+    expect(await listsOf(json, `${UNDATED} --exact-ids`)).toEqual({
+      '12345678901234567890': ['1.10 2020-01-01'],
+      '1e3': ['-0 2020-01-01'],
+    });
   });
 });
 
 describe('a date', () => {
   it.each<[string[], string, string[]]>([
     [['07.02.23', '07.11.2023'], '--dates month-first', ['2023-07-02', '2023-07-11']],
-    [['23/02/07', '23.02.08', '23-02-09', '23-Feb-10'], '--dates year-first', ['2023-02-07', '2023-02-08', '2023-02-09', '2023-02-10']],
+    [
+      ['23/02/07', '23.02.08', '23-02-09', '23-Feb-10'],
+      '--dates year-first',
+      ['2023-02-07', '2023-02-08', '2023-02-09', '2023-02-10'],
+    ],
     [['23-02-07'], '--dates day-first', ['2007-02-23']],
     [['07.02.2023'], '', ['2023-02-07']],
     [['07.02.23', '31.03.23'], '', ['2023-02-07', '2023-03-31']],
@@ -75,7 +84,9 @@ describe('a date', () => {
 
   it('is found under a JSON key that is named loosely, and under no other key', async () => {
     const json = '{"user":"u","film":"a","kept_since":"2023-02-07"}\n{"user":"u","film":"b","created":"2019-01-01"}';
-    expect(await listsOf(json, `--column date=KeptSince --order rows ${UNDATED}`)).toEqual({ u: ['a 2023-02-07', 'b 2020-01-01'] });
+    expect(await listsOf(json, `--column date=KeptSince --order rows ${UNDATED}`)).toEqual({
+      u: ['a 2023-02-07', 'b 2020-01-01'],
+    });
   });
 
   it.each([
@@ -111,7 +122,9 @@ describe('a value', () => {
     ['"Big" set', '"Big" set'],
   ])('written by cqlsh or a spreadsheet as %s is %s', async (written, device, options = '') => {
     const csv = `u,a,${CQLSH},${written}\r\nu,b,${CQLSH},"x,y"\r\n`;
-    expect(await listsOf(csv, `--header user,film,date,device ${options}`)).toEqual({ u: [`a 2023-02-07 ${device}`, 'b 2023-02-07 x,y'] });
+    expect(await listsOf(csv, `--header user,film,date,device ${options}`)).toEqual({
+      u: [`a 2023-02-07 ${device}`, 'b 2023-02-07 x,y'],
+    });
   });
 
   it('of JSON is taken as it is', async () => {
@@ -131,7 +144,11 @@ describe('a file is rejected with the cause:', () => {
     ['a reference of MongoDB', '{"user":{"$ref":"users","$id":"u"},"film":"a"}', /"user" is .*: expected a text or a number/],
     ['a JSON array without its end', `[${JSON_LINE}`, /FILE is cut off/],
     ['a JSON line without its end', `{"user":"u",\n${JSON_LINE.repeat(60_000)}`, /line 1: .* is no JSON object/],
-    ['a stray quote that would swallow a row', 'user,film,device\nu,a,"TV\nv,b,"Phone"\n', /line 2: a quote \("\) is opened here/],
+    [
+      'a stray quote that would swallow a row',
+      'user,film,device\nu,a,"TV\nv,b,"Phone"\n',
+      /line 2: a quote \("\) is opened here/,
+    ],
     ['backslashes with two meanings', 'user,film,device\nu,a,HOME\\tv\n', /line 2: .* --escapes backslash or --escapes none$/],
     ['a header besides --header', 'user_id,movie_id\nu,a\n', /line 1: .* is a header/, '--header user,film'],
     ['rows above the header', 'v,b\nuser,film\nu,a\n', /line 1: .* above the header/],
@@ -140,7 +157,12 @@ describe('a file is rejected with the cause:', () => {
     ['--encoding against the mark', `\uFEFF${CSV}`, /marked as utf-8, not as windows-1252/, '--encoding windows-1252'],
     ['--order beside positions', 'user,film,rank\nu,a,1\n', /--order has no effect/, '--order dates'],
     ['--order for ratings', 'user,film,stars\nu,a,1\n', /--order is for favorites/, '--order rows --table ratings'],
-    ['a column of another table', 'user,film,n\nu,a,1\n', /--column stars is not for favorites/, '--column stars=n --table favorites'],
+    [
+      'a column of another table',
+      'user,film,n\nu,a,1\n',
+      /--column stars is not for favorites/,
+      '--column stars=n --table favorites',
+    ],
     ['a column that is named twice', CSV, /--column film is given twice/, '--column film=user --column film=film'],
     ['--undated in the future', CSV, /--undated "2999-01-01" is in the future/, '--undated 2999-01-01'],
   ])('%s', async (_, content, message, options) => expect(listsOf(content, options)).rejects.toThrow(message));

@@ -1,6 +1,5 @@
 /** What the readers of CSV and of JSON have in common. */
 import type { Field, NamedColumns } from './columns.js';
-import type { Escapes } from './csv-records.js';
 import type { FieldTexts } from './film-record.js';
 import { quoted, SourceRefused } from './source-refused.js';
 
@@ -18,6 +17,9 @@ export interface FieldRows {
   /** Errors: SourceRefused. */
   rows(): AsyncIterable<FieldRow>;
 }
+
+/** `none`: a quote in a quoted value is doubled. `backslash`: `\"`, `\\`, `\n`, `\r`, `\t` and `\xHH`, with or without quotes. */
+export type Escapes = 'none' | 'backslash';
 
 export interface TableOptions {
   readonly columns: NamedColumns;

@@ -1,7 +1,7 @@
 /** The options for a file of lists, and the source that it becomes. */
 import type { ListStore, TableScan } from '@app/list-store';
 import type { NamedColumns } from './columns.js';
-import type { Escapes } from './csv-records.js';
+import type { Escapes } from './field-rows.js';
 import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
 

@@ -38,7 +38,9 @@ export class GroupedScratch {
   add(groupIndex: number, line: string): void {
     const group = this.#groups[groupIndex]!;
     if (group.blocks.length === GROUP_MAX_BLOCKS) {
-      throw new SourceRefused('a few users have more than 64 MiB of rows: remove repeated rows, or unpack the file if it is gzipped');
+      throw new SourceRefused(
+        'a few users have more than 64 MiB of rows: remove repeated rows, or unpack the file if it is gzipped',
+      );
     }
     group.lines.push(line);
     group.characters += line.length + 1;

@@ -1,6 +1,6 @@
 /**
- * Splits JSON into objects: one a line, or those of an array, however it is laid out. `JSON.parse` sees one object at a time, and only after
- * its size and depth were checked.
+ * Splits JSON into objects: one a line, or those of an array, however it is laid out. `JSON.parse` sees one object at a time, and
+ * only after its size and depth were checked.
  */
 import { within } from './field-rows.js';
 import { RECORD_MAX_BYTES, RECORD_MAX_DEPTH, RECORD_MAX_VALUES, tooDeep, tooLarge, tooManyValues } from './record-limits.js';
@@ -103,4 +103,6 @@ function parsed(text: string, keyCount: number): JsonObject {
 }
 
 const notAnObject = (text: string): SourceRefused =>
-  new SourceRefused(`${quoted(text)} is no JSON object: expected one a line or an array of them, such as {"user":"ann","film":"alien-1979"}`);
+  new SourceRefused(
+    `${quoted(text)} is no JSON object: expected one a line or an array of them, such as {"user":"ann","film":"alien-1979"}`,
+  );

@@ -17,7 +17,9 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
     names: options.columns,
     notes: () => [],
     async *rows() {
-      for await (const { object, line } of jsonRecords(file)) yield { line, texts: within(file, line, () => shapes.textsOf(object)) };
+      for await (const { object, line } of jsonRecords(file)) {
+        yield { line, texts: within(file, line, () => shapes.textsOf(object)) };
+      }
       const missing = missingKey(options.columns, [shapes]);
       if (missing !== null) throw new SourceRefused(`no record of ${file.name} has ${missing}`);
     },
@@ -56,7 +58,9 @@ export class ObjectShapes {
       if (dated !== undefined) throw unknownDates('key', dated);
     }
     const texts: Partial<Record<Field, string>> = {};
-    for (const [field, at] of Object.entries(columns) as [Field, number][]) texts[field] = textIn(object[keys[at]!], keys[at]!, field);
+    for (const [field, at] of Object.entries(columns) as [Field, number][]) {
+      texts[field] = textIn(object[keys[at]!], keys[at]!, field);
+    }
     return texts;
   }
 

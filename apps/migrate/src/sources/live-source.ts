@@ -48,7 +48,8 @@ const PAGE_LISTS = 200;
 const SAMPLE = 20;
 
 /**
- * Reads the first lists, so that what all have in common is rejected before anything is copied. It reads more while an option is unused.
+ * Reads the first lists, so that what all have in common is rejected before anything is copied. It reads more while an option is
+ * unused.
  * @throws SourceRefused
  */
 export async function liveSource(lists: LiveLists): Promise<LiveSource> {

@@ -24,7 +24,10 @@ export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguo
   return sign === (decimal === 'comma' ? ',' : '.') ? decimalOf(compact) : Number(compact.replace(sign, ''));
 }
 
-/** For a number that a program wrote, whose point is always the decimal sign: 1.234 becomes 1.2340, which `numberOf` reads in one way. */
+/**
+ * For a number that a program wrote, whose point is always the decimal sign: 1.234 becomes 1.2340, which `numberOf` reads in one
+ * way.
+ */
 export const unambiguous = (text: string): string => (/^-?\d+\.\d{3}$/.test(text) ? `${text}0` : text);
 
 const decimalOf = (text: string): number | null => (/^[+-]?\d*[.,]?\d+$|^[+-]?\d+[.,]$/.test(text) ? Number(text.replace(',', '.')) : null);

@@ -86,7 +86,9 @@ export async function openSource(from: string, values: Values, ports: SourcePort
   const isCassandra = CASSANDRA.test(from);
   // As the name of a file, the URL would appear in messages with its password.
   const scheme = isRedis || isCassandra ? undefined : /^[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
-  if (scheme !== undefined) throw new SourceRefused(`${scheme} is not supported: expected a file, redis://, rediss:// or cassandra://`);
+  if (scheme !== undefined) {
+    throw new SourceRefused(`${scheme} is not supported: expected a file, redis://, rediss:// or cassandra://`);
+  }
   const misplaced = [...(isRedis ? ['order' as const] : REDIS_ONLY), ...(isRedis || isCassandra ? FILE_ONLY : [])].find((name) => values[name] !== undefined);
   if (misplaced !== undefined) throw new SourceRefused(`--${misplaced} is for ${REDIS_ONLY.some((name) => name === misplaced) ? 'Redis' : 'files'} only`);
   const columns = columnsIn(values.column ?? []);
@@ -107,7 +109,14 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     if (values.key === undefined) throw new SourceRefused('say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}');
     if (columns.user !== undefined) throw new SourceRefused('--column user is not for Redis: the user is a part of the key');
     const scores = choice(values, 'scores', ['order']);
-    const source = await redisSource(from, { ...common, table: table ?? 'favorites', key: values.key, scores, skipsOthers: values['skip-other-keys'], print });
+    const source = await redisSource(from, {
+      ...common,
+      table: table ?? 'favorites',
+      key: values.key,
+      scores,
+      skipsOthers: values['skip-other-keys'],
+      print,
+    });
     return { source, table: table ?? 'favorites', keepsExtra: false, reading: source.reading };
   }
   if (isCassandra) {
@@ -115,7 +124,11 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     const source = await cassandraSource(from, { ...common, table, order }, openCql);
     return { source, table: table ?? 'favorites', keepsExtra: false, reading: source.reading };
   }
-  const format = { header: values.header?.split(','), encoding: values.encoding, escapes: choice(values, 'escapes', ['backslash', 'none']) };
+  const format = {
+    header: values.header?.split(','),
+    encoding: values.encoding,
+    escapes: choice(values, 'escapes', ['backslash', 'none']),
+  };
   const source = await fileSource(from, { ...common, ...format, nowMs: clock.wallMs(), table, order, signal });
   return { source, table: source.table, keepsExtra: true, reading: [`${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`, ...source.reading] };
 }
@@ -132,7 +145,9 @@ function columnsIn(texts: readonly string[]): NamedColumns {
       const at = text.indexOf('=');
       const field = text.slice(0, at);
       if (at === -1 || at === text.length - 1 || !FIELDS.includes(field as Field)) throw new SourceRefused(`--column ${quoted(text)}: expected FIELD=NAME, where FIELD is ${FIELDS.join(', ')}`);
-      if (texts.slice(0, index).some((other) => other.startsWith(`${field}=`))) throw new SourceRefused(`--column ${field} is given twice`);
+      if (texts.slice(0, index).some((other) => other.startsWith(`${field}=`))) {
+        throw new SourceRefused(`--column ${field} is given twice`);
+      }
       return [field, text.slice(at + 1)];
     }),
   );

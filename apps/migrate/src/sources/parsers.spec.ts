@@ -1,12 +1,16 @@
-/** The readers of CSV, JSON, dates and numbers on random input: what a writer wrote comes back, and anything else is read or rejected. */
+/**
+ * The readers of CSV, JSON, dates and numbers on random input: what a writer wrote comes back, and anything else is read or
+ * rejected.
+ */
 import { Readable } from 'node:stream';
 import { parse } from 'csv-parse/sync';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { importedFile } from '../testing/imported.js';
-import { csvRecords, type Escapes } from './csv-records.js';
+import { csvRecords } from './csv-records.js';
 import { readDate } from './date-order.js';
 import { DAY_ORDERS, dateOf } from './date-text.js';
+import type { Escapes } from './field-rows.js';
 import { jsonRecords } from './json-records.js';
 import { numberOf, unambiguous } from './number-text.js';
 import { SourceRefused } from './source-refused.js';
@@ -48,14 +52,22 @@ describe('CSV', () => {
 
   it.each(['none', 'backslash'] as const)('with the escapes "%s" is read as it was written, wherever chunks end', (escapes) =>
     fc.assert(
-      fc.asyncProperty(tables, separators, fc.constantFrom('\n', '\r\n', '\r'), chunkBytes, async (rows, separator, end, size) => {
-        const text = rows.map((cells) => cells.map((cell) => WRITERS[escapes](cell, separator)).join(separator)).join(end);
-        const read = await all(csvRecords(inChunks(text, size), { separator, escapes }));
-        expect(read instanceof Error ? read : read.map(({ cells }) => cells.map(textOf))).toEqual(rows);
-        if (escapes === 'none') expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
-      }),
+      fc.asyncProperty(
+        tables,
+        separators,
+        fc.constantFrom('\n', '\r\n', '\r'),
+        chunkBytes,
+        async (rows, separator, end, size) => {
+          const text = rows.map((cells) => cells.map((cell) => WRITERS[escapes](cell, separator)).join(separator)).join(end);
+          const read = await all(csvRecords(inChunks(text, size), { separator, escapes }));
+          expect(read instanceof Error ? read : read.map(({ cells }) => cells.map(textOf))).toEqual(rows);
+          if (escapes === 'none')
+            expect(parse(text, { delimiter: separator, record_delimiter: end, relax_column_count: true })).toEqual(rows);
+        },
+      ),
       RUNS,
-    ));
+    ),
+  );
 
   it('gives the same records and lines for any text, wherever chunks end', () =>
     fc.assert(
@@ -71,19 +83,25 @@ describe('CSV', () => {
 
   it('of either writer keeps its devices without an option, or asks for one', () =>
     fc.assert(
-      fc.asyncProperty(fc.array(awkward, { minLength: 1, maxLength: 3 }), fc.constantFrom('none', 'backslash'), async (texts, escapes) => {
-        const devices = texts.map((text) => `<${text}>`);
-        const csv = `user,film,device\n${devices.map((device, at) => `u,f${at},${WRITERS[escapes](device, ',')}\n`).join('')}`;
-        const read = await importedFile(csv, '--undated 2020-01-01').catch((error: Error) => error);
-        if (read instanceof Error) expect(read.message).toMatch(/choose with --escapes/);
-        else expect(read.lists).toEqual({ u: devices.map((device, at) => `f${at} 2020-01-01 ${device}`) });
-      }),
+      fc.asyncProperty(
+        fc.array(awkward, { minLength: 1, maxLength: 3 }),
+        fc.constantFrom('none', 'backslash'),
+        async (texts, escapes) => {
+          const devices = texts.map((text) => `<${text}>`);
+          const csv = `user,film,device\n${devices.map((device, at) => `u,f${at},${WRITERS[escapes](device, ',')}\n`).join('')}`;
+          const read = await importedFile(csv, '--undated 2020-01-01').catch((error: Error) => error);
+          if (read instanceof Error) expect(read.message).toMatch(/choose with --escapes/);
+          else expect(read.lists).toEqual({ u: devices.map((device, at) => `f${at} 2020-01-01 ${device}`) });
+        },
+      ),
       FILE_RUNS,
     ));
 });
 
 describe('JSON', () => {
-  const objects = fc.array(fc.dictionary(awkward, fc.oneof(awkward, fc.jsonValue({ maxDepth: 3 })), { maxKeys: 4 }), { maxLength: 4 });
+  const objects = fc.array(fc.dictionary(awkward, fc.oneof(awkward, fc.jsonValue({ maxDepth: 3 })), { maxKeys: 4 }), {
+    maxLength: 4,
+  });
   const layouts = fc.constantFrom<(values: object[]) => string>(
     (values) => values.map((value) => JSON.stringify(value)).join('\r\n'),
     (values) => JSON.stringify(values),
@@ -103,7 +121,9 @@ describe('JSON', () => {
     fc.assert(
       fc.asyncProperty(objects, fc.nat(), chunkBytes, async (values, cut, size) => {
         const text = JSON.stringify(values);
-        expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(SourceRefused);
+        expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(
+          SourceRefused,
+        );
       }),
       RUNS,
     ));
@@ -137,27 +157,40 @@ describe('a date', () => {
 
   it('of three numbers follows the option; without it, it is read correctly or rejected', () =>
     fc.assert(
-      fc.property(times, fc.constantFrom(...DAY_ORDERS), fc.constantFrom('/', '-', '.'), fc.boolean(), (ms, order, sign, isShort) => {
-        const iso = new Date(ms).toISOString().slice(0, 10);
-        const [year, month, day] = iso.slice(isShort ? 2 : 0).split('-');
-        const text = { 'day-first': [day, month, year], 'month-first': [month, day, year], 'year-first': [year, month, day] }[order].join(sign);
-        expect(readDate(text, { dates: order }, NOW_MS).ms).toBe(Date.parse(iso));
-        // With dots, the day comes first by convention.
-        if (sign === '.' && order === 'month-first') return;
-        try {
-          expect(readDate(text, {}, NOW_MS).ms).toBe(Date.parse(iso));
-        } catch (error) {
-          expect(error).toMatchObject({ name: 'SourceRefused', message: expect.stringContaining(`--dates ${order}`) });
-        }
-      }),
+      fc.property(
+        times,
+        fc.constantFrom(...DAY_ORDERS),
+        fc.constantFrom('/', '-', '.'),
+        fc.boolean(),
+        (ms, order, sign, isShort) => {
+          const iso = new Date(ms).toISOString().slice(0, 10);
+          const [year, month, day] = iso.slice(isShort ? 2 : 0).split('-');
+          const text = { 'day-first': [day, month, year], 'month-first': [month, day, year], 'year-first': [year, month, day] }[
+            order
+          ].join(sign);
+          expect(readDate(text, { dates: order }, NOW_MS).ms).toBe(Date.parse(iso));
+          // With dots, the day comes first by convention.
+          if (sign === '.' && order === 'month-first') return;
+          try {
+            expect(readDate(text, {}, NOW_MS).ms).toBe(Date.parse(iso));
+          } catch (error) {
+            expect(error).toMatchObject({ name: 'SourceRefused', message: expect.stringContaining(`--dates ${order}`) });
+          }
+        },
+      ),
       RUNS,
     ));
 });
 
 it('a number that a program wrote is read as that number, whatever the decimal sign of texts is', () =>
   fc.assert(
-    fc.property(fc.integer(), fc.integer({ min: 0, max: 6 }), fc.constantFrom('comma', 'point', undefined), (digits, places, decimal) => {
-      expect(numberOf(unambiguous(String(digits / 10 ** places)), decimal)).toBe(digits / 10 ** places);
-    }),
+    fc.property(
+      fc.integer(),
+      fc.integer({ min: 0, max: 6 }),
+      fc.constantFrom('comma', 'point', undefined),
+      (digits, places, decimal) => {
+        expect(numberOf(unambiguous(String(digits / 10 ** places)), decimal)).toBe(digits / 10 ** places);
+      },
+    ),
     RUNS,
   ));

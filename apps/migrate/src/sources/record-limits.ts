@@ -1,4 +1,6 @@
-/** The limits of one record of a source. They bound the memory and the time that any input can take. docs/MIGRATION.md lists them. */
+/**
+ * The limits of one record of a source. They bound the memory and the time that any input can take. docs/MIGRATION.md lists them.
+ */
 import { SourceRefused } from './source-refused.js';
 
 /** Of a row of CSV, an object of JSON or an entry in Redis. */

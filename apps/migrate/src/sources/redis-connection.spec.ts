@@ -55,7 +55,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     await redis.call('acl', 'setuser', 'reader', '-select');
     await redis.call('client', 'kill', 'user', 'reader');
     expect(await said).toMatch(/cannot select the database 2: NOPERM/);
-    await expect(reader.type('f:two')).rejects.toThrow();
+    await expect(reader.type('f:two')).rejects.toThrow(/max retries/);
     await redis.call('acl', 'setuser', 'reader', '+select');
     await expect.poll(() => reader.type('f:two').catch(() => 'failed'), { timeout: 20_000 }).toBe('list');
   });
@@ -74,7 +74,10 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
   it.skipIf(!HAS_OPENSSL)('sends the name of the server and a client certificate', async () => {
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-tls-'));
     onTestFinished(() => rmSync(directory, { recursive: true }));
-    const [own, client] = [namedCertificate(directory, 'DNS:localhost,DNS:cache.test'), namedCertificate(directory, 'DNS:client.test')];
+    const [own, client] = [
+      namedCertificate(directory, 'DNS:localhost,DNS:cache.test'),
+      namedCertificate(directory, 'DNS:client.test'),
+    ];
     const names: unknown[] = [];
     const terms = { cert: readFileSync(own.cert), key: readFileSync(own.key), ca: readFileSync(client.cert), requestCert: true };
     const proxy = createServer(terms, (socket) => {

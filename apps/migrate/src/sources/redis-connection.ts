@@ -66,7 +66,9 @@ function optionsOf(text: string) {
   if (scheme !== 'redis' && scheme !== 'rediss') throw malformedUrl(FORM);
   const once = (what: string, inUrl: string, name: string): string => {
     const parameter = parameters.get(name) ?? inUrl;
-    if (inUrl !== '' && parameter !== inUrl) throw new SourceRefused(`the URL names the ${what} twice: remove the parameter ${name}`);
+    if (inUrl !== '' && parameter !== inUrl) {
+      throw new SourceRefused(`the URL names the ${what} twice: remove the parameter ${name}`);
+    }
     return parameter;
   };
   const database = once('database', url.path.join('/'), 'db');
@@ -82,6 +84,8 @@ function optionsOf(text: string) {
     family: Number(family),
     username: once('user', url.user, 'username'),
     password: once('password', url.password, 'password'),
-    ...(tls && { tls: { ...(tls.ca !== undefined && { ca: tls.ca }), ...(servername !== undefined && { servername }), ...tls.client } }),
+    ...(tls && {
+      tls: { ...(tls.ca !== undefined && { ca: tls.ca }), ...(servername !== undefined && { servername }), ...tls.client },
+    }),
   };
 }

@@ -74,7 +74,11 @@ export class RedisLists {
   #scoreTexts(score: string): FieldTexts {
     const size = Math.abs(Number(score));
     if (this.options.scores === 'order') return {};
-    return size >= FIRST_DATE_SCORE ? { date: String(size) } : this.options.table === 'favorites' ? {} : this.#valueTexts(unambiguous(score));
+    return size >= FIRST_DATE_SCORE
+      ? { date: String(size) }
+      : this.options.table === 'favorites'
+        ? {}
+        : this.#valueTexts(unambiguous(score));
   }
 
   #valueTexts(value: string): FieldTexts {

@@ -84,7 +84,9 @@ class KeptInRedis implements LiveLists {
     } while (cursor !== '0');
     const [example] = skipped;
     if (example !== undefined && skipped.size !== this.#skippedCount) {
-      this.options.print?.(`skipped ${counted(skipped.size, 'key')} whose user cannot be an id, such as ${quoted(this.pattern.keyOf(example))}`);
+      this.options.print?.(
+        `skipped ${counted(skipped.size, 'key')} whose user cannot be an id, such as ${quoted(this.pattern.keyOf(example))}`,
+      );
     }
     this.#skippedCount = skipped.size;
   }

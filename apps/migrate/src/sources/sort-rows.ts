@@ -33,7 +33,9 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
     for await (const row of rows.rows()) {
       await sorter.learnDates(row);
       const record = refusals.collect(() => sorter.recordOf(row));
-      if (record !== undefined) within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
+      if (record !== undefined) {
+        within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
+      }
     }
   } catch (error) {
     // What cannot be read ends the reading, and is shown with what was refused before.
@@ -57,7 +59,11 @@ class RowSorter implements SortedRows {
     private readonly options: FileOptions,
   ) {
     this.#meaning = options.dates && MEANINGS[options.dates];
-    this.#terms = { ...options, table: options.table ?? 'favorites', timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) };
+    this.#terms = {
+      ...options,
+      table: options.table ?? 'favorites',
+      timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
+    };
   }
 
   get table(): ListTable {
@@ -90,7 +96,9 @@ class RowSorter implements SortedRows {
     if (isDotted(date)) this.#meaning = '1.2.2024 means 1 February';
     for await (const row of this.rows.rows()) {
       const text = bare(row.texts.date ?? '');
-      const left = dependsOnOrder(text) ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order)) : [];
+      const left = dependsOnOrder(text)
+        ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order))
+        : [];
       // A date that fits no order is rejected when its turn comes.
       if (left.length > 0) possibleOrders = left;
       if (left.length !== 1) continue;

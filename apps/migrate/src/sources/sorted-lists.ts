@@ -30,7 +30,10 @@ export class SortedLists implements FileSource {
     this.table = options.table;
   }
 
-  /** Checks and counts all lists. Call it once. @throws SourceRefused for the first errors together, or the reason of the signal */
+  /**
+   * Checks and counts all lists. Call it once.
+   * @throws SourceRefused for the first errors together, or the reason of the signal
+   */
   async checked(signal?: AbortSignal): Promise<this> {
     const refusals = new Refusals();
     let [undated, unplaced] = [0, 0];

@@ -43,12 +43,16 @@ export const malformedUrl = ({ expected }: UrlForm): SourceRefused =>
 export function readUrl(text: string, form: UrlForm): SourceUrl {
   const url = URL.parse(text);
   // A / ? or # in a password would end the host, and messages would then show a part of the password.
-  if (url === null || url.hostname === '' || url.hash !== '' || (url.pathname + url.search).includes('@')) throw malformedUrl(form);
+  if (url === null || url.hostname === '' || url.hash !== '' || (url.pathname + url.search).includes('@')) {
+    throw malformedUrl(form);
+  }
   const known = [...form.parameters, ...TLS_PARAMETERS];
   const parameters = new Map<string, string>();
   for (const [name, value] of url.searchParams) {
     if (!known.includes(name)) {
-      throw new SourceRefused(`the URL has the unknown parameter ${quoted(name)}: expected ${known.join(', ')}. For TLS, use ${form.tlsSwitch}`);
+      throw new SourceRefused(
+        `the URL has the unknown parameter ${quoted(name)}: expected ${known.join(', ')}. For TLS, use ${form.tlsSwitch}`,
+      );
     }
     if (parameters.has(name)) throw new SourceRefused(`the URL has the parameter ${name} twice`);
     if (value === '') throw new SourceRefused(`the URL parameter ${name} has no value`);
@@ -76,9 +80,13 @@ export function tlsOf({ parameters }: SourceUrl, isEncrypted: boolean, form: Url
     if (unused !== undefined) throw new SourceRefused(`the URL parameter ${unused} needs TLS: use ${form.tlsSwitch}`);
     return undefined;
   }
-  if (parameters.has('cert') !== parameters.has('key')) throw new SourceRefused('a client certificate needs both URL parameters, cert and key');
+  if (parameters.has('cert') !== parameters.has('key')) {
+    throw new SourceRefused('a client certificate needs both URL parameters, cert and key');
+  }
   const serverName = parameters.get('servername');
-  if (serverName !== undefined && isIP(serverName) !== 0) throw new SourceRefused('the URL parameter servername: expected a DNS name');
+  if (serverName !== undefined && isIP(serverName) !== 0) {
+    throw new SourceRefused('the URL parameter servername: expected a DNS name');
+  }
   const read = (name: string): string => {
     try {
       return readFileSync(parameters.get(name)!, 'utf8');

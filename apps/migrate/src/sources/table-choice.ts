@@ -17,8 +17,12 @@ export function chosenTable(given: ListTable | undefined, columns: NamedColumns,
   const table = given ?? (columns.seconds === undefined ? (columns.stars === undefined ? undefined : 'ratings') : 'bookmarks');
   if (table === undefined) return undefined;
   const unused = (Object.keys(columns) as Field[]).find((field) => !FIELDS_OF[table].includes(field));
-  if (unused !== undefined) throw new SourceRefused(`--column ${unused} is not for ${table}, which have ${FIELDS_OF[table].join(', ')}`);
-  if (hasOrder && table !== 'favorites') throw new SourceRefused(`--order is for favorites only: ${table} are in the order of their dates`);
+  if (unused !== undefined) {
+    throw new SourceRefused(`--column ${unused} is not for ${table}, which have ${FIELDS_OF[table].join(', ')}`);
+  }
+  if (hasOrder && table !== 'favorites') {
+    throw new SourceRefused(`--order is for favorites only: ${table} are in the order of their dates`);
+  }
   return table;
 }
 
@@ -26,5 +30,7 @@ export function chosenTable(given: ListTable | undefined, columns: NamedColumns,
 export function rejectUnclearTable(name: string, { seconds, stars }: Partial<Record<Field, string>>): void {
   if (seconds === undefined && stars === undefined) return;
   const [field, other] = seconds === undefined ? ['stars', 'ratings'] : ['seconds', 'bookmarks'];
-  throw new SourceRefused(`${name} has ${field}, so it can hold ${other} or favorites: choose with --table ${other} or --table favorites`);
+  throw new SourceRefused(
+    `${name} has ${field}, so it can hold ${other} or favorites: choose with --table ${other} or --table favorites`,
+  );
 }

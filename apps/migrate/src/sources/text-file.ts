@@ -78,7 +78,9 @@ async function firstChunk(stream: Readable, file: string): Promise<Buffer> {
 }
 
 /** The bytes of `stream` as Latin-1. The last chunk is empty. @throws SourceRefused */
-export async function* chunksOf(file: Pick<TextFile, 'name' | 'stream'>): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
+export async function* chunksOf(
+  file: Pick<TextFile, 'name' | 'stream'>,
+): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
   try {
     for await (const bytes of file.stream()) yield { chunk: (bytes as Buffer).toString('latin1'), isLast: false };
   } catch (error) {
@@ -95,12 +97,20 @@ const unreadable = (file: string, error: unknown): Error => {
   return new SourceRefused(code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`);
 };
 
-const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [['efbbbf', 'utf-8'], ['fffe', 'utf-16le'], ['feff', 'utf-16be']];
+const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
+  ['efbbbf', 'utf-8'],
+  ['fffe', 'utf-16le'],
+  ['feff', 'utf-16be'],
+];
 
 /** `name` is null for UTF-8, and for what may be UTF-8. */
 function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
   const label = asked === undefined ? undefined : labelOf(asked);
-  if (label === null) throw new SourceRefused(`--encoding ${quoted(asked!)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`);
+  if (label === null) {
+    throw new SourceRefused(
+      `--encoding ${quoted(asked!)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`,
+    );
+  }
   const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
   // The byte order of UTF-16 is always that of the mark.
   if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {

@@ -25,7 +25,10 @@ export async function imported(from: string, options = '', ports: Partial<Source
       const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
       for (const { row } of page.rows) {
         const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
-        lists.push([row, items.map(({ item, writtenAtMs, value }) => `${item} ${dateText(writtenAtMs)} ${valueText(value)}`.trimEnd())]);
+        lists.push([
+          row,
+          items.map(({ item, writtenAtMs, value }) => `${item} ${dateText(writtenAtMs)} ${valueText(value)}`.trimEnd()),
+        ]);
       }
       after = page.next;
     } while (after !== null);
@@ -53,6 +56,9 @@ export async function importedFile(content: string | Buffer, options = '', ports
 const dateText = (ms: number): string => new Date(ms).toISOString().replace('T00:00:00.000Z', '').replace('.000Z', 'Z');
 
 function valueText(value: Uint8Array): string {
-  const { device, secondsWatched, stars } = JSON.parse(Buffer.from(value).toString().slice(1)) as Record<string, string | number | null>;
+  const { device, secondsWatched, stars } = JSON.parse(Buffer.from(value).toString().slice(1)) as Record<
+    string,
+    string | number | null
+  >;
   return String(device ?? secondsWatched ?? stars ?? '');
 }

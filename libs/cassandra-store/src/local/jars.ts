@@ -24,8 +24,12 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 
 /** @throws CassandraRefused for a user without a home directory, unless a variable names the cache */
 export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment): string {
-  const caches = (): string => (XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache'));
-  return path.join(TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches(), 'triptych'), `cassandra-${CASSANDRA_VERSION}`);
+  const caches = (): string =>
+    XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache');
+  return path.join(
+    TRIPTYCH_CACHE ? path.resolve(TRIPTYCH_CACHE) : path.join(caches(), 'triptych'),
+    `cassandra-${CASSANDRA_VERSION}`,
+  );
 }
 
 /** `homedir` throws if HOME is unset and the uid has no passwd entry. */
