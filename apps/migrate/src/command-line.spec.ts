@@ -7,6 +7,7 @@ const read = (line: string) => commandLineOf(line.split(' ').filter(Boolean));
 it.each([
   ['', 'status', ''],
   ['copy --once --rate 5 --data x', 'copy', ''],
+  ['status --rate 5', 'status', ''],
   ['serve new --workers 2', 'serve', 'new'],
   ['from a.csv --once --column user=a --column film=b --table ratings --table ratings', 'from', 'a.csv'],
 ])('accepts "%s"', (line, verb, argument) => expect(read(line)).toMatchObject({ verb, argument }));
@@ -14,7 +15,6 @@ it.each([
 it.each([
   ['copy --table ratings', '--table is not an option of copy, but of from'],
   ['both on --writes 5%', '--writes is not an option of both, but of shadow'],
-  ['status --rate 5', '--rate is not an option of status, but of copy, check, serve, from'],
   ['from a.csv --dates day-first --dates month-first', '--dates is given twice: "day-first" and "month-first"'],
   ['from redis://x --once --follow', '--once and --follow exclude each other'],
   ['copy new', 'usage: '],

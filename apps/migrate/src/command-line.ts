@@ -25,16 +25,17 @@ const PACE = { rate: TEXT, between: TEXT, workers: TEXT } as const;
 /** Each command with its options, and the argument that it needs: one of some words, any text, or none. */
 const COMMANDS = {
   status: { argument: null, options: {} },
-  copy: { argument: null, options: { ...PACE, once: FLAG } },
-  check: { argument: null, options: { ...PACE, mend: FLAG, report: TEXT } },
+  copy: { argument: null, options: { once: FLAG } },
+  check: { argument: null, options: { mend: FLAG, report: TEXT } },
   shadow: { argument: null, options: { writes: TEXT, reads: TEXT } },
   both: { argument: /^(?:on|off)$/, options: {} },
-  serve: { argument: /^(?:new|old)$/, options: PACE },
-  from: { argument: /./, options: { ...PACE, ...SOURCE_OPTIONS, follow: FLAG, once: FLAG } },
+  serve: { argument: /^(?:new|old)$/, options: {} },
+  from: { argument: /./, options: { ...SOURCE_OPTIONS, follow: FLAG, once: FLAG } },
 } as const;
 type Verb = keyof typeof COMMANDS;
 
-const COMMON = { data: TEXT, help: { type: 'boolean', short: 'h' } } as const;
+/** Scripts pass the same pace to every command. Those that read no lists are within any limit. */
+const COMMON = { ...PACE, data: TEXT, help: { type: 'boolean', short: 'h' } } as const;
 const OPTIONS = { ...COMMON, ...COMMANDS.check.options, ...COMMANDS.shadow.options, ...COMMANDS.from.options } as const;
 
 export interface CommandLine {

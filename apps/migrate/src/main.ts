@@ -1,7 +1,7 @@
 /** `migrate`: moves lists from one store to another while devices use them. docs/MIGRATION.md describes the steps. */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { commandTo, ConfigurationRefused, migrateConfiguration, unlessAborted, userName } from '@app/config';
+import { commandTo, ConfigurationRefused, localPath, migrateConfiguration, unlessAborted, userName } from '@app/config';
 import { TriptychError } from '@app/contracts';
 import { type CheckPorts, GatewaysBehind, otherSide, type Side } from '@app/migration';
 import type { MigrationSettings } from '@app/settings';
@@ -34,7 +34,7 @@ async function main(ending: AbortSignal): Promise<number> {
     return 0;
   }
   const { verb, argument, values } = line;
-  const directory = path.resolve(values.data ?? process.env['TRIPTYCH_DATA'] ?? '.triptych');
+  const directory = localPath(values.data ?? (process.env['TRIPTYCH_DATA'] || '.triptych'), '--data');
   const environment = process.env['TRIPTYCH_SEEDS'] === undefined || values.data !== undefined ? environmentOfCluster(directory, process.env) : process.env;
   const workers = Number(values.workers ?? 8);
   if (!Number.isInteger(workers) || workers < 1 || workers > 256) {
@@ -116,7 +116,7 @@ async function main(ending: AbortSignal): Promise<number> {
             target,
             pace,
             workers,
-            report: path.resolve(values.report ?? 'differences.jsonl'),
+            report: localPath(values.report ?? 'differences.jsonl', '--report'),
             isMending,
             ending,
             print: say,
