@@ -20,7 +20,7 @@ it('the admin state has the gateway\'s identity, readiness, requests served and 
     obstacle: 'STORE_QUORUM_UNAVAILABLE',
     requests: { inFlight: 0, answered: { '2xx': 1, '4xx': 2 }, abandoned: 0 },
     latencies: { '2xx': { lowestMs: 0.1, perDoubling: 8, counts: [1] }, '4xx': { lowestMs: 0.1, perDoubling: 8, counts: [2] } },
-    admission: expect.objectContaining({ limit: 32, inFlight: 0, latenessMs: 0 }),
+    admission: expect.objectContaining({ limit: 16, inFlight: 0, latenessMs: 0 }),
     store: { epoch: 7, circuits: { a1: 'open' } },
   });
   await gateway.close();

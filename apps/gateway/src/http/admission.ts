@@ -141,13 +141,18 @@ export class Admission {
 
   /** Detects the start of a stream, however its headers are written. */
   #followStream({ raw }: FastifyReply, visit: Visit): void {
-    const writeHead = raw.writeHead.bind(raw);
-    raw.writeHead = ((...args: Parameters<typeof writeHead>) => {
-      raw.writeHead = writeHead;
+    const started = (): void => {
       // Headers are sent with the first event or after a short wait, so their timing says nothing about the store's capacity.
       visit.leave('declined');
       this.#streams.open++;
       raw.once('close', () => this.#streams.open--);
+    };
+    // A stream that was admitted at once may have started already.
+    if (raw.headersSent && visit.state === 'inside') return started();
+    const writeHead = raw.writeHead.bind(raw);
+    raw.writeHead = ((...args: Parameters<typeof writeHead>) => {
+      raw.writeHead = writeHead;
+      started();
       return writeHead(...args);
     }) as typeof writeHead;
   }
