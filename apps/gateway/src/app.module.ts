@@ -84,7 +84,7 @@ export async function createGateway(
   const server = adapter.getInstance();
   server.addHook('onClose', () => rejections.flush());
   serveRoutes(server, routes, filter);
-  serveDocs(app, routes);
+  serveDocs(app, routes, ports.authenticator !== undefined);
   await app.init();
   await server.ready();
   return { app, drain, counters, admission, services: app.get(ServiceLayer), warmUp: app.get(WarmUp) };

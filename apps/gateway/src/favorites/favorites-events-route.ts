@@ -4,7 +4,7 @@ import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyRequest } from 'fastify';
 import { concatMap, defer, EMPTY, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
 import { z } from 'zod';
-import { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS } from '@app/admin';
+import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/admin';
 import type { SealSecret } from '@app/list-store';
 import { favoritesRow } from '@app/services';
 import { Include } from '../films/include-films.js';
@@ -20,6 +20,7 @@ import { Turns } from '../http/turns.js';
 import { endWithUnavailable } from '../http/unavailable-event.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 import { EVENT_ID_MAX_LENGTH, openEventId, sealEventId } from './event-id.js';
+import { FAVORITES_EVENTS } from './event-views.js';
 import { ListPath } from './favorite-view.js';
 import { eventsOf, eventsWithFilms } from './list-events.js';
 
@@ -68,7 +69,8 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
     inputs: { path: ListPath, query: EventsQuery },
     headers: [SESSION_TOKEN_HEADER, LAST_EVENT_ID_HEADER],
     output: z.string(),
-    success: { description: 'The stream runs until the client disconnects or the gateway stops; with access control for ten minutes at most.', content: { [EVENT_STREAM]: { schema: { type: 'string' } } } },
+    events: FAVORITES_EVENTS,
+    success: { description: 'The stream runs until the client disconnects or the gateway stops; with access control for ten minutes at most.' },
     refusals: [400, 403, 503],
     answer({ path: { userId }, query: { lastEventId, include } }, request, reply) {
       const call = callOf(request, 'read', ports);

@@ -5,11 +5,8 @@ import { includeFilms } from '../films/include-films.js';
 import type { Step } from '../http/event-stream.js';
 import type { Call } from '../http/request-context.js';
 import type { ServiceLayer } from '../services/service-layer.js';
-import { type Favorite, viewOf } from './favorite-view.js';
-
-interface PlacedView extends Favorite {
-  readonly position: string;
-}
+import type { PlacedFavorite as PlacedView } from './event-views.js';
+import { viewOf } from './favorite-view.js';
 
 export interface ListEvents {
   readonly events: Step['events'];

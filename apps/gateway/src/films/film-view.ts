@@ -9,16 +9,20 @@ export const GenreFilter = z.string().min(1).max(100).optional().describe(
   'Only films of this genre, as /v1/genres has it or as people write it: "Romantic Comedy", "romcom".',
 );
 
+/** `ids=a,b` and `ids=a&ids=b` alike, since some generated clients can only send the latter. */
+const splitIds = (ids: unknown): string[] => String(ids).split(',').map((id) => id.trim()).filter((id) => id !== '');
+
 const FilmIds = z
-  .string('must be ids with commas between them')
-  .transform((ids) => ids.split(',').map((id) => id.trim()).filter((id) => id !== ''))
-  .pipe(z.array(Id).min(1).max(PAGE_LIMIT_MAX, `must be at most ${PAGE_LIMIT_MAX} ids`))
+  .preprocess(splitIds, z.array(Id).min(1).max(PAGE_LIMIT_MAX, `must be at most ${PAGE_LIMIT_MAX} ids`))
   .optional()
-  .describe(`Return these films, in this order: up to ${PAGE_LIMIT_MAX} ids with commas between them. Films that the catalog does not have are left out.`);
+  .meta({
+    description: 'Return these films, in this order, without those that the catalog does not have. Not with `genre`, `search` or `cursor`.',
+    'x-comma-separated': true,
+  });
 
 export const SEARCH_MAX_LENGTH = 200;
 const Search = z.string().max(SEARCH_MAX_LENGTH).optional().describe(
-  'Return the films whose title is most like this text, the best match first, at most `limit`. Typing errors are forgiven.',
+  'Return the films whose title is most like this text, the best match first, at most `limit`. Typing errors are forgiven. Not with `cursor`.',
 );
 
 export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search: Search })

@@ -76,7 +76,8 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
       summary: 'Returns how many lists contain a film; eventually consistent',
       inputs: { path: FilmPath },
       output: FavoritesCount,
-      success: { headers: { 'Served-By': ANSWER_HEADERS['Served-By'] } },
+      headers: common.headers.map((header) => ({ ...header, description: 'Validated, but has no effect on a count.' })),
+      success: {},
       refusals: [400, 403, 503, 504],
       answer({ path: { filmId } }, request, reply) {
         void reply.header('served-by', servedBy(ports));

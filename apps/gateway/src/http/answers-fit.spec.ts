@@ -1,11 +1,16 @@
 /** Real answers of every route, refusals included, fit the description at /docs/json, as a generated client would check them. */
+import { request as httpRequest } from 'node:http';
+import { json } from 'node:stream/consumers';
 import { Ajv } from 'ajv';
 import formats from 'ajv-formats';
 import { lastValueFrom } from 'rxjs';
-import { TriptychError } from '@app/contracts';
+import { FILM_TABLES, TriptychError } from '@app/contracts';
 import { catalogRows, readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { EventListener } from '../testing/event-listener.js';
+import { knownCallers } from '../testing/known-callers.js';
 import { type AskOptions, type Reply, testGateway, type TestGateway } from '../testing/test-gateway.js';
+import { until } from '../testing/until.js';
 
 const FILMS = readFilms().slice(0, 80);
 const FILM = FILMS[0]!.id;
@@ -80,11 +85,20 @@ async function ask(over: TestGateway, [method, url, options]: Request): Promise<
   return reply;
 }
 
+/** Response headers that belong to HTTP itself rather than to the API. */
+const PLAIN_HTTP = /^(?:content-.*|cache-control|connection|date|keep-alive|transfer-encoding|vary|x-accel-buffering)$/;
+
+const validatorAt = (pointer: string) => ajv.compile({ $ref: `document#${encodeURI(pointer)}` });
+
 /** What does not fit; empty if all does. */
-function misfits(id: string, { status, headers, body }: Reply): unknown[] {
+function misfits(id: string, { status, headers, body }: Omit<Reply, 'text'>): unknown[] {
   const { operation, pointer } = operations.get(id)!;
   const described = operation.responses[status];
   if (described === undefined) return [`${id}: status ${status} is not described`];
+  const known = Object.keys(described.headers ?? {}).map((name) => name.toLowerCase());
+  const unknown = Object.keys(headers).filter((name) => !PLAIN_HTTP.test(name) && !known.includes(name));
+  if (unknown.length > 0) return [`${id}: ${status} has the undescribed headers ${unknown.join(', ')}`];
+  if (body?.code !== undefined && !described.description.includes(body.code)) return [`${id}: ${status} does not name ${body.code}`];
   if (described.content === undefined) return body === undefined ? [] : [`${id}: ${status} has no body`];
   const type = headers['content-type']!.split(';')[0]!;
   if (described.content[type] === undefined) return [`${id}: ${status} is not described as ${type}`];
@@ -128,6 +142,108 @@ describe('the description at /docs/json', () => {
     }
     await closed.close();
     for (const status of [400, 403, 413, 415, 503]) expect([...statuses]).toContain(status);
+  });
+
+  it('fits the errors that any request can get', async () => {
+    const locked = await testGateway(knownCallers());
+    const origin = await locked.listen();
+    const statuses = new Set<number>();
+    for (const [id, [[method, url] = ['', '']]] of Object.entries(SUCCESSES)) {
+      const retried = method === 'GET' ? {} : { 'retry-token': 'earlier' };
+      const body = { authorization: 'ada', 'content-length': '1', 'content-type': 'text/plain' };
+      for (const headers of [{ 'x-long': 'x'.repeat(40_000) }, { expect: 'magic' }, retried, ...(method === 'GET' ? [] : [body])]) {
+        const reply = await new Promise<Omit<Reply, 'text'>>((resolve, reject) => {
+          httpRequest(origin + url, { method, headers, agent: false }, (got) => {
+            json(got).then((parsed) => resolve({ status: got.statusCode!, headers: got.headers as Reply['headers'], body: parsed }), reject);
+          }).on('error', reject).end(headers === body ? 'x' : undefined);
+        });
+        statuses.add(reply.status);
+        expect(misfits(id, reply)).toEqual([]);
+      }
+    }
+    const { paths } = (await locked.ask('GET', '/docs/json')).body;
+    await locked.close();
+    for (const status of [401, 415, 417, 431]) expect([...statuses]).toContain(status);
+    expect([paths['/v1/genres'].get.security, paths['/health/live'].get.security]).toEqual([[{ bearer: [] }], undefined]);
+  });
+
+  it('fits the response for a missing item', async () => {
+    for (const [id, url] of Object.entries({ getFilm: '/v1/films/x', getRating: `${USER}/ratings/x`, getSimilarFilms: '/v1/films/x/similar' })) {
+      const reply = await ask(gateway, ['GET', url]);
+      expect([reply.status, misfits(id, reply)]).toEqual([404, []]);
+    }
+  });
+
+  it('fits every kind of event', async () => {
+    const down = await testGateway({ obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'x') });
+    const [list, origin] = ['/v1/users/eve/favorites', await gateway.listen()];
+    await ask(gateway, ['PUT', `${list}/unknown`]);
+    const urls = [`${origin}${list}/events`, `${origin}${list}/events?include=film`, `${await down.listen()}${list}/events`];
+    const streams = urls.map((url) => new EventListener(url));
+    const received = (count: number) =>
+      until(() => {
+        gateway.clock.advance(1);
+        return streams.every(({ events }, at) => events.length >= (at === 2 ? 1 : count));
+      });
+    await received(1);
+    for (const [at, method] of ['PUT', 'PATCH', 'DELETE'].entries()) {
+      await ask(gateway, [method, `${list}/${FILM}`, method === 'PATCH' ? { body: { position: 'first' } } : {}]);
+      await received(at + 2);
+    }
+    for (const stream of streams) stream.disconnect();
+    await down.close();
+    const events = streams.flatMap(({ events: all, headers }) => all.map(({ event, data, id }) => ({ headers, event, data, id })));
+    expect(new Set(events.map(({ event }) => event))).toEqual(new Set(['list', 'added', 'moved', 'removed', 'unavailable']));
+    for (const { headers, event, data, id } of events) {
+      const reply = { status: 200, headers: headers as Reply['headers'] };
+      expect(misfits(STREAM, { ...reply, body: { event, data, ...(id !== null && { id }) } })).toEqual([]);
+      expect(misfits(STREAM, { ...reply, body: { event, data: {} } })).not.toEqual([]);
+    }
+  });
+
+  it('allows exactly the bodies that are accepted', async () => {
+    const positions = [null, 'first', 'middle', { before: 'a' }, { before: 'a', after: 'a' }, {}].map((position) => ({ position }));
+    const devices = [null, '', 'x'.repeat(128), 'x'.repeat(129), '🎬'.repeat(128), '🎬'.repeat(129)].map((device) => ({ device }));
+    const numbers = [null, -1, 0, 1, 1.5, 5, 6, 86_400, 86_401, '3'].flatMap((value) => [{ stars: value }, { secondsWatched: value }]);
+    for (const [id, { operation, pointer }] of operations) {
+      if (operation.requestBody === undefined) continue;
+      const isAllowed = validatorAt(`${pointer}/requestBody/content/application~1json/schema`);
+      const [method, url] = SUCCESSES[id]![0]!;
+      for (const body of [{}, { other: 1 }, ...positions, ...devices, ...numbers]) {
+        expect([id, body, (await ask(gateway, [method, url, { body }])).status !== 400]).toEqual([id, body, isAllowed(body)]);
+      }
+    }
+  });
+
+  it('allows exactly the numbers that a query accepts', async () => {
+    for (const [id, { operation }] of operations) {
+      for (const { name, schema } of operation.parameters.filter((each: any) => each.in === 'query' && each.schema.type === 'integer')) {
+        for (const value of [schema.minimum - 1, schema.minimum, schema.minimum + 0.5, schema.maximum, schema.maximum + 1]) {
+          const { status } = await ask(gateway, ['GET', `${SUCCESSES[id]![0]![1].split('?')[0]}?${name}=${value}`]);
+          expect([id, name, value, status !== 400]).toEqual([id, name, value, ajv.validate(schema, value)]);
+        }
+      }
+    }
+  });
+
+  it('offers only the levels that the tables allow, and no default that would override the settings', () => {
+    const { schema } = operations.get('addFavorite')!.operation.parameters.find(({ name }: any) => name === 'Consistency');
+    expect(FILM_TABLES.filter((table) => 'sloppy' in table)).toEqual([]);
+    expect(['any', 'quorum, any', 'session', 'quorum, one'].map((value) => ajv.validate(schema, value))).toEqual([false, false, true, true]);
+    expect(schema).not.toHaveProperty('default');
+  });
+
+  it('has `ids` as a list, which works with commas and repeated', async () => {
+    const ids = operations.get('listFilms')!.operation.parameters.find(({ name }: any) => name === 'ids');
+    expect(ids).toMatchObject({ style: 'form', explode: false, required: false, schema: { type: 'array', minItems: 1, maxItems: 500 } });
+    for (const separator of [',', '%2C', '&ids=']) {
+      const { body } = await ask(gateway, ['GET', `/v1/films?ids=${FILMS[1]!.id}${separator}${FILM}`]);
+      expect(body.items).toMatchObject([{ id: FILMS[1]!.id }, { id: FILM }]);
+    }
+  });
+
+  it('names the server that it came from', () => {
+    expect(new URL(document.servers[0].url, 'https://films.example/docs/json').href).toBe('https://films.example/');
   });
 
   it('has a method name for each operation in generated clients', () => {

@@ -3,7 +3,8 @@ import type { ParameterObject } from '@nestjs/swagger';
 import { CONSISTENCY_LEVELS } from '@app/contracts';
 import { SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 
-const LEVEL_NAMES = CONSISTENCY_LEVELS.map((level) => level.toLowerCase()).join('|');
+/** No table of this API allows ANY. */
+const LEVEL_NAMES = CONSISTENCY_LEVELS.filter((level) => level !== 'ANY').map((level) => level.toLowerCase()).join('|');
 
 export const CONSISTENCY_HEADER: ParameterObject = {
   name: 'Consistency',
@@ -11,9 +12,10 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   required: false,
   description:
     'How many replicas the answer is based on, or `session` (everything this session has seen, from a single replica if possible), or ' +
-      '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. `any` is only for writes to tables ' +
-      'that allow it.',
-  schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$`, default: 'quorum' },
+      '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, the level is ' +
+      'the one that the operators chose, usually `quorum`. `linearizable` is rejected with a cursor, and over Cassandra.',
+  // No default: generated clients would send it, and override the operators' choice.
+  schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
 };
 
 export const SESSION_TOKEN_HEADER: ParameterObject = {
@@ -35,12 +37,20 @@ export const RETRY_TOKEN_HEADER: ParameterObject = {
 
 export const text = (description: string) => ({ description, schema: { type: 'string' } });
 
-export const TRACE_ID = { 'Trace-Id': text('Identifies this request in all logs.') };
+/** Of every response of a gateway. */
+export const GATEWAY_HEADERS = {
+  'Trace-Id': text('Identifies this request in all logs.'),
+  'Served-By': text('zone=<zone of the gateway>; gateway=<id>; and, if one store node responded, node=<its id>'),
+};
+
+/** Of every request. */
+export const TRACE_HEADERS: readonly ParameterObject[] = [
+  { name: 'traceparent', ...text('W3C Trace Context. Its trace id becomes the `Trace-Id`. An invalid value is ignored.') },
+  { name: 'X-Request-Id', ...text('Becomes the `Trace-Id` if it has 1 to 64 characters of A-Z a-z 0-9 . _ ~ - and there is no `traceparent`.') },
+].map((header) => ({ ...header, in: 'header', required: false }));
 
 /** Of answers that come from several rows. */
 export const PAGE_HEADERS = {
-  ...TRACE_ID,
-  'Served-By': text('zone=<zone of the gateway>; gateway=<id>; node=<store node that answered>'),
   'Session-Token': text('Send it with the next request.'),
 };
 

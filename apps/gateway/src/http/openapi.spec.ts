@@ -58,7 +58,7 @@ describe('the OpenAPI description', () => {
     expect(parameter('device')).toMatchObject({ in: 'query', required: false, schema: { maxLength: 128 } });
     expect(parameter('genre')).toMatchObject({ in: 'query', required: false });
     expect(parameter('limit')).toMatchObject({ in: 'query', required: false, schema: { minimum: 1, maximum: 500, default: 50 } });
-    expect(parameter('Consistency')).toMatchObject({ in: 'header', schema: { pattern: expect.stringContaining('|quorum|'), default: 'quorum' } });
+    expect(parameter('Consistency')).toMatchObject({ in: 'header', schema: { pattern: expect.stringContaining('|quorum|') } });
     expect(parameter('Session-Token')).toMatchObject({ in: 'header', required: false, schema: { maxLength: 1024 } });
     const page = resolve(list.responses['200'].content['application/json'].schema);
     expect(Object.keys(resolve(page.properties.items.items).properties)).toEqual(['filmId', 'addedAt', 'addedFrom', 'film']);
@@ -86,7 +86,7 @@ describe('the OpenAPI description', () => {
 
   it('describes every error as problem+json with its codes', () => {
     const { responses } = document.paths['/v1/users/{userId}/favorites/{filmId}'].put;
-    expect(Object.keys(responses)).toEqual(['200', '400', '401', '403', '409', '413', '415', '429', '500', '503', '504']);
+    expect(Object.keys(responses)).toEqual(['200', '400', '401', '403', '408', '409', '413', '415', '417', '429', '431', '500', '502', '503', '504']);
     expect(responses['503'].content).toEqual({ 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } });
     expect(responses['503'].description).toContain('STORE_QUORUM_UNAVAILABLE');
     expect(responses['503'].headers['Retry-After'].description).toContain('GATEWAY_OVERLOADED');

@@ -1,118 +1,118 @@
 /**
- * The OpenAPI description, generated from the routes: /docs for people, /docs/json for programs. All routes share one schema for errors.
+ * The OpenAPI description, generated from the routes: /docs for people, /docs/json for programs.
  */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type OpenAPIObject, type OperationObject, type ParameterObject, type ResponseObject, type SchemaObject, SwaggerModule } from '@nestjs/swagger';
 import type { ZodType } from 'zod';
-import { PROBLEM_JSON, PROBLEMS } from '@app/admin';
+import { EVENT_STREAM } from '@app/admin';
 import { needsToken } from '../access/authenticate.js';
-import { PRIORITY_HEADER, text, TRACE_ID } from './documented-headers.js';
+import { GATEWAY_HEADERS, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
+import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';
 import type { Route } from './route.js';
 
-/** A gateway without access control needs no token. */
-const TOKEN_IF_LOCKED: Record<string, string[]>[] = [{}, { bearer: [] }];
-
-/** The schema of errors. Written by hand, because `problemOf` creates them without validation. */
-const PROBLEM_SCHEMA: SchemaObject = {
-  type: 'object',
-  required: ['type', 'title', 'status', 'detail', 'instance', 'code'],
-  properties: {
-    type: { type: 'string', format: 'uri' },
-    title: { type: 'string' },
-    status: { type: 'integer' },
-    detail: { type: 'string' },
-    instance: { type: 'string', description: 'The trace id.' },
-    code: { type: 'string', enum: Object.keys(PROBLEMS) },
-  },
-  additionalProperties: { description: 'Details of the error, such as the number of replicas needed.' },
-};
+type Schemas = Record<string, SchemaObject>;
 
 /** The files of Swagger UI. The build puts them beside the program; a gateway without them, as in tests, uses those of the package. */
 const PAGES = path.join(import.meta.dirname, 'docs');
 
-export function serveDocs(app: NestFastifyApplication, routes: readonly Route[]): void {
+const USER_DESCRIPTION = 'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
+
+export function serveDocs(app: NestFastifyApplication, routes: readonly Route[], hasAccessControl: boolean): void {
   const pages = existsSync(PAGES) ? { customSwaggerUiPath: PAGES } : {};
-  SwaggerModule.setup('docs', app, () => describe(routes), { jsonDocumentUrl: 'docs/json', raw: ['json'], ...pages });
+  SwaggerModule.setup('docs', app, () => describe(routes, hasAccessControl), { jsonDocumentUrl: 'docs/json', raw: ['json'], ...pages });
 }
 
-function describe(routes: readonly Route[]): OpenAPIObject {
-  const schemas: Record<string, SchemaObject> = {};
+function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIObject {
+  // A client that is generated from an open gateway can still send a token.
+  const security: Record<string, string[]>[] = hasAccessControl ? [{ bearer: [] }] : [{}, { bearer: [] }];
+  const schemas: Schemas = {};
   const paths: OpenAPIObject['paths'] = {};
   for (const route of routes) {
     const url = `/${route.path.replace(/:(\w+)/g, '{$1}')}`;
-    paths[url] = { ...paths[url], [route.method.toLowerCase()]: operationOf(route, schemas) };
+    const operation = { ...operationOf(route, schemas), ...(needsToken(url) && { security }) };
+    paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
   }
-  const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1', contact: {} };
+  const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1' };
   const components = { schemas: { ...schemas, Problem: PROBLEM_SCHEMA }, securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } } };
-  return JSON.parse(JSON.stringify({ openapi: '3.0.0', info, tags: [], servers: [], paths, components }), corrected);
+  const tags = [...new Set(routes.map(({ tag }) => tag))].map((name) => ({ name }));
+  // Relative to this description, because a gateway does not know the address under which clients reach it.
+  const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
+  return JSON.parse(JSON.stringify({ openapi: '3.0.3', info, tags, servers, paths, components }), corrected);
 }
 
-function operationOf(route: Route, schemas: Record<string, SchemaObject>): OperationObject {
-  const { method, tag, operationId, summary, description, inputs, headers, output, success, refusals } = route;
+function operationOf(route: Route, schemas: Schemas): OperationObject {
+  const { method, tag, operationId, summary, description, inputs, headers, output } = route;
   const { path, query, body } = inputs;
-  const isLocked = needsToken(`/${route.path}`);
   const isRead = (method === 'GET' || method === 'POST') && route.path.startsWith('v1/');
   return {
     operationId,
     summary,
     ...(description !== undefined && { description }),
     tags: [tag],
-    ...(isLocked && { security: TOKEN_IF_LOCKED }),
     parameters: [
       ...headers,
       ...(path ? parametersOf(path, 'path', schemas) : []),
       ...(query ? parametersOf(query, 'query', schemas) : []),
       ...(isRead ? [PRIORITY_HEADER] : []),
+      ...TRACE_HEADERS,
     ],
     ...(body && { requestBody: { required: !body.safeParse(undefined).success, content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } } } }),
-    responses: {
-      [output === null ? 204 : 200]: {
-        description: '',
-        ...(output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
-        ...success,
-      },
-      ...Object.fromEntries([...(isLocked ? [401, 429] : []), ...(refusals.length === 0 ? [] : [...refusals, 500])].map((status) => [status, refusalOf(status)])),
-    },
+    responses: { [output === null ? 204 : 200]: successOf(route, schemas), ...errorResponsesOf(route) },
   };
 }
 
-/** The statuses with their codes. */
-function refusalOf(status: number): ResponseObject {
-  const codes = Object.entries(PROBLEMS).filter(([, kind]) => kind.status === status).map(([code]) => code);
-  const ofWrites = { 'Retry-Token': text('Only for writes with an unknown outcome.'), 'Session-Token': text('Only for writes with an unknown outcome.') };
-  const headers = {
-    ...TRACE_ID,
-    ...((status === 503 || status === 504) && ofWrites),
-    ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, and what is wrong with the token.') }),
-    ...(status === 503 && { 'Retry-After': text('Only for GATEWAY_OVERLOADED: seconds to wait before the next request.') }),
-    ...(status === 429 && { 'Retry-After': text('Seconds to wait before the next request.') }),
+function successOf({ output, events, success }: Route, schemas: Schemas): ResponseObject {
+  return {
+    description: output === null ? 'Done.' : 'Success.',
+    ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(events, schemas) } } }),
+    ...(events === undefined && output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
+    ...success,
+    headers: { ...GATEWAY_HEADERS, ...success?.headers },
   };
-  return { description: codes.join(', '), headers, content: { [PROBLEM_JSON]: { schema: { $ref: '#/components/schemas/Problem' } } } };
 }
 
-function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Record<string, SchemaObject>): ParameterObject[] {
+/** OpenAPI 3.0 has no notation for streams. By convention, the schema of `text/event-stream` describes one event. */
+function eventsSchemaOf(events: NonNullable<Route['events']>, schemas: Schemas): SchemaObject {
+  const described = Object.entries(events).map(([event, data]) => [event, schemaOf(data, 'output', schemas)] as const);
+  const mapping: Record<string, string> = {};
+  for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
+    const name = `${event.charAt(0).toUpperCase()}${event.slice(1)}Event`;
+    const id = { type: 'string', description: 'Send the latest one as `Last-Event-ID` to resume.' };
+    schemas[name] = { type: 'object', required: ['event', 'data'], properties: { event: { type: 'string', enum: [event] }, id, data } };
+    mapping[event] = `#/components/schemas/${name}`;
+  }
+  return {
+    description: 'One server-sent event, with its `data` parsed as JSON.',
+    oneOf: Object.values(mapping).map(($ref) => ({ $ref })),
+    discriminator: { propertyName: 'event', mapping },
+  };
+}
+
+function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas): ParameterObject[] {
   const { properties = {}, required = [] } = schemaOf(fields, 'input', schemas);
   return Object.entries(properties as Record<string, SchemaObject>).map(([name, schema]) => {
-    const { description } = schema;
-    return { name, required: required.includes(name), in: place, ...(description !== undefined && { description }), schema };
+    const { description = place === 'path' && name === 'userId' ? USER_DESCRIPTION : undefined } = schema;
+    // Only our own schemas take commas. For those of endpoints the default applies: one parameter for each value.
+    const list = (schema as { readonly 'x-comma-separated'?: true })['x-comma-separated'] && ({ style: 'form', explode: false } as const);
+    return { name, required: required.includes(name), in: place, ...(description !== undefined && { description }), ...list, schema };
   });
 }
 
 /** Schemas with an id are added to `schemas`. */
-function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Record<string, SchemaObject>): SchemaObject {
+function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schemas): SchemaObject {
   const { definitions, ...own } = schema['~standard'].jsonSchema[direction]({ target: 'openapi-3.0' });
   Object.assign(schemas, definitions);
   return own;
 }
 
 /**
- * Schemas refer to others by the place where these are now. `nullable` beside `allOf` has no effect in OpenAPI 3.0, since null would have to
- * match the referenced schema too: this is how to say "a film or null". Source: OpenAPI 3.0.3, clarification of `nullable`.
+ * Schemas refer to others by the place where these are now. `nullable` has no effect without a `type` beside it in OpenAPI 3.0, so null has to
+ * be one more alternative: this is how to say "a film or null". Source: OpenAPI 3.0.3, clarification of `nullable`.
  */
 function corrected(key: string, part: unknown): unknown {
   if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');
-  const { nullable, allOf, ...rest } = (part ?? {}) as SchemaObject;
-  return nullable === true && allOf !== undefined ? { ...rest, anyOf: [...allOf, { type: 'object', nullable: true, enum: [null] }] } : part;
+  const { nullable, allOf, anyOf = allOf, ...rest } = (part ?? {}) as SchemaObject;
+  return nullable === true && anyOf !== undefined ? { ...rest, anyOf: [...anyOf, { type: 'object', nullable: true, enum: [null] }] } : part;
 }

@@ -24,9 +24,11 @@ export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly headers: readonly ParameterObject[];
   /** What it answers with status 200. Null: nothing, with status 204. */
   readonly output: z.ZodType<O> | null;
+  /** For a stream of server-sent events: the data of each event, by its name. Documented instead of `output`. */
+  readonly events?: Readonly<Record<string, z.ZodType>>;
   /** Documents more of the successful answer than its schema. */
   readonly success?: Partial<ResponseObject>;
-  /** Error statuses besides 500. Empty: it cannot fail. */
+  /** Error statuses besides 500 and those that any request can get (openapi-errors.ts). Empty: it cannot fail. */
   readonly refusals: readonly number[];
   /** Time limit, ms, if shorter than that of all requests. */
   readonly deadlineMs?: number;

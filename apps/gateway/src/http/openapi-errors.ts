@@ -1,0 +1,68 @@
+/** Describes the errors of a route in OpenAPI: statuses, codes and headers. All routes share one schema. */
+import type { ResponseObject, SchemaObject } from '@nestjs/swagger';
+import { PROBLEM_JSON, PROBLEMS } from '@app/admin';
+import { needsToken } from '../access/authenticate.js';
+import { ANSWER_HEADERS, GATEWAY_HEADERS, RETRY_TOKEN_HEADER, text } from './documented-headers.js';
+import type { Route } from './route.js';
+
+/** Written by hand, because `problemOf` creates errors without validation. */
+export const PROBLEM_SCHEMA: SchemaObject = {
+  type: 'object',
+  required: ['type', 'title', 'status', 'detail', 'instance', 'code'],
+  properties: {
+    type: { type: 'string', format: 'uri' },
+    title: { type: 'string' },
+    status: { type: 'integer' },
+    detail: { type: 'string' },
+    instance: { type: 'string', description: 'The trace id.' },
+    code: { type: 'string', enum: Object.keys(PROBLEMS) },
+  },
+  additionalProperties: { description: 'Details of the error, such as the number of replicas needed.' },
+};
+
+export const PROBLEM_REFERENCE = { $ref: '#/components/schemas/Problem' };
+
+/** Statuses that are not the usual one of their code. Any request can get them, because they are decided before or outside its route. */
+const OF_HTTP: Readonly<Record<number, string>> = {
+  408: 'REQUEST_INVALID: the request did not arrive in time',
+  417: 'REQUEST_INVALID: the only supported `Expect` is 100-continue',
+  431: 'REQUEST_INVALID: the URL and the headers exceed 32 KiB',
+  502: 'WIRE_CONNECTION_LOST: only from a load balancer; a write may have been applied',
+};
+
+export function errorResponsesOf(route: Route): Record<number, ResponseObject> {
+  const { method, path, refusals } = route;
+  const statuses = [
+    400,
+    ...Object.keys(OF_HTTP).map(Number),
+    ...(needsToken(`/${path}`) ? [401, 429] : []),
+    // A body is read even if the route takes none.
+    ...(method === 'GET' ? [] : [413, 415]),
+    ...(refusals.length === 0 ? [] : [...refusals, 500]),
+  ];
+  const content = { [PROBLEM_JSON]: { schema: PROBLEM_REFERENCE } };
+  return Object.fromEntries(statuses.map((status) => [status, { description: codesOf(status), headers: headersOf(status, route), content }]));
+}
+
+function codesOf(status: number): string {
+  // Only admin ports change the members.
+  const codes = Object.entries(PROBLEMS).filter(([code, kind]) => kind.status === status && code !== 'MEMBERSHIP_REFUSED');
+  return OF_HTTP[status] ?? codes.map(([code]) => code).join(', ');
+}
+
+function headersOf(status: number, { headers, isEndpoint }: Route): ResponseObject['headers'] {
+  const isWrite = headers.includes(RETRY_TOKEN_HEADER);
+  const isUncertain = isWrite && (status === 503 || status === 504);
+  return {
+    ...GATEWAY_HEADERS,
+    // A missing item is the result of a read.
+    ...(status === 404 && !isWrite && !isEndpoint && ANSWER_HEADERS),
+    ...(isWrite && { 'Retry-Token': text('If the outcome of this write, or of the attempt that it repeats, is unknown.') }),
+    ...(isUncertain && { 'Session-Token': text('If the outcome of the write is unknown.') }),
+    ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, and what is wrong with the token.') }),
+    ...(status === 429 && { 'Retry-After': seconds('Seconds to wait before the next request.') }),
+    ...(status === 503 && { 'Retry-After': seconds('Seconds to wait after GATEWAY_OVERLOADED, and after some GATEWAY_STARTING.') }),
+  };
+}
+
+const seconds = (description: string) => ({ description, schema: { type: 'integer', minimum: 1 } });
