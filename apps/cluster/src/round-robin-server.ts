@@ -53,6 +53,8 @@ const CONNECTION_HEADERS = new Set([
   'upgrade',
 ]);
 
+const traceIdOf = traceIds(systemRandom);
+
 export function createRoundRobin(gateways: readonly GatewayAddress[], options: Partial<RoundRobinOptions> = {}): Server {
   const { answerTimeoutMs, streamTimeoutMs, keepAliveMs, cors } = { ...DEFAULTS, ...options };
   const agent = new Agent({ keepAlive: true, timeout: answerTimeoutMs });
@@ -116,7 +118,6 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     forward(incoming, outgoing, turn, 0);
   });
   keepRequestOrder(server);
-  const traceIdOf = traceIds(systemRandom);
   const protocolErrors = new ProtocolErrors(systemClock, () => traceIdOf({}));
   protocolErrors.follow(server);
   server.on('clientError', protocolErrors.answer);
@@ -182,7 +183,8 @@ function refuseWith(incoming: IncomingMessage, outgoing: ServerResponse, cors: C
   const { headers } = incoming;
   readRestBeforeClosing(incoming, outgoing);
   incoming.unpipe().resume();
-  const problem = JSON.stringify({ type: `urn:triptych:error:${code}`, title: 'No gateway answered', status, detail, code });
+  const instance = traceIdOf(headers);
+  const problem = JSON.stringify({ type: `urn:triptych:error:${code}`, title: 'No gateway answered', status, detail, instance, code });
   if (acceptsEvents(headers)) {
     outgoing.writeHead(200, { ...cors.headersFor(headers), ...EVENT_STREAM_HEADERS });
     outgoing.end(unavailableStream(problem, Math.round(500 + 1_000 * systemRandom.fraction())));
