@@ -4,7 +4,7 @@ import path from 'node:path';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { warmUp } from './warm-up.js';
 
-const log = { info: vi.fn(), warn: vi.fn() };
+const log = { info: vi.fn<() => void>(), warn: vi.fn<() => void>() };
 let temporary: string;
 beforeEach(() => {
   temporary = mkdtempSync(path.join(tmpdir(), 'triptych-spec-'));
