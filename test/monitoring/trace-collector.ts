@@ -1,6 +1,6 @@
-/** Receives traces as an OpenTelemetry collector does, by OTLP over HTTP in JSON. */
+/** Receives traces as an OpenTelemetry collector does, by OTLP over HTTP. Only spans in JSON are decoded. */
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 interface ReceivedSpan {
@@ -10,18 +10,23 @@ interface ReceivedSpan {
   readonly name: string;
   /** The process that recorded it. */
   readonly instance: string | undefined;
+  readonly resource: Readonly<Record<string, string | undefined>>;
+  readonly isFailed: boolean;
 }
 
 /** The part of an export that is used here. */
 interface Export {
   readonly resourceSpans: readonly {
     readonly resource: { readonly attributes: readonly { readonly key: string; readonly value: { readonly stringValue?: string } }[] };
-    readonly scopeSpans: readonly { readonly spans: readonly { readonly traceId: string; readonly spanId: string; readonly parentSpanId?: string; readonly name: string }[] }[];
+    readonly scopeSpans: readonly { readonly spans: readonly { readonly traceId: string; readonly spanId: string; readonly parentSpanId?: string; readonly name: string; readonly status: { readonly code: number } }[] }[];
   }[];
 }
 
 export class TraceCollector {
   readonly spans: ReceivedSpan[] = [];
+  readonly requests: { readonly url: string | undefined; readonly headers: IncomingHttpHeaders; readonly body: Buffer }[] = [];
+  /** Of its responses. */
+  status = 200;
 
   private constructor(private readonly server: Server) {
     server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.#receive(request, response));
@@ -45,10 +50,17 @@ export class TraceCollector {
   async #receive(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const chunks: Buffer[] = [];
     for await (const chunk of request) chunks.push(chunk as Buffer);
-    const { resourceSpans } = JSON.parse(Buffer.concat(chunks).toString()) as Export;
-    for (const { resource, scopeSpans } of resourceSpans) {
-      const instance = resource.attributes.find(({ key }) => key === 'service.instance.id')?.value.stringValue;
-      for (const { traceId, spanId, parentSpanId, name } of scopeSpans.flatMap(({ spans }) => spans)) this.spans.push({ traceId, spanId, parent: parentSpanId, name, instance });
+    const { url, headers } = request;
+    const body = Buffer.concat(chunks);
+    this.requests.push({ url, headers, body });
+    if (this.status !== 200 || headers['content-type'] !== 'application/json') return void response.writeHead(this.status).end();
+    const { resourceSpans } = JSON.parse(body.toString()) as Export;
+    for (const { resource: { attributes }, scopeSpans } of resourceSpans) {
+      const resource = Object.fromEntries(attributes.map(({ key, value }) => [key, value.stringValue]));
+      const instance = resource['service.instance.id'];
+      for (const { traceId, spanId, parentSpanId, name, status } of scopeSpans.flatMap(({ spans }) => spans)) {
+        this.spans.push({ traceId, spanId, parent: parentSpanId, name, instance, resource, isFailed: status.code === 2 });
+      }
     }
     response.writeHead(200, { 'content-type': 'application/json' }).end('{}');
   }

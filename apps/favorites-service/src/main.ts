@@ -1,7 +1,7 @@
 /** A store node as a process: opens its data, serves, drains on a signal, and exits if it must not go on. */
 import 'reflect-metadata';
 import path from 'node:path';
-import { adminToken, saveMemoryWhenIdle, tuneV8 } from '@app/admin';
+import { adminToken, saveMemoryWhenIdle, SummarizedLog, tuneV8 } from '@app/admin';
 import {
   answerHelp,
   ConfigurationRefused,
@@ -81,8 +81,9 @@ async function main(): Promise<void> {
 
   const injectable = { ...(clock instanceof SkewedClock && { clock }), ...fullable };
   const release = releaseIn(BUILD);
-  const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env);
-  const starting = warmUp(dataDirectory, log).then(() => startStoreProcess({ configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die }));
+  const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
+  const ports = { configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die };
+  const starting = warmUp(dataDirectory, log).then(() => startStoreProcess(ports));
   const store = await starting;
   if (isStopping) return;
 

@@ -2,7 +2,7 @@
 import 'reflect-metadata';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, ConnectionLog, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, tuneV8 } from '@app/admin';
+import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, ConnectionLog, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, SummarizedLog, tuneV8 } from '@app/admin';
 import { answerHelp, ConfigurationRefused, createLogger, gatewayConfiguration, PROCESS_VARIABLES, releaseIn, tracingOf, usageOfProcess } from '@app/config';
 import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { configuredEngine } from '@app/engines';
@@ -44,7 +44,7 @@ async function main(): Promise<void> {
   const release = releaseIn(BUILD);
   const named = release === null ? {} : { release };
   const log = createLogger({ role: 'gateway', node: nodeId, zone }, rest.logLevel);
-  const tracing = tracingOf(BUILD, { role: 'gateway', node: nodeId, zone, release }, process.env);
+  const tracing = tracingOf(BUILD, { role: 'gateway', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
   const secrets = clusterSecrets(rest.secretFile);
   const token = adminToken(rest.adminTokenFile);
   const accessControl = rest.auth === null ? null : startAccessControl(rest.auth, systemClock, log);

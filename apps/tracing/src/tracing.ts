@@ -1,42 +1,49 @@
-/**
- * Traces over OpenTelemetry, exported by OTLP. A process loads this file only if it is told where to send them, so where tracing is off it takes
- * neither time nor memory. Endpoint, headers and timeouts come from OpenTelemetry's own variables.
- */
-import { ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
-import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
+/** Traces over OpenTelemetry. A process loads this file only if tracing is on, so otherwise it takes neither time nor memory. */
+import { type Context, createTraceState, diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
 import { resourceFromAttributes } from '@opentelemetry/resources';
-import { BatchSpanProcessor, RandomIdGenerator, type SpanProcessor, TracerProvider } from '@opentelemetry/sdk-trace';
-import type { Span, TraceParent, Tracing } from '@app/contracts';
+import {
+  BatchSpanProcessor,
+  ParentBasedSampler,
+  RandomIdGenerator,
+  SimpleSpanProcessor,
+  TraceIdRatioBasedSampler,
+  TracerProvider,
+} from '@opentelemetry/sdk-trace';
+import type { StartTracing, TracingLogs } from '@app/config';
+import type { Span, TraceParent } from '@app/contracts';
+import { logExporter, otlpExporter } from './exporters.js';
 
-export interface TracedProcess {
-  readonly role: string;
-  readonly node: string;
-  readonly zone: string;
-  readonly release: string | null;
-  /** Share of the requests to record that nobody has decided about yet, 0 to 1. */
-  readonly share: number;
-}
-
-const TRACE_ID = /^(?!0{32})[0-9a-f]{32}$/;
 const STOP_TIMEOUT_MS = 2_000;
 
-/** @param processor default: sends spans in batches */
-export function startTracing({ role, node, zone, release, share }: TracedProcess, processor: SpanProcessor = new BatchSpanProcessor({ exporter: new OTLPTraceExporter() })): Tracing {
+export const startTracing: StartTracing = ({ role, node, zone, release }, settings, { log, problems }) => {
+  const { otlp, logsSpans, sampler, resource, batch, spanLimits } = settings;
+  logDiagnostics(problems);
   const random = new RandomIdGenerator();
-  /** A trace has the id that the request has in logs and answers. */
+  const byRatio = new TraceIdRatioBasedSampler(sampler.ratio);
+  /** A trace has the id that the request has in logs and responses. */
   let nextTraceId = '';
   const provider = new TracerProvider({
-    resource: resourceFromAttributes({ 'service.name': `triptych-${role}`, 'service.instance.id': node, 'cloud.availability_zone': zone, ...(release !== null && { 'service.version': release }) }),
+    resource: resourceFromAttributes({
+      'service.name': `triptych-${role}`,
+      'service.instance.id': node,
+      'cloud.availability_zone': zone,
+      ...(release !== null && { 'service.version': release }),
+      ...resource,
+    }),
+    sampler: sampler.isParentBased ? new ParentBasedSampler({ root: byRatio }) : byRatio,
+    spanLimits,
     idGenerator: { generateTraceId: () => nextTraceId, generateSpanId: () => random.generateSpanId() },
-    spanProcessors: [processor],
+    spanProcessors: [
+      ...(otlp === null ? [] : [new BatchSpanProcessor({ ...batch, exporter: otlpExporter(otlp, problems) })]),
+      ...(logsSpans ? [new SimpleSpanProcessor({ exporter: logExporter(log) })] : []),
+    ],
   });
   const tracer = provider.getTracer('triptych');
 
-  const begin = ({ traceId, span: parent }: TraceParent): Span | null => {
-    if (!TRACE_ID.test(traceId) || (parent === undefined && Math.random() >= share)) return null;
-    nextTraceId = traceId;
-    const context = parent === undefined ? ROOT_CONTEXT : trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId: parent, traceFlags: TraceFlags.SAMPLED, isRemote: true });
-    const span = tracer.startSpan('request', { kind: SpanKind.SERVER }, context);
+  const begin = (parent: TraceParent): Span | null => {
+    nextTraceId = parent.traceId;
+    const span = tracer.startSpan('request', { kind: SpanKind.SERVER }, contextOf(parent));
+    if (!span.isRecording()) return null;
     return {
       id: span.spanContext().spanId,
       end({ name, isFailed, attributes }): void {
@@ -47,8 +54,28 @@ export function startTracing({ role, node, zone, release, share }: TracedProcess
     };
   };
   const stop = async (): Promise<void> => {
-    const timeout = new Promise<void>((resolve) => setTimeout(resolve, STOP_TIMEOUT_MS).unref());
-    await Promise.race([provider.shutdown().catch(() => {}), timeout]);
+    const timeout = new Promise<false>((resolve) => setTimeout(resolve, STOP_TIMEOUT_MS, false).unref());
+    const isExported = await Promise.race([provider.shutdown().then(() => true, () => false), timeout]);
+    if (!isExported) log.warn({ timeoutMs: STOP_TIMEOUT_MS }, 'the last spans could not be exported before the stop');
+    problems.flush();
   };
   return { begin, stop };
+};
+
+function contextOf({ traceId, span: spanId, isSampled = true, state }: TraceParent): Context {
+  if (spanId === undefined) return ROOT_CONTEXT;
+  const traceFlags = isSampled ? TraceFlags.SAMPLED : TraceFlags.NONE;
+  const traceState = state === undefined ? undefined : createTraceState(state);
+  return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags, traceState, isRemote: true });
+}
+
+/** The SDK reports invalid variables, a full queue and spans that a collector rejected only to this logger. */
+function logDiagnostics(log: TracingLogs['problems']): void {
+  const warn = (message: string, ...details: unknown[]): void => {
+    const reason = [message, ...details.filter((detail) => typeof detail === 'string')].join(' ').slice(0, 500);
+    log.record(message.replace(/\d+/g, ''), { level: 'warn', message: 'OpenTelemetry reports a problem', fields: { reason } });
+  };
+  const ignore = (): void => {};
+  const logger = { error: warn, warn, info: ignore, debug: ignore, verbose: ignore };
+  diag.setLogger(logger, { logLevel: DiagLogLevel.WARN, suppressOverrideMessage: true });
 }

@@ -32,7 +32,7 @@ export { ProtocolErrors } from './protocol-errors.js';
 export { keepRequestOrder } from './request-order.js';
 export { adminToken, clusterSecrets, type ClusterSecret } from './secret-file.js';
 export { tlsMetrics } from './tls-metrics.js';
-export { traceIds, type TraceIdOf } from './trace-id.js';
 export { type LineLog, type LogLine, SummarizedLog, type SummaryLimits } from './summarized-log.js';
+export { traceIds, type TraceIdOf, traceParentOf } from './trace-id.js';
 export { listenOnSharedPort } from './shared-port.js';
 export { sendWarmUpRequests, type WarmUpCounts } from './warm-up-requests.js';

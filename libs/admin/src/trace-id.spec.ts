@@ -24,6 +24,12 @@ describe('the trace id of a request', () => {
     expect(ids.every((id) => /^[0-9a-f]{32}$/.test(id))).toBe(true);
   });
 
+  it('is random in every digit, so that a sampler can decide by any of them', () => {
+    const next = traceIds(new SeededRandom(1));
+    const ids = Array.from({ length: 1000 }, () => next({}));
+    for (let at = 0; at < 32; at++) expect(new Set(ids.map((id) => id[at])).size).toBe(16);
+  });
+
   it('is always safe to log and to forward', () => {
     const zeros = `00-${'0'.repeat(32)}-00f067aa0ba902b7-01`;
     for (const traceparent of [zeros, `ff-${TRACE}-00f067aa0ba902b7-01`, `00-${TRACE}-${'0'.repeat(16)}-01`, `00-${TRACE}-00f067aa0ba902b7-01-more`, `00-${TRACE.toUpperCase()}-00f067aa0ba902b7-01`, `00-${TRACE}`]) {

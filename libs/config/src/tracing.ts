@@ -1,12 +1,11 @@
-/** Loads the tracing of a build, if OpenTelemetry's variables say where to send traces. */
+/** Loads the tracing of a build, if OpenTelemetry's variables turn it on. */
 import { createRequire } from 'node:module';
 import path from 'node:path';
+import type { Logger } from 'pino';
 import type { Tracing } from '@app/contracts';
-import { ConfigurationRefused, type Environment } from './read-environment.js';
+import type { Environment } from './read-environment.js';
+import { type TracingSettings, tracingSettingsOf } from './tracing-variables.js';
 
-const ENDPOINTS = ['OTEL_EXPORTER_OTLP_ENDPOINT', 'OTEL_EXPORTER_OTLP_TRACES_ENDPOINT'];
-/** Share of requests to record, as OpenTelemetry names it. */
-const SHARE = 'OTEL_TRACES_SAMPLER_ARG';
 /** A program of its own, which costs nothing where it is not loaded. */
 const PROGRAM = 'apps/tracing/tracing.js';
 
@@ -17,12 +16,27 @@ export interface TracedNames {
   readonly release: string | null;
 }
 
-/** @param build the directory of build.json   @returns null if there is nowhere to send traces   @throws ConfigurationRefused */
-export function tracingOf(build: string, names: TracedNames, environment: Environment): Tracing | null {
-  if (!ENDPOINTS.some((name) => environment[name])) return null;
-  const share = Number(environment[SHARE] || 1);
-  if (!(share >= 0 && share <= 1)) throw new ConfigurationRefused(`${SHARE} is ${JSON.stringify(environment[SHARE])}: expected a share from 0 to 1`);
+export interface TracingLogs {
+  readonly log: Pick<Logger, 'info' | 'warn'>;
+  /** For failures that repeat: a `SummarizedLog`. The program does not import it, because that would bundle an HTTP server too. */
+  readonly problems: {
+    record(kind: string, line: { readonly level: 'warn'; readonly message: string; readonly fields: object }, count?: number): void;
+    flush(): void;
+  };
+}
+
+/** What that program exports as `startTracing`. */
+export type StartTracing = (names: TracedNames, settings: TracingSettings, logs: TracingLogs) => Tracing;
+
+/**
+ * @param build the directory of build.json
+ * @param logs get invalid variables and failed exports
+ * @returns null if tracing is off
+ */
+export function tracingOf(build: string, names: TracedNames, environment: Environment, logs: TracingLogs): Tracing | null {
+  const settings = tracingSettingsOf(environment, (message) => logs.log.warn(message));
+  if (settings === null) return null;
   const file = path.join(build, PROGRAM);
-  const { startTracing } = createRequire(file)(file) as { readonly startTracing: (traced: TracedNames & { readonly share: number }) => Tracing };
-  return startTracing({ ...names, share });
+  const { startTracing } = createRequire(file)(file) as { readonly startTracing: StartTracing };
+  return startTracing(names, settings, logs);
 }

@@ -71,7 +71,7 @@ export function httpAdapter(ports: GatewayPorts, filter: ProblemFilter, drain: D
   server.decorateRequest('arrivedMs', 0);
   server.decorateRequest('caller');
   server.decorateRequest('counted');
-  server.decorateRequest('span');
+  server.decorateRequest('trace');
   server.addHook('onRoute', (route) => {
     routes.add(route.url, route.method);
     countRoute(route, counters);
@@ -87,7 +87,7 @@ export function httpAdapter(ports: GatewayPorts, filter: ProblemFilter, drain: D
     request.caller = ANYONE;
     request.counted = counters.follow(reply.raw);
     logRequest(request, reply, ports);
-    if (ports.tracing !== undefined) traceRequest(request, reply, ports.tracing);
+    if (ports.tracing !== undefined) traceRequest(request, reply, ports.tracing, traceIdOf);
     // Answers contain a device's session token, so caches must not store them.
     void reply.header('trace-id', request.id).header('served-by', gateway).header('cache-control', 'no-store');
     void reply.headers(cors.headersFor(request.headers));

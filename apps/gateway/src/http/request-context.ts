@@ -14,8 +14,8 @@ import { sessionOf } from './session-token-header.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The span of the request; absent if it is not traced. */
-    span: string | undefined;
+    /** The trace and the span of the request; absent if it is not recorded. */
+    trace: Required<Pick<CallContext, 'traceId' | 'span'>> | undefined;
   }
 }
 
@@ -55,6 +55,6 @@ export function callOf(request: FastifyRequest, priority: Priority, { settings: 
     settings,
     levels: levelsOf(request.headers['consistency']),
     session: sessionOf(request, secrets, sessionMemory),
-    context: request.span === undefined ? context : { ...context, span: request.span },
+    context: request.trace === undefined ? context : { ...context, ...request.trace },
   };
 }
