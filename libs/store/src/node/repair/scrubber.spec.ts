@@ -469,7 +469,7 @@ describe('[V4] in a cluster that nobody reads', () => {
     cluster.advance(5_000);
     const key = nodeKey('n\0last-backup');
     cluster.table('a1').rot(key);
-    expect(() => engine.get(key)).toThrow();
+    expect(() => engine.get(key)).toThrow('checksum');
     cluster.advance(10_000);
     expect(engine.get(key)).toBeUndefined();
   });
