@@ -67,6 +67,22 @@ describe('[W12] a loss of data beyond the guarantee', () => {
     expect(reportsOf(cluster)).toEqual([]);
   });
 
+  it('is not reported when one disk is lost while another node cannot confirm its intact directory', () => {
+    const cluster = testCluster();
+    cluster.add('ann', 'x', { via: 'a1' });
+    cluster.advance(2_000);
+    cluster.loseDisk('b1');
+    cluster.start('b1');
+    cluster.advance(1_000);
+    cluster.network.cut('c1', 'a1');
+    cluster.restart('c1');
+    cluster.advance(20_000);
+    expect(cluster.node('c1').standing).toBe('unknown');
+    cluster.heal();
+    recover(cluster);
+    expect(reportsOf(cluster)).toEqual([]);
+  });
+
   it('is not reported when one disk is lost while the others restart with a periodic table', () => {
     const cluster = testCluster({ settings: { tables: FILM_TABLES.map((table) => ({ ...table, durability: 'periodic' as const })) } });
     cluster.add('ann', 'x', { via: 'a1' });

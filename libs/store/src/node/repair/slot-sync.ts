@@ -16,7 +16,7 @@
  * it lacks. Its old rows are merged, not
  * discarded: an old state of a replica is still a valid state. Only its dots must not be used again, hence a fresh actor (F10).
  */
-import type { NodeId, RowKey } from '@app/contracts';
+import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { encodeLeafRows, type LeafRow } from '../../core/merkle/leaf-rows.js';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
@@ -177,11 +177,17 @@ export class SlotSync {
     return () => void this.#onSynced.delete(listener);
   }
 
+  /**
+   * A node whose directory is not confirmed yet is no source. It cannot tell whether it has lost data, and it may hold rows that its
+   * peers reject, such as those of another restore point.
+   * @throws TriptychError STORE_NOT_SYNCED until then
+   */
   answer(request: SlotsRequestBody): PeerReplyBody {
+    if (!this.ports.isDirectoryKnown()) throw new TriptychError('STORE_NOT_SYNCED', 'the data directory of this node is not confirmed yet');
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
     const asked = slotMap(slots);
     const { rows, hashOver } = this.ports;
-    const standing = { vote: this.hasVoteForAll(asked), isKept: this.ports.isDirectoryKnown() && !this.#hasLost(slots) };
+    const standing = { vote: this.hasVoteForAll(asked), isKept: !this.#hasLost(slots) };
     if (request.hash !== undefined) {
       const hash = hashOver(asked);
       if (hash !== null && sameBytes(hash, request.hash)) return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
