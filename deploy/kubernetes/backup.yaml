@@ -12,6 +12,7 @@ spec:
   schedule: "*/15 * * * *"
   # Under Forbid, a pod on a lost node would block all later runs, because its Job may never end. Replace would kill every full copy that
   # takes longer than 15 minutes. Runs may overlap: the first to finish adds its restore point, and the others repeat or fail.
+  # Use Replace with a server that lacks conditional writes, such as Backblaze B2.
   concurrencyPolicy: Allow
   startingDeadlineSeconds: 600
   jobTemplate:

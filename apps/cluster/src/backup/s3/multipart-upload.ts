@@ -29,7 +29,6 @@ export const contentMd5 = (bytes: Uint8Array): string => createHash('md5').updat
 
 /** The caller must check what is stored afterwards, since a lost upload looks like one that an earlier attempt completed. */
 export async function uploadParts(connection: BucketConnection, key: string, parts: Parts, metadata: Metadata): Promise<void> {
-  await abortUnfinished(connection, key);
   const object = { Bucket: connection.bucket, Key: key };
   const start = new CreateMultipartUploadCommand({ ...object, Metadata: metadata });
   const { UploadId } = await connection.send(`POST ${key}`, (client) => client.send(start));
@@ -49,6 +48,8 @@ export async function uploadParts(connection: BucketConnection, key: string, par
     await abort(connection, key, UploadId).catch(() => {});
     throw error;
   }
+  // Not before: overlapping runs would abort each other's uploads, and none might ever finish.
+  await abortUnfinished(connection, key);
 }
 
 /** Removes what an interrupted run has left, where the server allows it. A lifecycle rule removes the rest. */

@@ -67,6 +67,17 @@ describe('a file in a bucket', () => {
     expect([server.objects.get('key')?.bytes.length, server.uploads.size]).toEqual([content.length, 0]);
   });
 
+  it('is stored by the first of two overlapping uploads to finish', async () => {
+    let second: Promise<unknown> | undefined;
+    server.faultFor = (request) => {
+      if (request === 'PUT key?part') second ??= bucket.upload('key', file, {}, KIB).catch(() => {});
+      return null;
+    };
+    await bucket.upload('key', file, {}, 16 * KIB);
+    await second;
+    expect([server.objects.get('key')?.bytes.length, server.uploads.size]).toEqual([content.length, 0]);
+  });
+
   it('is listed with its size, page after page', async () => {
     const keys = Array.from({ length: 8 }, (_, i) => `list/&${i}`);
     for (const key of keys) await bucket.put(key, Buffer.from(key));
