@@ -127,18 +127,20 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
   await cluster.write('contact', { kind: 'remove' }, RATINGS);
 
   const before = await cluster.list();
+  const doubt = 'favorites of ann: lost may have been removed since the backup';
   expect((await restore('--table', 'favorites', '--dry-run')).toSorted()).toEqual([
     '2 items would be put back and 2 removed again, in 2 lists',
+    doubt,
     'favorites of ann: would put back lost',
     'favorites of ann: would put back removed-and-added',
     'favorites of ann: would remove removed',
     'favorites of bob: would remove only',
   ]);
   expect(await cluster.list()).toEqual(before);
-  expect(await restore('--table', 'favorites')).toEqual(['2 items put back and 2 removed again, in 2 lists']);
+  expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed again, in 2 lists']);
   expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
   expect(await cluster.list('favorites', 'bob')).toEqual([]);
   expect(await restore('--table', 'favorites')).toEqual(['0 items put back, in 0 lists']);
-  await restore('--table', 'ratings');
+  expect(await restore('--table', 'ratings')).toContain('ratings of ann: skipped contact, which was probably removed since the backup');
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
 });

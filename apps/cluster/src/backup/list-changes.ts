@@ -20,6 +20,8 @@ export interface ChangeOptions {
   /** Reports the changes without making them. */
   readonly isDryRun: boolean;
   readonly onChange: (change: Change) => void;
+  /** Receives a line about an item whose right state cannot be determined. */
+  readonly warn: (line: string) => void;
 }
 
 export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
@@ -51,7 +53,7 @@ export class ListChanges {
     const changeSome = async (): Promise<void> => {
       for await (const row of rows) {
         try {
-          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList() });
+          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.print });
         } catch (error) {
           if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
           this.#fullLists++;

@@ -22,7 +22,7 @@ const list = async () => (await firstValueFrom(store.list({ ...key, limit: 100 }
 /** Returns how many items it added. */
 async function added(to: Parameters<typeof putBack>[0], row: RowToFill): Promise<number> {
   let count = 0;
-  await putBack(to, row, { isDryRun: false, onChange: () => count++ });
+  await putBack(to, row, { isDryRun: false, onChange: () => count++, warn: () => {} });
   return count;
 }
 

@@ -13,7 +13,8 @@ export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], '
 const REMOVE: Operation = { kind: 'remove' };
 
 /** Repeating it after a failure continues with what is still wrong. @throws the errors of the store */
-export async function repairRow(store: RepairedStore, backup: RestoredRows, key: RowKey, { isDryRun, onChange }: ChangeOptions): Promise<void> {
+export async function repairRow(store: RepairedStore, backup: RestoredRows, key: RowKey, options: ChangeOptions): Promise<void> {
+  const { isDryRun, onChange, warn } = options;
   const { items: present, seen } = await readList(store, key);
   const lost = backup.lostWrites(key, seen);
   if (lost.isEmpty) return;
@@ -29,7 +30,11 @@ export async function repairRow(store: RepairedStore, backup: RestoredRows, key:
     // PREPARE has no effect. It names the versions that a quorum has, and the removal can never take any other.
     const prepare = () => lastValueFrom(store.prepare({ ...key, item, operation: REMOVE, level: 'QUORUM' }, callContext()));
     const removal = now === undefined ? null : (await prepare()).delta;
-    const { writes, isOutdated } = removal === null ? lost.ofAbsent(item) : lost.ofPresent(item, removal);
+    const { writes, isOutdated, isDoubtful } = removal === null ? lost.ofAbsent(item) : lost.ofPresent(item, removal);
+    if (isDoubtful) {
+      const doubt = writes.length > 0 ? `${item} may have been removed` : `skipped ${item}, which was probably removed`;
+      warn(`${key.table} of ${key.row}: ${doubt} since the backup`);
+    }
     if (then !== undefined && writes.length > 0) {
       for (const delta of writes) await commit(item, { kind: 'add', value: then.value }, delta);
       sentAgain.push(item);

@@ -2,6 +2,9 @@
  * Compares a row of a running cluster with the same row in a backup, to find the adds and removals that the cluster has lost. A
  * removal leaves no record, but the backup's causal context shows it: it covers the dots of the item, which it no longer holds.
  * A dot that the backup has never seen was written since, and its item is left alone.
+ *
+ * Contexts cannot show whether a lost item was removed again after the loss, because they do not tell which item a dot belongs to.
+ * Such an item is marked as doubtful.
  */
 import type { CausalContext } from '../causality/causal-context.js';
 import { sameDot, type Dot } from '../causality/dot.js';
@@ -14,6 +17,8 @@ export interface ItemRepair {
   readonly writes: readonly Uint8Array[];
   /** Whether the versions that the cluster has of the item are to be removed, after the writes. */
   readonly isOutdated: boolean;
+  /** Set if the item may have been removed since the backup. It is then put back only if `writes` is not empty. */
+  readonly isDoubtful?: true;
 }
 
 const NOTHING: ItemRepair = { writes: [], isOutdated: false };
@@ -39,9 +44,12 @@ export class LostWrites {
   ofAbsent(item: string): ItemRepair {
     const lost = this.#lostVersions(item);
     const cells = lost.filter(isCell);
-    // The cluster had the value that a lost write replaced, so it was removed by a write that the backup does not have.
-    const isRemovedSince = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot))) && !this.backup.context.covers(this.#applied);
-    return cells.length === 0 || isRemovedSince ? NOTHING : { writes: lost.map((delta) => encodeDelta(delta)), isOutdated: false };
+    if (cells.length === 0) return NOTHING;
+    const writes = lost.map((delta) => encodeDelta(delta));
+    if (this.backup.context.covers(this.#applied)) return { writes, isOutdated: false };
+    // If the cluster applied what a lost write replaced, it probably had that value until a later removal.
+    const isProbablyRemoved = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot)));
+    return { writes: isProbablyRemoved ? [] : writes, isOutdated: false, isDoubtful: true };
   }
 
   /** For an item that the cluster has. @param removal prepared in the cluster, so it names the item's live dots there */
