@@ -101,7 +101,7 @@ groups:
           runbook: docs/MONITORING.md#tickets
 
       - alert: TriptychBackupOld
-        # Raise the two hours if you back up less often than hourly.
+        # Raise the two-hour threshold if you back up less often than once an hour.
         expr: time() - max(triptych_last_backup_timestamp_seconds > 0) > 2 * 3600
         for: 15m
         labels:

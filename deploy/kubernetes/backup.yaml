@@ -10,8 +10,8 @@ metadata:
   name: backup
 spec:
   schedule: "*/15 * * * *"
-  # Under Forbid, a pod on a lost node would block all later runs, because its Job may never end. Replace would kill every full copy that
-  # takes longer than 15 minutes. Runs may overlap: the first to finish adds its restore point, and the others repeat or fail.
+  # With Forbid, a pod on a lost node would block all later runs, because its Job might never end. Replace would kill every full copy that
+  # takes longer than 15 minutes. If runs overlap, the first run to finish adds its restore point, and the other runs retry or fail.
   # Use Replace with a server that lacks conditional writes, such as Backblaze B2.
   concurrencyPolicy: Allow
   startingDeadlineSeconds: 600
@@ -19,7 +19,7 @@ spec:
     spec:
       # The next one continues with what is missing.
       backoffLimit: 0
-      # Ends a run that is stuck. It must be longer than a full copy, which gets about 55 GB an hour at the default --rate.
+      # Stops a stuck run. The deadline must be longer than a full copy takes. The default --rate copies about 55 GB an hour.
       activeDeadlineSeconds: 10800
       template:
         metadata:

@@ -4,8 +4,8 @@
 #     kubectl create secret generic triptych --from-file=cluster.secret --from-file=admin.token
 #     NAMESPACE=default envsubst < cluster.yaml | kubectl apply -f -
 #
-# NAMESPACE is the namespace that kubectl applies these files to. If your cluster's domain is not cluster.local, change it below.
-# `registry.example/triptych` in the other files stands for the image that deploy/Containerfile builds: replace it by its name in your registry.
+# Set NAMESPACE to the namespace that kubectl applies these files to. If your cluster's domain is not cluster.local, change the domain below.
+# Build the image from deploy/Containerfile and push it to your registry. In the other files, replace `registry.example/triptych` with its name.
 apiVersion: v1
 kind: ConfigMap
 metadata:

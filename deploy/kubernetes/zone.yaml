@@ -2,7 +2,7 @@
 #
 #     ZONE=a PLACE=eu-west-1a envsubst < zone.yaml | kubectl apply -f -
 #
-# For a new cluster, apply all zones without waiting: no store node is ready before it has met the others.
+# For a new cluster, apply all zones without waiting for readiness: a store node becomes ready only after it has reached its peers.
 # To upgrade, apply one zone after the other, and go on when `kubectl rollout status statefulset/store-a` says that it is done.
 apiVersion: apps/v1
 kind: StatefulSet
@@ -11,7 +11,7 @@ metadata:
 spec:
   serviceName: store
   replicas: 1
-  # A store node is ready only once it reaches its peers, so no pod may wait for another. This field cannot be changed: to add it
+  # A store node becomes ready only after it reaches its peers, so pods must not wait for each other. This field is immutable. To add it
   # to an existing StatefulSet, first run `kubectl delete statefulset store-a --cascade=orphan`, which leaves the pods running.
   podManagementPolicy: Parallel
   selector:
@@ -66,8 +66,8 @@ spec:
               containerPort: 4000
             - name: metrics
               containerPort: 4002
-          # Ready means that it is a member, reaches a quorum and has all its rows. A restart helps with none of that, so the
-          # other probes use /health/live.
+          # A node is ready when it is a member, reaches a quorum and has all its rows. A restart does not help with any of these
+          # conditions, so the other probes use /health/live.
           readinessProbe:
             httpGet:
               path: /health/ready
