@@ -169,6 +169,7 @@ it('refuses a join at another address than the configured one, which all nodes w
     ok: false,
     reason: `the other nodes are configured to reach zone-b at ${HOST}:${leavingPort}, not at ${HOST}:${newPort}: use the configured address, or another name`,
   });
+  await started({ zone: 'zone-b', ...options });
   expect(await change({ kind: 'join', member: { ...member, port: leavingPort! } })).toMatchObject({ ok: true });
 });
 
