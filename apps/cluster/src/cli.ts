@@ -11,7 +11,7 @@ const build = path.join(import.meta.dirname, '../..');
 // It shares the machine with the store nodes, and requests come first.
 if (process.argv[2] === 'backup') setPriority(constants.priority.PRIORITY_LOW);
 
-// console.log ignores errors, such as a full disk or a reader that has gone, and an incomplete export would look like a whole one.
+// console.log ignores errors such as a full disk or a closed pipe, so an incomplete export would appear to have succeeded.
 if (process.argv.includes('export')) {
   process.stdout.on('error', (error) => {
     console.error(`triptych: the export is incomplete: ${error.message}`);

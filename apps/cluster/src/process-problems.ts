@@ -1,4 +1,4 @@
-/** What the running gateways and store nodes say is wrong with them, for `status`. */
+/** Collects the problems that running gateways and store nodes report, for `status`. */
 import type { ProcessStatus } from '@app/admin';
 import { adminCall } from './admin-call.js';
 import type { ProcessRecord } from './cluster-file.js';

@@ -1,9 +1,9 @@
 /**
- * Detects that the round robin cannot keep up. The gateways' admission control cannot help then, because the requests wait in the round robin,
- * until their clients time out and reconnect, which adds to the load.
+ * Detects when the round robin is overloaded. The gateways' admission control cannot help in that case: requests queue in the
+ * round robin until their clients time out and reconnect, which adds to the load.
  *
- * Many pending requests alone are a burst, and a slow response alone is a slow request. Only both together count, and only while responses
- * keep arriving, so that a paused gateway does not look like overload.
+ * Overload requires both many pending requests and a slow response; either alone is just a burst or a slow request. Responses
+ * must also keep arriving, so that a paused gateway is not mistaken for overload.
  */
 import type { Clock } from '@app/time';
 
@@ -14,7 +14,7 @@ const SLOW_MS = 300;
 /** The requests that wait for the response of one gateway. */
 export class Backlog {
   #pending = 0;
-  /** When the latest response arrived if it was slow, monotonic, ms. */
+  /** When the latest response arrived, if that response was slow; monotonic time, ms. */
   #slowAtMs = -Infinity;
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
@@ -23,7 +23,10 @@ export class Backlog {
     return this.#pending >= PENDING_MAX && this.clock.monotonicMs() - this.#slowAtMs < SLOW_MS;
   }
 
-  /** Counts a request as pending. Call the result when its response begins or it fails; further calls have no effect. */
+  /**
+   * Counts a request as pending. Call the returned function when the response begins or the request fails; further calls have no
+   * effect.
+   */
   add(): (outcome: 'response' | 'failure') => void {
     const beganMs = this.clock.monotonicMs();
     let isPending = true;

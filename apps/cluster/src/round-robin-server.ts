@@ -38,7 +38,9 @@ export interface RoundRobinOptions {
 }
 const DEFAULTS: RoundRobinOptions = { answerTimeoutMs: 5_000, streamTimeoutMs: 40_000, keepAliveMs: 72_000, cors: new Cors([]) };
 
-/** The limit of a gateway. Node's default has no room for the longest retry token, in a request or in a response. */
+/**
+ * The same header size limit as a gateway's. Node's default is too small for the longest retry token, in a request or a response.
+ */
 const HEADERS_MAX_BYTES = 32 * 1024;
 
 /** Headers about one connection, which are not forwarded (RFC 9110, 7.6.1). */

@@ -4,10 +4,10 @@ import { backUp, type BackupRequest } from './back-up.js';
 /** A run of a continuous backup takes seconds. A longer one is making a full copy, or is stuck. */
 const PATIENCE_MS = 30_000;
 const RETRY_MS = 1_000;
-/** What every kind of storage says when two runs meet. */
+/** Matches the error that every storage type throws when two runs overlap. */
 const IS_BUSY = /another backup to .* is running/;
 
-/** As backUp, but waits a while if another run is writing to the same backup. */
+/** Like `backUp`, but waits for a limited time if another run is writing to the same backup. */
 export async function backUpInTurn(request: BackupRequest): Promise<number> {
   const untilMs = performance.now() + PATIENCE_MS;
   for (let attempt = 0; ; attempt++) {

@@ -23,11 +23,11 @@ export interface BackupRequest {
   readonly keepMs: number | null;
   /** Receives the progress. */
   readonly print: (line: string) => void;
-  /** Receives the result, and what limits a restore. Default: `print`. */
+  /** Receives the result, and warnings about what cannot be restored. Default: `print`. */
   readonly warn?: (line: string) => void;
   /** The `--every` of a continuous backup, ms. */
   readonly everyMs?: number;
-  /** Ends the run, which then adds nothing. */
+  /** Aborts the run. An aborted run adds no restore point. */
   readonly ending?: AbortSignal;
 }
 
@@ -101,7 +101,10 @@ async function markAndCopy(backup: Backup, request: BackupRequest, sinceMs: numb
   }
 }
 
-/** The nodes export the time of the last backup. One of them is enough for the alert, and the backup is complete without any. */
+/**
+ * The nodes export the time of the last backup as a metric. One node is enough for the alert, and the backup is complete even if
+ * no node records it.
+ */
 async function reportCompleted(marked: readonly MarkedStore[], mark: Mark, warn: (line: string) => void): Promise<void> {
   const outcomes = await Promise.allSettled(marked.map(async ({ store }) => store.completed(mark)));
   const failures = outcomes.filter((outcome) => outcome.status === 'rejected');

@@ -14,7 +14,7 @@ type CopyWords = Parameters<NodeCopier['copy']>;
 
 export interface BackedUpStore {
   readonly name: string;
-  /** Null from an earlier release. Returns why there is no response, if there is none. */
+  /** Returns null if the node runs an earlier release, or the reason if the node does not respond. */
   readonly standing: () => Promise<BackupStanding | string | null>;
   /** Has it write the mark into its log. Returns why there is no answer, if there is none. */
   readonly mark: (mark: Mark) => Promise<MarkAnswer | string>;

@@ -91,7 +91,7 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
   return true;
 }
 
-/** Also of empty rows, whose last items the cluster may still have. */
+/** Includes rows that are empty in the backup, because the cluster may still have their last items. */
 async function* keysOfTable(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
   for await (const key of inTurns(rows.rowsOf(table))) yield { key };
 }

@@ -41,16 +41,16 @@ export interface BackupOptions {
 /** The end of a node's chain. */
 export interface LastPart {
   readonly part: ChainPart;
-  /** Of the restore point that has it, ms since 1970. */
+  /** The time of the restore point that contains this part, ms since 1970. */
   readonly sentAtMs: number;
 }
 
 export class Backup {
-  /** The newest restore points, oldest first: as many as have been needed. */
+  /** The newest restore points, oldest first. They are loaded on demand. */
   #recent: readonly NumberedMoment[] = [];
   /** Restore points from this number on have been read. */
   #readFrom: number;
-  /** Between the two steps of a pruning. */
+  /** Set between the two steps of pruning. */
   #expiry: Expiry | null = null;
 
   private constructor(
@@ -99,7 +99,7 @@ export class Backup {
     return this.storage.location;
   }
 
-  /** The newest restore points, oldest first. It has the last one, if there is any. */
+  /** The newest restore points, oldest first. Always includes the latest restore point, if there is one. */
   get moments(): readonly Moment[] {
     return momentsOf(this.#recent);
   }
@@ -119,12 +119,15 @@ export class Backup {
       const sizes = [...(await orRefuse(this.location, () => this.storage.list(`${folder}/`))).values()];
       return { fileCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
     };
-    // If its first restore point has been pruned, the chain is older than any that is kept.
+    // If the chain's first restore point has been pruned, the chain is older than every retained restore point.
     const beginning = async (): Promise<number> => (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.moment.mark.sentAtMs ?? 0;
     return { chainSize: chainSize ?? (await measure()), beganAtMs: beganAtMs ?? (await beginning()) };
   }
 
-  /** Reads earlier restore points until one is as wanted, or `most` are read. @returns the damaged ones that it met */
+  /**
+   * Reads earlier restore points until one matches or `most` have been read.
+   * @returns the damaged restore points found
+   */
   async #readBackUntil(isWanted: (moment: Moment) => boolean, most: number): Promise<DamagedMoment[]> {
     const damaged: DamagedMoment[] = [];
     while (this.#recent.length < most && this.#recent[0]?.moment.isOldest !== true && !this.moments.some(isWanted)) {
@@ -178,7 +181,10 @@ export class Backup {
     this.#expiry = expiry;
   }
 
-  /** A full disk has no room even for the new oldest moment. Until it is written, a restore to an earlier one may fail for missing files. */
+  /**
+   * Frees space when the disk is too full even to write the new oldest restore point. Until that restore point is written, a
+   * restore to an earlier one may fail because files are missing.
+   */
   async #writeWithMoreRoom(expiry: Expiry, error: unknown): Promise<void> {
     const folders = [...replacedFolders(momentsOf(expiry.pruned), momentsOf(expiry.kept)), ...(await this.#orphans(expiry))];
     if (!(await this.#removeFolders(folders))) throw error;
@@ -194,7 +200,8 @@ export class Backup {
     if (expiry === null) return 0;
     const { pruned, kept } = expiry;
     await this.#removeFolders([...unusedFolders(momentsOf(pruned), momentsOf(kept)), ...(await this.#orphans(expiry))]);
-    // They name the folders, so they go last. Until the oldest moment lists all files, those of damaged ones before it are found by knowing of them.
+    // Restore points name the folders, so they are removed last. Until the oldest retained restore point lists all files, the
+    // damaged restore points before it must stay, or their files could not be found.
     if (kept[0]!.moment.isOldest === true) await this.files.removeBefore(kept[0]!.number);
     this.#expiry = null;
     return pruned.length;
@@ -210,7 +217,7 @@ export class Backup {
     return this.#removeFolders(names.filter((name) => CHAIN_FOLDER.test(name) && runOf(name) === this.files.nextNumber));
   }
 
-  /** @returns whether they had any file */
+  /** @returns whether the folders contained any files */
   async #removeFolders(folders: readonly string[]): Promise<boolean> {
     let hadFiles = false;
     for (const folder of folders) {
@@ -221,7 +228,7 @@ export class Backup {
     return hadFiles;
   }
 
-  /** Folders that no moment names, and that may not exist: of nodes that were lost while they were copied. */
+  /** Folders that no restore point names, left by nodes that were lost while being copied. The folders may not exist. */
   async #orphans({ pruned, kept, isWholeBackup }: Expiry): Promise<string[]> {
     // A folder is named after its node and the run that began it, so only that run can have made it a chain.
     const begunBy = ({ number, moment }: NumberedMoment): string[] => {

@@ -22,7 +22,10 @@ export class BucketStorage implements BackupStorage {
   #opening: Promise<SdkBucket> | null = null;
   #staging: string | null = null;
 
-  /** The first request reports invalid settings. @throws ClusterRefused if the location is not s3://BUCKET/PREFIX */
+  /**
+   * Invalid settings are reported on the first request.
+   * @throws ClusterRefused if the location is not s3://BUCKET/PREFIX
+   */
   constructor(readonly location: string) {
     ({ bucket: this.#name, prefix: this.#prefix } = bucketPlace(location));
   }
@@ -87,7 +90,7 @@ export class BucketStorage implements BackupStorage {
   }
 
   #bucket(): Promise<SdkBucket> {
-    // To the error output, since `export` prints lists.
+    // Warnings go to stderr, because `export` prints lists to stdout.
     const warn = (line: string): void => void process.stderr.write(`triptych: s3://${this.#name}: ${line}\n`);
     return (this.#opening ??= import('./s3/sdk-bucket.js').then((bundle) => bundle.SdkBucket.open(this.#name, warn)));
   }

@@ -28,7 +28,10 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly files: BackupReader;
   /** The chains, ready to be read. @param scratch where those of a bucket are put while they are read, one at a time */
   readonly chainsIn: (scratch: string) => ArchivedChain[];
-  /** Makes any files of a folder ready to be read. @param scratch as for `chainsIn` */
+  /**
+   * Prepares any files of a folder for reading.
+   * @param scratch see `chainsIn`
+   */
   readonly place: <Chain extends ChainFiles>(chain: Chain, scratch: string) => Chain & Omit<ArchivedChain, 'mark'>;
   /** To be called for a chain that turns out to be damaged. Throws the damage if the others may lack some of its rows. */
   readonly leaveOut: (chain: Pick<ArchivedChain, 'folder'>, damage: Error) => void;
@@ -39,7 +42,10 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
 }
 
 export interface ChoiceOptions {
-  /** Cuts the logs even at a time just after a restore point, where that is possible. By default such a time means the restore point. */
+  /**
+   * Truncates the logs at the given time where possible, even if that time is just after a restore point. By default, such a time
+   * selects the restore point itself.
+   */
   readonly isExact?: boolean;
 }
 
@@ -113,7 +119,10 @@ function whole(moments: readonly Moment[], moment: Moment): Choice {
   return { moment, atMs: moment.mark.sentAtMs, chains: chainsAt(moments, moment), canLack: withoutFolders(moment, complete) };
 }
 
-/** A time between two restore points. @throws as chooseMoment */
+/**
+ * Handles a time between two restore points.
+ * @throws the same errors as `chooseMoment`
+ */
 function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice {
   const [pair, ...morePairs] = pairsAround(moments, atMs);
   if (pair === undefined) throw new ClusterRefused(`the first moment in ${backup} is ${timeOf(moments[0]!.mark.sentAtMs)}: choose that or a later time with --at`);
@@ -130,7 +139,7 @@ function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice
   // If a membership change ended in between, writes before its end are on the old replicas, and later ones on the new.
   const coverages = [withoutFolders(moment, complete), withoutFolders(next, complete)];
   const canLack: Choice['canLack'] = (folders) => coverages.every((covers) => covers(folders));
-  // Two epochs may hold a whole change, of which neither restore point knows.
+  // An entire membership change can fit into two epochs, so neither restore point may have recorded it.
   const isSameChange = next.epoch - moment.epoch < 2;
   const hasSameMembers = isSameChange && JSON.stringify(next.members) === JSON.stringify(moment.members);
   if (!isSameChange || !canLack(new Set())) {

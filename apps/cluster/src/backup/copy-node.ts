@@ -21,7 +21,7 @@ export interface NodeToCopy {
   readonly previous: LastPart | null;
   /** A chain that began before is replaced by a new one when possible; null for no limit. ms since 1970. */
   readonly sinceMs: number | null;
-  /** Ends it. */
+  /** Aborts the copy. */
   readonly ending?: AbortSignal | undefined;
 }
 

@@ -7,7 +7,7 @@ import { tryLock } from '../directory-lock.js';
 import type { BackupStorage } from './backup-storage.js';
 
 const LOCK_FILE = 'lock';
-/** Also those of an interrupted run. */
+/** Matches the entries that a backup creates, including those left by an interrupted run. */
 const OWN_FILE = /^(lock|(cluster\.secret|moment-\d{6,}\.json)(\.next)?|[\w.~-]+-\d{6,})$/;
 
 export class DirectoryStorage implements BackupStorage {
@@ -77,7 +77,10 @@ export class DirectoryStorage implements BackupStorage {
 
 const namesIn = (directory: string): string[] => fs.readdirSync(directory).filter((name) => !isSystemFile(name));
 
-/** Removes a folder that has only system files left. It stays if the system protects one of them, as NFS does with `.nfs*`. */
+/**
+ * Removes a folder that contains only system files. The folder remains if one of the files is protected, as `.nfs*` files are on
+ * NFS.
+ */
 function removeEmptied(directory: string): void {
   try {
     fs.rmSync(directory, { recursive: true });

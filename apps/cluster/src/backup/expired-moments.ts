@@ -1,4 +1,4 @@
-/** Finds what a pruning removes (pruning.ts), and reads only as many of the oldest restore points as that takes. */
+/** Determines what pruning removes (pruning.ts), reading only as many of the oldest restore points as necessary. */
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { BackupReader } from './backup-storage.js';
@@ -7,22 +7,22 @@ import { planPruning } from './pruning.js';
 import { oldestIn, READS_AT_ONCE, readNumbered, withLostFiles, type DamagedMoment, type NumberedMoment } from './read-moments.js';
 
 export interface Expiry {
-  /** Oldest first, with those that an interrupted pruning has left. */
+  /** The restore points to remove, oldest first, including any left by an interrupted pruning. */
   readonly pruned: readonly NumberedMoment[];
-  /** The oldest ones that stay, at least one. They name every folder of `pruned` that any later one does. */
+  /** The oldest retained restore points, at least one. They name every folder of `pruned` that is still in use. */
   readonly kept: readonly NumberedMoment[];
   /** Whether the first of `kept` has taken over files of `pruned`, and must be written. */
   readonly isRewritten: boolean;
-  /** Whether `pruned` and `kept` are all restore points, and none is damaged. */
+  /** Whether `pruned` and `kept` together include every restore point, and none is damaged. */
   readonly isWholeBackup: boolean;
 }
 
 export interface ExpiryRequest {
   readonly storage: BackupReader;
   readonly cipher: ArchiveCipher | null;
-  /** Of all restore points, ascending. */
+  /** The numbers of all restore points, ascending. */
   readonly numbers: readonly number[];
-  /** Any time since then must stay restorable, ms since 1970. */
+  /** The start of the retention period, ms since 1970. Every time since then must remain restorable. */
   readonly sinceMs: number;
 }
 
@@ -31,7 +31,7 @@ export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryR
   const read: NumberedMoment[] = [];
   const damaged: DamagedMoment[] = [];
   let readCount = 0;
-  /** Reads on until a restore point is as wanted, or to the end. */
+  /** Continues reading until a restore point matches or none is left. */
   const readUntil = async (isWanted: (moment: Moment) => boolean): Promise<void> => {
     while (readCount < numbers.length) {
       const some = await readNumbered(storage, cipher, numbers.slice(readCount, (readCount += READS_AT_ONCE)));
@@ -59,7 +59,10 @@ function expiryOf(all: readonly NumberedMoment[], sinceMs: number): Omit<Expiry,
   return { pruned: all.slice(0, first), kept, isRewritten: plan !== null };
 }
 
-/** The nodes that are in none of the kept restore points read so far, although their last chain has files that no pruned one lists. */
+/**
+ * Returns the nodes that appear in none of the retained restore points read so far, but whose last chain has files that no pruned
+ * restore point lists.
+ */
 async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omit<Expiry, 'isWholeBackup'>): Promise<string[]> {
   const lastParts = new Map(pruned.flatMap(({ moment }) => moment.nodes.map((part) => [part.node, part] as const)));
   for (const { moment } of kept) for (const { node } of moment.nodes) lastParts.delete(node);

@@ -1,7 +1,7 @@
 /**
- * `backup --to DIR --every 60s`: adds one moment after another, so that what was acknowledged is in the backup within that time. A run begins
- * early enough to be done by then. Failed runs are repeated until they succeed. The backup is open only during a run, so
- * a single `backup` can add a restore point in between.
+ * `backup --to DIR --every 60s`: adds restore points continuously, so that every acknowledged write is in the backup within that
+ * interval. Each run starts early enough to finish in time. Failed runs are retried until they succeed. The backup is open only
+ * during a run, so a one-off `backup` can add a restore point between runs.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { backoffMs, systemRandom } from '@app/time';
@@ -14,7 +14,7 @@ export interface ContinuousRequest extends Omit<BackupRequest, 'cluster' | 'endi
   /** Asked before each run, since processes come and go. */
   readonly readCluster: () => Promise<BackedUpCluster>;
   readonly everyMs: number;
-  /** Ends it. A run in progress adds nothing. */
+  /** Stops the continuous backup. A run in progress adds no restore point. */
   readonly ending: AbortSignal;
   readonly report: (state: Partial<BackupState>) => void;
 }

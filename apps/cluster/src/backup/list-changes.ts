@@ -1,4 +1,6 @@
-/** What all kinds of restore into a running cluster share: reading lists, changing some at a time, and counting the changes. */
+/**
+ * Shared code for restores into a running cluster: reads lists, changes them with limited concurrency, and counts the changes.
+ */
 import { TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { systemClock } from '@app/time';
@@ -41,14 +43,17 @@ export class ListChanges {
     return this.#fullLists;
   }
 
-  /** Of the changes so far. */
+  /** A summary of the changes so far. */
   get summary(): string {
     const { 'put back': items, remove: removed, lists } = this.#counts;
     const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed again`}`;
     return `${items} ${items === 1 ? 'item' : 'items'} ${what}, in ${lists} ${lists === 1 ? 'list' : 'lists'}`;
   }
 
-  /** Changes some lists at a time. Names those that have no room, and continues with the others. @throws any other error of `change` */
+  /**
+   * Changes several lists concurrently. Reports lists that are full, and continues with the others.
+   * @throws any other error from `change`
+   */
   async apply<Row extends { readonly key: RowKey }>(rows: Rows<Row>, change: (row: Row, options: ChangeOptions) => Promise<void>): Promise<void> {
     const changeSome = async (): Promise<void> => {
       for await (const row of rows) {
@@ -61,7 +66,7 @@ export class ListChanges {
         }
       }
     };
-    // All must have ended before the caller closes the backup.
+    // All changes must finish before the caller closes the backup.
     const outcomes = await Promise.allSettled(Array.from({ length: LISTS_AT_ONCE }, changeSome));
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
@@ -77,7 +82,7 @@ export class ListChanges {
   }
 }
 
-/** A whole row at a quorum: its items by name, and `seen` of the first page. */
+/** Reads a whole row from a quorum: its items by name, and `seen` of the first page. */
 export async function readList(store: Pick<ListStore, 'list'>, key: RowKey): Promise<{ items: Map<string, Item>; seen: Uint8Array }> {
   const read = (after?: Item) => lastValueFrom(store.list({ ...key, limit: PAGE, level: 'QUORUM', ...(after && { after }) }, callContext()));
   const items = new Map<string, Item>();

@@ -1,6 +1,6 @@
 /**
- * Has the store nodes write one mark into their logs: the restore point that a run of `backup` adds. A mark closes a segment of each
- * log, so the nodes are first asked whether it would count, and a run that cannot succeed sends none.
+ * Asks the store nodes to write a mark into their logs. The mark is the restore point that a run of `backup` adds. Writing a mark
+ * closes a segment of each log, so the run first checks that the mark would be valid, and sends none if it cannot succeed.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -16,24 +16,24 @@ export interface MarkedStore extends Pick<MarkAnswer, 'segment' | 'directory' | 
 export interface MarkedCluster {
   readonly mark: Mark;
   readonly epoch: number;
-  /** During a membership change, the old ones. */
+  /** During a membership change, the old members. */
   readonly members: readonly RingMember[];
   readonly marked: readonly MarkedStore[];
 }
 
 export interface MarkRequest {
   readonly replicationFactor: number;
-  /** Called before a mark is sent. If it throws, none is. */
+  /** Called before a mark is sent. If it throws, no mark is sent. */
   readonly beforeMark: () => Promise<void>;
   readonly print: (line: string) => void;
   readonly ending?: AbortSignal | undefined;
 }
 
-/** The responses to one question. */
+/** The nodes' responses to one request. */
 interface Responses<T> {
   /** By node. */
   readonly answers: Map<string, T>;
-  /** Why other nodes gave none. */
+  /** Why the other nodes did not respond. */
   readonly excuses: string[];
 }
 
@@ -62,7 +62,7 @@ async function readyStores(all: readonly BackedUpStore[], replicationFactor: num
   const { answers, excuses } = await askStandings(all);
   const standings = known(answers);
   const stores = all.filter(({ name }) => answers.has(name));
-  // Of nodes of an earlier release, only the mark tells.
+  // A node of an earlier release reports its standing only in response to the mark.
   if (standings.size < answers.size) return { stores, excuses };
   const verdict = requireComplete({ answers: standings, excuses }, replicationFactor);
   return verdict && { stores: stores.filter(({ name }) => isAmong(verdict.members, name)), excuses };
@@ -83,7 +83,10 @@ async function askStandings(stores: readonly BackedUpStore[]): Promise<Responses
   return responses;
 }
 
-/** Null if the nodes were between two epochs. @param earlier why other nodes are not asked */
+/**
+ * Returns null if the nodes were between two epochs.
+ * @param earlier why the other nodes are skipped
+ */
 async function sendMark(stores: readonly BackedUpStore[], earlier: readonly string[], request: MarkRequest): Promise<MarkedCluster | null> {
   const mark = { id: randomUUID(), sentAtMs: Date.now() };
   const { answers, excuses }: Responses<MarkAnswer> = { answers: new Map(), excuses: [...earlier] };
@@ -103,7 +106,10 @@ async function sendMark(stores: readonly BackedUpStore[], earlier: readonly stri
   return { mark, epoch, members, marked };
 }
 
-/** Null if the nodes are between two epochs. @throws ClusterRefused if they may lack acknowledged writes */
+/**
+ * Returns null if the nodes are between two epochs.
+ * @throws ClusterRefused if the nodes may lack acknowledged writes
+ */
 function requireComplete({ answers, excuses }: Responses<BackupStanding>, replicationFactor: number) {
   if (answers.size === 0) throw new ClusterRefused(`no store node took part: ${excuses.join('; ')}`);
   const verdict = judgeMark(answers, replicationFactor);

@@ -1,9 +1,10 @@
 /**
- * The files of the restore points of a backup that is being written. A run needs only the newest and the oldest few, so its work must not
- * grow with those in between. Listing them would, so a large backup keeps the first and the last number in `index-000000/range.json`.
+ * Manages the restore point files of a backup that is being written. A run needs only the newest and oldest few, so its cost must
+ * not grow with the total number. To avoid listing every file, a large backup stores the first and last number in
+ * `index-000000/range.json`.
  *
- * That file is only a hint. Earlier releases do not update it, and remove its folder when they prune, so it is checked against the
- * files at both ends, and the backup is listed if it is wrong or missing.
+ * The index is only a hint: earlier releases do not update it, and remove its folder when they prune. The index is therefore
+ * checked against the files at both ends of the range. If it is wrong or missing, the backup is listed instead.
  */
 import { mkdirSync } from 'node:fs';
 import type { ArchiveCipher } from '@app/store/adapters';
@@ -68,7 +69,10 @@ export class MomentFiles {
   }
 }
 
-/** As MomentFiles.numbers, for a backup that is only read. @throws ClusterRefused */
+/**
+ * Like `MomentFiles.numbers`, for read-only access to a backup.
+ * @throws ClusterRefused
+ */
 export async function momentNumbersOf(backup: BackupReader): Promise<readonly number[]> {
   return (await orRefuse(backup.location, () => indexedNumbers(backup))) ?? momentNumbers(backup);
 }

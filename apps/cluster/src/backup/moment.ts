@@ -20,7 +20,7 @@ const chainPart = z.object({
   beganAtMs: z.int().optional(),
   /** What this run added to the folder, in the order of a replay. In the oldest moment: all that it has. */
   files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
-  /** Of all files of the chain so far, so that the next run need not add them up. Absent from earlier releases. */
+  /** Totals for the chain's files so far, so that the next run need not add them up. Earlier releases omit it. */
   chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
@@ -58,7 +58,7 @@ const momentSchema = z.object({
   everyMs: z.int().optional(),
   /** Earlier moments were pruned. If they are still there, they do not count. */
   isOldest: z.boolean().optional(),
-  /** All store nodes; during a membership change, the old ones. Those that missed the mark are not in `nodes`. */
+  /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
   nodes: z.array(chainPart),
 });

@@ -42,7 +42,7 @@ function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
   return { key, items, wanted: new Set(items.map(({ item }) => item)) };
 }
 
-/** Repeating it after a failure continues with what is still missing. */
+/** If called again after a failure, continues with the items that are still missing. */
 export async function putBack(store: Pick<ListStore, 'list' | 'write'>, { key, items, wanted }: RowToFill, options: ChangeOptions): Promise<void> {
   const { items: present } = await readList(store, key);
   let previous: string | null = null;

@@ -21,7 +21,7 @@ export interface BackupRead {
 }
 
 export interface ReadBackup extends OpenedBackup {
-  /** A directory for files that are fetched, which is removed afterwards. */
+  /** A temporary directory for downloaded files. It is removed afterwards. */
   readonly scratch: string;
 }
 
@@ -31,7 +31,7 @@ export async function withBackup<T>(read: BackupRead, use: (rows: RestoredRows, 
   const opened = await openBackup(backup, atMs, keyFile ?? null, warn, { isExact });
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
   const scratch = path.join(directory, 'fetched');
-  // The directory has the lists of an encrypted backup in clear.
+  // The directory holds the lists of an encrypted backup in plaintext.
   return withScratch(() => rmSync(directory, { recursive: true, force: true }), async () => {
     const rows = await open({ chains: opened.chainsIn(scratch), onDamaged: opened.leaveOut, directory });
     try {

@@ -32,7 +32,7 @@ export interface FoundMoments {
 export const digitsOf = (number: number): string => String(number).padStart(6, '0');
 export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
 
-/** The index of the oldest one that counts. Those before it are what an interrupted pruning has left. */
+/** The index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
 export const oldestIn = (all: readonly NumberedMoment[]): number => Math.max(0, all.findLastIndex(({ moment }) => moment.isOldest));
 
 /** The numbers of all restore points, ascending. @throws ClusterRefused if the backup cannot be listed */
@@ -42,9 +42,9 @@ export async function momentNumbers(backup: BackupReader): Promise<number[]> {
 }
 
 /**
- * All restore points that count, oldest first.
+ * Reads all valid restore points, oldest first.
  * @param cipher null for a backup that is not encrypted
- * @param onDamaged called for each that cannot be read; `isLast` if none after it can
+ * @param onDamaged called for each unreadable restore point; `isLast` is true if no later one is readable
  * @throws as readNumbered; ClusterRefused if all are damaged
  */
 export async function readMoments(

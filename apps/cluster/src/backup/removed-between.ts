@@ -1,4 +1,4 @@
-/** `restore --undo-removals`: finds the items that existed at any time between two times, and were gone at the second. */
+/** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Item, RowKey } from '@app/contracts';
 import { missingFor, replicaSets, ringOf } from '@app/store';
@@ -22,11 +22,14 @@ export interface RemovalWindow extends Pick<BackupRead, 'backup' | 'keyFile'> {
 
 export interface Removals {
   readonly rows: AsyncGenerator<RowToFill>;
-  /** The first period for which the backup lacks the logs, as text; null if none. Items both added and removed then are not found. */
+  /**
+   * Describes the first period for which the backup lacks logs; null if there is none. Items that were both added and removed in
+   * that period are not found.
+   */
   readonly gap: string | null;
 }
 
-/** For a longer time, running `backup` is quicker. */
+/** If the wait would be longer, running `backup` is quicker. */
 const WAIT_MAX_MS = 120_000;
 const POLL_MS = 500;
 
@@ -43,7 +46,7 @@ export async function withRemovals(window: RemovalWindow, use: (removals: Remova
   );
 }
 
-/** If a continuous backup is about to cover the second time, waits until it has, or is overdue. */
+/** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
 async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWindow): Promise<void> {
   const [files, cipher] = [readerOf(backup), keyFile ? readKey(keyFile) : null];
   const readLast = async (): Promise<Moment | undefined> => (await readNumbered(files, cipher, (await momentNumbersOf(files)).slice(-1))).all[0]?.moment;
@@ -51,7 +54,7 @@ async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWi
   const last = await readLast();
   if (last?.everyMs === undefined || !isLacking(last)) return;
   const { everyMs, mark } = last;
-  // The run that begins next may be too early for that time, and each may take as long again.
+  // The next run may start too early to cover that time, and each run may take one more interval to finish.
   const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
   if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
   print(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);

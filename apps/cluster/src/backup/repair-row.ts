@@ -1,6 +1,6 @@
 /**
- * `restore --table`: repeats the adds and removals of a backup that a running cluster has lost (core/backup/lost-writes.ts in libs/store).
- * Lost adds are sent again as the very writes that they were, so replicas that know of a later removal ignore them.
+ * `restore --table`: replays the adds and removals from a backup that a running cluster has lost (core/backup/lost-writes.ts in
+ * libs/store). Lost adds are resent as the original writes, so replicas that know of a later removal ignore them.
  */
 import type { Item, Operation, RowKey } from '@app/contracts';
 import type { RestoredRows } from '@app/store/adapters';
@@ -12,7 +12,10 @@ export type RepairedStore = Pick<ReturnType<typeof connectListStore>['store'], '
 
 const REMOVE: Operation = { kind: 'remove' };
 
-/** Repeating it after a failure continues with what is still wrong. @throws the errors of the store */
+/**
+ * If called again after a failure, continues with the remaining differences.
+ * @throws any error from the store
+ */
 export async function repairRow(store: RepairedStore, backup: RestoredRows, key: RowKey, options: ChangeOptions): Promise<void> {
   const { isDryRun, onChange, warn } = options;
   const { items: present, seen } = await readList(store, key);
@@ -27,7 +30,7 @@ export async function repairRow(store: RepairedStore, backup: RestoredRows, key:
   for (const item of new Set([...present.keys(), ...backedUp.keys()])) {
     const [now, then] = [present.get(item), backedUp.get(item)];
     if (now !== undefined && then !== undefined && isSame(now, then)) continue;
-    // PREPARE has no effect. It names the versions that a quorum has, and the removal can never take any other.
+    // PREPARE has no effect. It returns the versions that a quorum has, and the removal can affect only those versions.
     const prepare = () => lastValueFrom(store.prepare({ ...key, item, operation: REMOVE, level: 'QUORUM' }, callContext()));
     const removal = now === undefined ? null : (await prepare()).delta;
     const { writes, isOutdated, isDoubtful } = removal === null ? lost.ofAbsent(item) : lost.ofPresent(item, removal);

@@ -3,7 +3,9 @@ import path from 'node:path';
 import { RESTORING } from '../data-directory.js';
 import { whenStopped } from './stopping.js';
 
-/** Empties the work folder of a restore if a signal ends it. The folder itself stays, so that no node starts on the incomplete data. */
+/**
+ * Empties the work folder if a signal stops the restore. The folder itself remains, so that no node starts on incomplete data.
+ */
 export function withRestoreScratch(dataDirectory: string, restore: () => Promise<void>): Promise<void> {
   const folder = path.join(dataDirectory, RESTORING);
   const empty = (): void => {

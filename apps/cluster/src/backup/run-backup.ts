@@ -61,7 +61,7 @@ export async function runBackupOf({ to, keep, every }: BackupWords, { keyFile, r
     state = { ...state, ...change };
     reportOf(location, change);
   };
-  /** Why a command that is stopped now has done less than it was asked; null if it has not. */
+  /** Describes the work that is left undone if the command stops now; null if there is none. */
   const shortfall = (): string | null => {
     if (state.coveredMs === null) return 'the backup was not complete; repeat it to continue';
     return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;

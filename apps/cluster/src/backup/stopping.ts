@@ -1,14 +1,17 @@
-/** How the commands for backups end on Ctrl-C, SIGTERM and SIGHUP: promptly, without their scratch files, and with an error if work was left. */
+/**
+ * Signal handling for the backup commands. On Ctrl-C, SIGTERM or SIGHUP, a command exits promptly, removes its scratch files, and
+ * reports an error if its work is unfinished.
+ */
 import { constants } from 'node:os';
 import { STOP_SIGNALS } from '@app/config';
 import { ClusterRefused } from '../cluster-refused.js';
 
-/** How long a command may take to end in order. A node or a bucket that hangs is not waited for. */
+/** The timeout for a graceful stop. The command does not wait for a node or bucket that hangs. */
 const GRACE_MS = 1_000;
 
 /** Runs `cleanUp` after `work`, or when the process exits before that. */
 export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
-  // Inner ones first, as without an exit.
+  // Inner cleanups run first, as they would without an exit.
   process.prependListener('exit', cleanUp);
   try {
     return await work();
@@ -18,7 +21,7 @@ export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>
   }
 }
 
-/** As withCleanUp, for work that a signal may end at any point. */
+/** Like `withCleanUp`, for work that a signal may interrupt at any point. */
 export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> => withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
 
 /** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
@@ -30,7 +33,7 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
     if (process.listenerCount(signal) > 0) return;
     process.stderr.write(`triptych: stopped by ${signal} before the command was complete; repeat it\n`);
     process.kill(process.pid, signal);
-    // Its own signals have no effect on the first process of a container.
+    // PID 1 in a container is not terminated by a signal that it sends to itself.
     process.exit(128 + constants.signals[signal]);
   });
   try {
@@ -41,7 +44,7 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
 }
 
 /**
- * Runs work that a signal asks to end. If it has not ended a second later, the process exits.
+ * Runs work that a signal can abort. If the work has not ended one second after the signal, the process exits.
  * @param shortfall what is left undone if the work ends now; null if nothing
  * @param work `ending` is aborted with a ClusterRefused that names the signal
  */

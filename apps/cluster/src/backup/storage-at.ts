@@ -5,7 +5,7 @@ import { isBucket } from './bucket-location.js';
 import { BucketStorage } from './bucket-storage.js';
 import { DirectoryStorage } from './directory-storage.js';
 
-/** @throws ClusterRefused if it begins with s3:// but names no bucket */
+/** @throws ClusterRefused if the location begins with s3:// but names no bucket */
 export const readerOf = (location: string): BackupReader => (isBucket(location) ? new BucketStorage(location) : new DirectoryStorage(path.resolve(location)));
 
 /** For one run at a time. @throws ClusterRefused if a directory is used by another run, or has something else in it */

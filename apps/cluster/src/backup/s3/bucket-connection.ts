@@ -1,6 +1,6 @@
 /**
- * Sends the requests of one bucket. It retries temporary failures, and adopts the region and the addressing that the server asks for.
- * The SDK's own retries are off: they are silent, and limited by a count of attempts instead of a time.
+ * Sends requests to one bucket. Retries temporary failures, and switches to the region and addressing style that the server asks
+ * for. The SDK's own retries are disabled, because they are silent and are limited by attempt count instead of time.
  */
 import { isIP } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -13,9 +13,9 @@ export interface RetryPolicy {
   /** Doubled after each attempt, with jitter. */
   readonly firstDelayMs: number;
   readonly maxDelayMs: number;
-  /** For all attempts of a request together. */
+  /** The total timeout for all attempts of a request. */
   readonly giveUpAfterMs: number;
-  /** The same for a conflict, and for a server that has never responded, whose address may be wrong. */
+  /** The total timeout after a conflict, or if the server has never responded and its address may be wrong. */
   readonly giveUpEarlyMs: number;
   /** An attempt has stalled when no byte moved for this long. Tripled after each stall, in case the server is only slow. */
   readonly silenceMs: number;
@@ -32,11 +32,11 @@ const STALLS_MAX = 3;
 const CONNECT_TIMEOUT_MS = 5_000;
 const RETRY_WARNING_INTERVAL_MS = 10_000;
 
-/** The patience for an upload. On a slow line a large one is silent for a while, as it drains from buffers that took it at once. */
+/** The stall timeout multiplier for an upload. On a slow link, a large upload appears idle while the send buffers drain. */
 export const patienceFor = (bytes: Uint8Array): number => Math.min(3, 1 + Math.floor(bytes.length / (4 * 1024 * 1024)));
 
 export class BucketConnection {
-  /** By region, addressing and socket timeout, which a client cannot change. */
+  /** Clients by region, addressing style and socket timeout, which are fixed when a client is created. */
   readonly #clients = new Map<string, S3Client>();
   #settings: BucketSettings;
   /** Shared by the clients. The SDK renews temporary credentials before they expire. */
@@ -45,7 +45,7 @@ export class BucketConnection {
   #hasSucceeded = false;
   #warnedAtMs = -Infinity;
 
-  /** @param warn receives a line about something that does not fail the request */
+  /** @param warn receives warnings about problems that do not fail the request */
   constructor(
     readonly bucket: string,
     settings: BucketSettings,
@@ -70,8 +70,9 @@ export class BucketConnection {
   }
 
   /**
-   * @param what names the request in warnings   @param attempt sends it once; it must be safe to repeat
-   * @param patience multiplies the silence that is tolerated
+   * @param what names the request in warnings
+   * @param attempt sends the request once; must be safe to retry
+   * @param patience multiplies the stall timeout
    * @throws BucketFailure of the last attempt
    */
   async send<T>(what: string, attempt: (client: S3Client) => Promise<T>, patience: number = 1): Promise<T> {
@@ -107,7 +108,10 @@ export class BucketConnection {
     for (const client of this.#clients.values()) client.destroy();
   }
 
-  /** Changes the settings as the server asks. @returns whether the request has not yet been tried with them */
+  /**
+   * Changes the settings as the server asks.
+   * @returns whether the request has yet to be tried with the new settings
+   */
   #adapt(failure: BucketFailure, tried: ReadonlySet<string>): boolean {
     const current = this.#settings;
     const region = failure.details.region ?? current.region;
@@ -157,7 +161,7 @@ export class BucketConnection {
       defaultsMode: 'standard',
       maxAttempts: 1,
       requestHandler: { connectionTimeout: CONNECT_TIMEOUT_MS, socketTimeout: silenceMs },
-      // Many servers reject the SDK's newer checksums. Uploads carry Content-MD5 instead, which all know.
+      // Many servers reject the SDK's newer checksums. Uploads send Content-MD5 instead, which all servers support.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       expectContinueHeader: false,

@@ -1,17 +1,17 @@
-/** Translates the many shapes of the SDK's errors into one, and says what each failure calls for. */
+/** Converts the SDK's various errors into one type, and classifies each failure. */
 import { REGION } from './bucket-settings.js';
 
-/** Codes of S3 for failures that are temporary, whatever the status says. */
+/** S3 error codes that indicate a temporary failure, regardless of the HTTP status. */
 const TEMPORARY_CODES = new Set(['RequestTimeout', 'SlowDown', 'XAmzContentSHA256Mismatch', 'BadDigest', 'IncompleteBody']);
 const PERMANENT_STATUSES = new Set([501, 505, 507, 511]);
-/** Codes of Node for a connection that could not be made or was lost. A rejected certificate is not among them. */
+/** Node error codes for a failed or lost connection. Certificate errors are not included. */
 const CONNECTION_CODES = /^(ECONN|EHOST|ENET|EPIPE|ETIMEDOUT|ENOTFOUND|EAI_AGAIN|EADDRNOTAVAIL|ERR_STREAM_PREMATURE_CLOSE)/;
 const NEEDS_VIRTUAL_HOST = /SecondLevelDomainForbidden|PathStyleDomainForbidden|InvalidPathAccess|virtual[ -]?host/i;
 
 export interface FailureDetails {
   /** Absent without an HTTP response. */
   readonly status?: number | undefined;
-  /** Of S3, such as AccessDenied, or of Node, such as ECONNRESET. */
+  /** An S3 error code such as AccessDenied, or a Node error code such as ECONNRESET. */
   readonly code?: string | undefined;
   /** The region of the bucket, if the server rejected the request for naming another one. */
   readonly region?: string | undefined;
@@ -30,7 +30,7 @@ export class BucketFailure extends Error {
     super(message.replace(/\p{Cc}+/gu, ' '));
   }
 
-  /** The object or upload does not exist. A missing bucket is a mistake, not an absence. */
+  /** Whether the object or upload does not exist. A missing bucket does not count: it is a configuration error. */
   get isNotFound(): boolean {
     return this.details.status === 404 && this.details.code !== 'NoSuchBucket';
   }

@@ -1,4 +1,4 @@
-/** How to reach a bucket, from the variables and profiles that all AWS tools read. */
+/** Connection settings for a bucket, read from the standard AWS environment variables and profiles. */
 import { S3Client } from '@aws-sdk/client-s3';
 import { loadConfig, NODE_REGION_CONFIG_FILE_OPTIONS } from '@smithy/core/config';
 
@@ -16,7 +16,7 @@ export interface BucketSettings {
   readonly endpoint: string | null;
   readonly region: string;
   readonly addressing: Addressing;
-  /** Null if the SDK finds them: in a profile, by web identity, or by the role of the container or machine. */
+  /** Null if the SDK resolves the credentials: from a profile, a web identity, or the role of the container or machine. */
   readonly credentials: StaticCredentials | null;
 }
 
@@ -42,14 +42,14 @@ export async function bucketSettings(): Promise<BucketSettings> {
 const endpointOfProfile = async (): Promise<string | undefined> =>
   new S3Client({ region: DEFAULT_REGION, defaultsMode: 'standard' }).config.serviceConfiguredEndpoint?.();
 
-/** Not the SDK's default, which queries the instance metadata service and then fails. */
+/** Avoids the SDK's default, which queries the instance metadata service and then fails. */
 const regionOfProfile = (): Promise<string> =>
   loadConfig<string>(
     { environmentVariableSelector: () => undefined, configFileSelector: (profile) => profile['region'], default: DEFAULT_REGION },
     NODE_REGION_CONFIG_FILE_OPTIONS,
   )();
 
-/** They take precedence over AWS_PROFILE, as in the AWS CLI. */
+/** Credentials in the environment take precedence over AWS_PROFILE, as in the AWS CLI. */
 function staticCredentials(): StaticCredentials | null {
   const [accessKeyId, secretAccessKey] = [variable('AWS_ACCESS_KEY_ID'), variable('AWS_SECRET_ACCESS_KEY')];
   if (accessKeyId === undefined && secretAccessKey === undefined) return null;

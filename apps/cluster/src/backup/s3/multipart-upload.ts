@@ -24,7 +24,7 @@ export const PARTS_AT_ONCE = 3;
 /** Some servers are silent while they join the parts. */
 const COMPLETION_PATIENCE = 6;
 
-/** A bucket with Object Lock rejects uploads without it. */
+/** A bucket with Object Lock rejects uploads without a Content-MD5 header. */
 export const contentMd5 = (bytes: Uint8Array): string => createHash('md5').update(bytes).digest('base64');
 
 /** The caller must check what is stored afterwards, since a lost upload looks like one that an earlier attempt completed. */
@@ -44,7 +44,7 @@ export async function uploadParts(connection: BucketConnection, key: string, par
     const complete = new CompleteMultipartUploadCommand({ ...object, UploadId, MultipartUpload: { Parts: uploaded } });
     await connection.send(`POST ${key}`, (client) => client.send(complete), COMPLETION_PATIENCE).catch(unlessNotFound);
   } catch (error) {
-    // The parts would be stored, and paid for, until somebody removes them. If this fails as well, the next run does it.
+    // Abandoned parts are stored and billed until they are removed. If this abort fails too, the next run removes them.
     await abort(connection, key, UploadId).catch(() => {});
     throw error;
   }

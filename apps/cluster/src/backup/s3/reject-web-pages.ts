@@ -1,4 +1,7 @@
-/** A proxy, a login page or a storage server's own console responds with HTML, often with status 200. The SDK takes that for success. */
+/**
+ * Rejects HTML responses. A proxy, a login page or a storage console often sends HTML with status 200, which the SDK treats as
+ * success.
+ */
 import type { IncomingMessage } from 'node:http';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
@@ -14,7 +17,10 @@ interface RawResponse {
 const INSPECTED_BYTES = 4_096;
 const HTML = /^\s*(<\?xml[^>]*>\s*)?<(!doctype html|html[\s>])/i;
 
-/** Makes requests fail on a web page. Reads every body whole, so that a connection that breaks in it fails the request too. */
+/**
+ * Fails a request if the response is a web page. Reads each body in full, so that a connection lost mid-body also fails the
+ * request.
+ */
 export function rejectWebPages(client: S3Client): void {
   client.middlewareStack.add(
     (next) => async (request) => {

@@ -1,6 +1,6 @@
 /**
- * The objects of one bucket, through the AWS SDK. This folder is a bundle of its own (rspack.config.mjs), which is loaded only for a
- * backup in a bucket. Other code may therefore import only its types, and it cannot share classes with that code.
+ * Accesses the objects of one bucket through the AWS SDK. This folder is a separate bundle (rspack.config.mjs) that is loaded
+ * only for backups in a bucket. Other code may therefore import only types from this folder, and cannot share classes with it.
  *
  * Every method throws an Error whose message names the cause.
  */
@@ -26,7 +26,10 @@ export class SdkBucket {
 
   private constructor(private readonly connection: BucketConnection) {}
 
-  /** Reads the settings, and finds credentials. @param warn receives a line about something that does not fail a request */
+  /**
+   * Reads the settings and resolves credentials.
+   * @param warn receives warnings about problems that do not fail a request
+   */
   static async open(name: string, warn: (line: string) => void, policy: RetryPolicy = RETRY_POLICY): Promise<SdkBucket> {
     const connection = new BucketConnection(name, await bucketSettings(), warn, policy);
     await connection.requireCredentials();
@@ -95,7 +98,10 @@ export class SdkBucket {
     await this.connection.send(`DELETE ${key}`, (client) => client.send(command)).catch(unlessNotFound);
   }
 
-  /** Stores a file whole or not at all. @param metadata is stored with the object */
+  /**
+   * Stores a file atomically.
+   * @param metadata stored with the object
+   */
   async upload(key: string, file: string, metadata: Metadata = {}, leastPartBytes: number = PART_BYTES): Promise<void> {
     const source = await open(file, 'r');
     try {
@@ -108,7 +114,7 @@ export class SdkBucket {
         return bytes;
       };
       if (size <= partBytes) return await this.#put(key, await read(0), { Metadata: metadata });
-      // Tells this object from an earlier one of the same size.
+      // Distinguishes this object from an earlier one of the same size.
       const upload = randomUUID();
       await uploadParts(this.connection, key, { count: Math.ceil(size / partBytes), read }, { ...metadata, upload });
       const stored = await this.head(key);
