@@ -23,7 +23,10 @@ export interface CheckRequest {
   readonly print: (line: string) => void;
 }
 
-/** @returns how many lists differ, or could not be compared, and are not mended   @throws the reason of `ending` */
+/**
+ * @returns the number of lists that differ or could not be compared, and were not repaired
+ * @throws the abort reason of `ending`
+ */
 export async function checkLists({
   source,
   target,

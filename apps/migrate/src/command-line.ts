@@ -22,7 +22,7 @@ ${SOURCE_USAGE}`;
 const [TEXT, FLAG] = [{ type: 'string' }, { type: 'boolean' }] as const;
 const PACE = { rate: TEXT, between: TEXT, workers: TEXT } as const;
 
-/** Each command with its options, and the argument that it needs: one of some words, any text, or none. */
+/** Each command with its options and its required argument: a keyword, any text, or none. */
 const COMMANDS = {
   status: { argument: null, options: {} },
   copy: { argument: null, options: { once: FLAG } },
@@ -34,7 +34,9 @@ const COMMANDS = {
 } as const;
 type Verb = keyof typeof COMMANDS;
 
-/** Scripts pass the same pace to every command. Those that read no lists are within any limit. */
+/**
+ * Every command accepts the rate options, because scripts pass the same ones to all. A command that reads no lists ignores them.
+ */
 const COMMON = { ...PACE, data: TEXT, help: { type: 'boolean', short: 'h' } } as const;
 const OPTIONS = { ...COMMON, ...COMMANDS.check.options, ...COMMANDS.shadow.options, ...COMMANDS.from.options } as const;
 

@@ -194,13 +194,13 @@ async function serve(
   if (!(await copy(true))) return 1;
   await follow(connection.steps.ready(), ending);
   const startMs = systemClock.monotonicMs();
-  // Not interrupted, because it holds the writes of devices until it ends.
+  // A cutover is not interrupted, because it holds device writes until it ends.
   await lastValueFrom(connection.steps.serveFrom(side, () => connection.objectionSince(version)), { defaultValue: null });
   say(`the ${side} store serves. Writes waited for ${Math.round(systemClock.monotonicMs() - startMs)} ms at most, and go to both stores until ${command('both', 'off')}`);
   return 0;
 }
 
-/** Begins no step after a signal, and does not wait for the gateways then. */
+/** After a signal, starts no further step and does not wait for the gateways. */
 async function follow(step$: Observable<never>, ending: AbortSignal): Promise<void> {
   ending.throwIfAborted();
   await unlessAborted(lastValueFrom(step$, { defaultValue: null }), ending);

@@ -2,7 +2,7 @@
 import { onStopSignals } from '@app/config';
 
 /**
- * For withdrawing reports, and for a cutover to release the writes that it holds. After that, the gateways do both themselves.
+ * Time to withdraw reports, and for a cutover to release the writes that it holds. After that, the gateways do both themselves.
  */
 const CLEAN_UP_MS = 3_000;
 

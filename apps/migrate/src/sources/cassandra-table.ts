@@ -19,7 +19,7 @@ export interface UserPage {
 /** A user's id goes back to Cassandra as what it was. */
 const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = { int: Number, smallint: Number, tinyint: Number, bigint: BigInt };
 const TEXTS = new Set(['text', 'varchar', 'ascii', 'uuid', 'timeuuid']);
-/** Types whose values have no faithful text: collections, tuples, user-defined types and blobs. */
+/** Types whose values cannot be converted to text faithfully: collections, tuples, user-defined types and blobs. */
 const isOpaque = (type: string): boolean =>
   !/^(?:text|varchar|ascii|(?:time)?uuid|\w*int|float|double|decimal|date|time|timestamp|counter|inet)$/.test(type);
 
@@ -87,7 +87,7 @@ export class CassandraTable {
 const textOf = (value: unknown): string =>
   value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string);
 
-/** The point of a float or a decimal is the decimal sign, whatever `--decimal` says about texts. */
+/** In a float or decimal value, the point is always the decimal separator. `--decimal` applies only to text. */
 const fieldText = (field: Field, value: unknown): string =>
   typeof value !== 'string' && (field === 'order' || field === 'seconds' || field === 'stars')
     ? unambiguous(textOf(value))

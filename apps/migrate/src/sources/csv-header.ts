@@ -24,7 +24,7 @@ const HEADER_WITHIN_LINES = 100_000;
 interface FirstRecords {
   readonly separator: string;
   readonly records: readonly CsvRecord[];
-  /** Why there are no more. It matters only if the separator is the right one. */
+  /** The error that ended the reading. It matters only if the separator is correct. */
   readonly error: SourceRefused | null;
 }
 
@@ -41,7 +41,10 @@ async function firstRecords(file: TextFile, separator: string, escapes: Escapes,
   }
 }
 
-/** The separator is the one with which a row has the names of the most columns. @throws SourceRefused */
+/**
+ * Chooses the separator with which a row contains the most known column names.
+ * @throws SourceRefused
+ */
 export async function findHeader(file: TextFile, named: NamedColumns): Promise<Header> {
   const tries = await Promise.all(SEPARATORS.map((separator) => firstRecords(file, separator, 'none', HEADER_WITHIN_ROWS)));
   const found = tries.flatMap((first) => headerIn(file, first, named) ?? []);
@@ -76,7 +79,10 @@ function headerIn(file: TextFile, { records, separator }: FirstRecords, named: N
 const isFilm = (cells: readonly string[], { user, film, date }: Columns): boolean =>
   [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!));
 
-/** The separator is the one with which the first row has a value for each name. @throws SourceRefused */
+/**
+ * Chooses the separator with which the first row has one value for each name.
+ * @throws SourceRefused
+ */
 export async function givenHeader(file: TextFile, header: readonly string[], named: NamedColumns): Promise<Header> {
   const columns = columnsOf(header, named);
   if (columns === null) {

@@ -10,9 +10,9 @@ import { quoted, SourceRefused } from './source-refused.js';
 import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
 
 export interface CsvRecord {
-  /** Bytes as Latin-1, whatever they are: see `textOf`. */
+  /** Raw bytes as Latin-1, regardless of the encoding: see `textOf`. */
   readonly cells: readonly string[];
-  /** Where it begins, from 1. */
+  /** The line on which the record begins, starting at 1. */
   readonly line: number;
 }
 

@@ -1,4 +1,6 @@
-/** Reads the fields of a CSV file. It removes what spreadsheets and databases put around values, and reports that it did. */
+/**
+ * Reads the fields of a CSV file. Strips the marks that spreadsheets and databases put around values, and reports these changes.
+ */
 import type { Field } from './columns.js';
 import { escapesOf } from './csv-escapes.js';
 import { findHeader, givenHeader } from './csv-header.js';

@@ -1,4 +1,4 @@
-/** Decides what a date such as 04/03/24 means: by the user's option, by the other dates of its file, or not at all. */
+/** Resolves an ambiguous date such as 04/03/24 from the user's option or the other dates in the file, or else rejects it. */
 import { DAY_ORDERS, dateOf, type DayOrder, type WrittenDate } from './date-text.js';
 import { quoted, SourceRefused } from './source-refused.js';
 
@@ -12,13 +12,13 @@ export interface OrderOptions {
 const THREE_NUMBERS = /(?<!\d)\d{1,2}([-/.])\d{1,2}\1\d/;
 const DAY_MS = 86_400_000;
 
-/** Whether its day, month and year are numbers, the first of which could be any of them. */
+/** Whether the date consists of three numbers, the first of which could be the day, the month or the year. */
 export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text);
-/** Such dates have the day first unless the user says otherwise. */
+/** Dates with dots have the day first unless the user specifies otherwise. */
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
 
 /**
- * The orders in which the text is a date. 31/01/24 does not begin with a year while 2031 is in the future.
+ * Returns the orders in which the text is a valid date. 31/01/24 is not read as year-first while 2031 is in the future.
  * @param nowMs ms since 1970
  */
 export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
@@ -27,7 +27,10 @@ export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
     return date !== null && (order !== 'year-first' || date.ms <= nowMs + DAY_MS);
   });
 
-/** @throws SourceRefused if it is not a date, or if it has several meanings. The year comes first only if the user says so */
+/**
+ * Reads the year first only if the user specifies it.
+ * @throws SourceRefused if the text is not a date, or is ambiguous
+ */
 export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: OrderOptions, nowMs: number): WrittenDate {
   const rejected = (cause: string): SourceRefused => new SourceRefused(`the date ${quoted(text)} ${cause}`);
   const unknown = (): SourceRefused => rejected('is unknown: expected one like 2024-12-31T23:59:59Z');
@@ -56,7 +59,7 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
 const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`;
 
 /**
- * Whether a value of an unknown column is probably a date. Numbers of fewer than 8 digits are usually not days of a spreadsheet.
+ * Whether a value in an unknown column is probably a date. Numbers with fewer than 8 digits are usually not spreadsheet dates.
  */
 export function looksLikeDate(value: string): boolean {
   const text = value.trim();

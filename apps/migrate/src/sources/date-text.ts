@@ -19,7 +19,10 @@ const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
 
-/** Null: no date, or not in this order. @param order decides what 1/2/2024, 1.2.24 and 24-01-02 mean */
+/**
+ * Returns null if the text is not a valid date in this order.
+ * @param order decides what 1/2/2024, 1.2.24 and 24-01-02 mean
+ */
 export function dateOf(text: string, order: DayOrder): WrittenDate | null {
   if (text.length > DATE_MAX_LENGTH) return null;
   const iso = ISO.exec(text);
@@ -107,9 +110,9 @@ function dayInWords(words: readonly string[], order: DayOrder): number | null {
 const yearOf = (digits: string): number => (digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900));
 
 /**
- * The unit of a time since 1970, told by its size, and the power of ten that makes it ms. Seconds begin in March 1973, because
- * smaller numbers are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, above 202401051304
- * and the ticks of .NET.
+ * The unit of a Unix timestamp, inferred from its magnitude, and the power of ten that converts it to ms. Seconds begin in March
+ * 1973, because smaller numbers are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, which
+ * excludes 202401051304 and .NET ticks.
  */
 const UNITS: readonly (readonly [from: number, below: number, power: number])[] = [
   [1e8, 1e10, 3],

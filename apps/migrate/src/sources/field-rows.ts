@@ -32,7 +32,7 @@ export interface TableOptions {
   readonly exactIds?: boolean | undefined;
 }
 
-/** Whether dates under an unknown name are rejected: the user has not said where the dates come from. */
+/** Whether to reject dates in a column or key with an unknown name. True if the user has not specified where dates come from. */
 export const asksForDate = ({ isUndated, columns }: TableOptions): boolean => isUndated !== true && columns.date === undefined;
 
 export const unknownDates = (what: 'column' | 'key', name: string): SourceRefused =>

@@ -13,7 +13,7 @@ export interface FileOptions extends Pick<ListOptions, 'order' | 'takesLatest' |
   readonly columns?: NamedColumns | undefined;
   /** The names of the columns, for a file that has none. */
   readonly header?: readonly string[] | undefined;
-  /** Of a CSV file. Default: as the file shows. */
+  /** For CSV files only. Default: detected from the file. */
   readonly escapes?: Escapes | undefined;
   /** Stops the reading with an error. */
   readonly signal?: AbortSignal | undefined;

@@ -49,7 +49,7 @@ export const isPlaceholder = (text: string): boolean => NOTHING.test(text);
 
 const PADDING = /[\s\0\u200B-\u200D\u2060\uFEFF]/;
 
-/** Without the spaces around it, including invisible ones. One regular expression would take quadratic time. */
+/** Trims whitespace, including invisible characters. A single regular expression would take quadratic time. */
 export function bare(text: string): string {
   let [start, end] = [0, text.length];
   while (start < end && PADDING.test(text[start]!)) start++;

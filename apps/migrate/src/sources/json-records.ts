@@ -1,6 +1,6 @@
 /**
- * Splits JSON into objects: one a line, or those of an array, however it is laid out. `JSON.parse` sees one object at a time, and
- * only after its size and depth were checked.
+ * Splits JSON into objects. Accepts one object per line, or an array of objects in any layout. `JSON.parse` receives one object
+ * at a time, after its size and depth have been checked.
  */
 import { within } from './field-rows.js';
 import { RECORD_MAX_BYTES, RECORD_MAX_DEPTH, RECORD_MAX_VALUES, tooDeep, tooLarge, tooManyValues } from './record-limits.js';
@@ -21,7 +21,7 @@ export type JsonObject = Readonly<Record<string, unknown>>;
 
 export interface JsonRecord {
   readonly object: JsonObject;
-  /** Where it begins, from 1. */
+  /** The line on which the record begins, starting at 1. */
   readonly line: number;
 }
 

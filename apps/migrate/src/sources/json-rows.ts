@@ -8,7 +8,7 @@ import { unambiguous } from './number-text.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import type { TextFile } from './text-file.js';
 
-/** @throws SourceRefused for options of CSV */
+/** @throws SourceRefused if a CSV-only option is given */
 export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
   if (misplaced !== undefined) throw new SourceRefused(`--${misplaced} is for CSV only, and ${file.name} is JSON`);
@@ -41,7 +41,7 @@ export class ObjectShapes {
   readonly matched = new Set<string>();
   readonly #known = new Map<string, Columns>();
 
-  /** @param rejectsUnknownDates of an object without a key for the date */
+  /** @param rejectsUnknownDates whether to reject dates under an unknown key, in an object that has no date key */
   constructor(
     private readonly named: NamedColumns,
     private readonly rejectsUnknownDates = false,
@@ -86,7 +86,7 @@ function hasDate(value: unknown): boolean {
   return typeof value === 'object' && value !== null && Object.values(value).some(hasDate);
 }
 
-/** In which MongoDB exports a single value. */
+/** The wrappers in which MongoDB exports a single value. */
 const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
 
 /** Our API has {"addedFrom": {"device": ...}}. */

@@ -23,7 +23,7 @@ export interface LiveLists {
   users(): AsyncIterable<readonly string[]>;
   /** The lists of users, empty where there is none. @throws SourceRefused for lists that cannot be read */
   read(users: readonly string[]): Promise<readonly (readonly Item[])[]>;
-  /** Why an option is wrong unless a later list uses it; null once every option was used. */
+  /** The error to report for an option if no later list uses it; null once every option has been used. */
   unusedOption?(): SourceRefused | null;
   /** Whether a user has a list, readable or not. */
   has(user: string): Promise<boolean>;
@@ -48,8 +48,8 @@ const PAGE_LISTS = 200;
 const SAMPLE = 20;
 
 /**
- * Reads the first lists, so that what all have in common is rejected before anything is copied. It reads more while an option is
- * unused.
+ * Reads the first lists, so that an error common to all lists is reported before anything is copied. Continues reading while an
+ * option is unused.
  * @throws SourceRefused
  */
 export async function liveSource(lists: LiveLists): Promise<LiveSource> {

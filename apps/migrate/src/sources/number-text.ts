@@ -25,8 +25,8 @@ export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguo
 }
 
 /**
- * For a number that a program wrote, whose point is always the decimal sign: 1.234 becomes 1.2340, which `numberOf` reads in one
- * way.
+ * Disambiguates a machine-written number, in which the point is always the decimal separator: 1.234 becomes 1.2340, which
+ * `numberOf` can read in only one way.
  */
 export const unambiguous = (text: string): string => (/^-?\d+\.\d{3}$/.test(text) ? `${text}0` : text);
 

@@ -70,7 +70,7 @@ export interface SourcePorts {
   readonly openCql?: OpenCqlSession;
   /** Stops the reading of a file with an error. */
   readonly signal?: AbortSignal;
-  /** For what is noticed while the lists are read. */
+  /** Receives notices while the lists are read. */
   readonly print?: (line: string) => void;
 }
 
@@ -84,7 +84,7 @@ export async function openSource(from: string, values: Values, ports: SourcePort
   const { clock, genreOf, openCql, signal, print } = ports;
   const isRedis = REDIS.test(from);
   const isCassandra = CASSANDRA.test(from);
-  // As the name of a file, the URL would appear in messages with its password.
+  // If the URL were treated as a file name, messages would show its password.
   const scheme = isRedis || isCassandra ? undefined : /^[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
   if (scheme !== undefined) {
     throw new SourceRefused(`${scheme} is not supported: expected a file, redis://, rediss:// or cassandra://`);

@@ -3,7 +3,7 @@
  */
 import { SourceRefused } from './source-refused.js';
 
-/** Of a row of CSV, an object of JSON or an entry in Redis. */
+/** The maximum size of a CSV row, a JSON object or a Redis entry. */
 export const RECORD_MAX_BYTES: number = 2 ** 20;
 /** Values of a row, or keys of an object: as many as a spreadsheet has columns. */
 export const RECORD_MAX_VALUES = 16_384;

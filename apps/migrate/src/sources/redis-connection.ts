@@ -15,8 +15,8 @@ const CONNECT_TIMEOUT_MS = 10_000;
 const COMMAND_TIMEOUT_MS = 30_000;
 
 /**
- * @param print is told once if the database cannot be selected after a reconnection; commands fail until it can
- * @throws SourceRefused if it is no URL of Redis, or if the server or the database cannot be used
+ * @param print called once if the database cannot be selected after a reconnection; commands fail until it can be selected
+ * @throws SourceRefused if the URL is not a Redis URL, or if the server or the database cannot be used
  */
 export async function connectRedis(text: string, print?: (line: string) => void): Promise<Redis> {
   const options = optionsOf(text);
@@ -59,7 +59,7 @@ export async function connectRedis(text: string, print?: (line: string) => void)
   }
 }
 
-/** ioredis would take any parameter for one of its options, and ignore those that it does not know. */
+/** ioredis would treat any URL parameter as one of its options, and silently ignore unknown ones. */
 function optionsOf(text: string) {
   const url = readUrl(text, FORM);
   const { scheme, host, port = REDIS_PORT, parameters } = url;

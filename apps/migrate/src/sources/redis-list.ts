@@ -12,7 +12,7 @@ import { quoted, SourceRefused } from './source-refused.js';
 export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
   /** The names of fields in values that are JSON. */
   readonly columns?: NamedColumns | undefined;
-  /** What the scores of a sorted set are besides the order. Default: a date from 1e8 on, or else the seconds or stars. */
+  /** What the scores of a sorted set mean besides the order. Default: a date if at least 1e8, otherwise seconds or stars. */
   readonly scores?: 'order' | undefined;
   /** The date of films that have none, ms since 1970. Without it such lists are refused. */
   readonly undatedMs?: number | undefined;
@@ -20,7 +20,7 @@ export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order
 
 export type RedisType = 'list' | 'set' | 'zset' | 'hash';
 
-/** Of a date in seconds since 1970: March 1973. */
+/** The lowest score that is read as a date, in seconds since 1970: March 1973. */
 const FIRST_DATE_SCORE = 1e8;
 const [USER, FILM] = ['\u0001user', '\u0001film'];
 

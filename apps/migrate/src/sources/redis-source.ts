@@ -20,7 +20,7 @@ export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
   readonly key: string;
   /** Passes over keys whose user cannot be an id: they are no lists. Default: refuse them. */
   readonly skipsOthers?: boolean | undefined;
-  /** Is told of skipped keys, and of a database that can no longer be selected. */
+  /** Receives notices about skipped keys, and about a database that can no longer be selected. */
   readonly print?: ((line: string) => void) | undefined;
   /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
   readonly timeZone?: string | undefined;
@@ -137,7 +137,7 @@ class KeptInRedis implements LiveLists {
   }
 }
 
-/** A range is inclusive, so it ends with the first entry that is too many. */
+/** Redis ranges are inclusive, so this range includes the first entry over the limit. */
 const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
   list: (key) => ['lrange', key, '0', String(LIST_MAX_ENTRIES)],
   set: (key) => ['smembers', key],

@@ -1,4 +1,4 @@
-/** What the URLs of Redis and Cassandra have in common. Every part is used or rejected, and no message shows a password. */
+/** Shared parsing of Redis and Cassandra URLs. Every part of a URL is used or rejected, and no message shows a password. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { quoted, SourceRefused } from './source-refused.js';
@@ -19,9 +19,9 @@ export interface SourceUrl {
 }
 
 export interface UrlForm {
-  /** Of the error for a malformed URL. */
+  /** The error message for a malformed URL. */
   readonly expected: string;
-  /** Besides those of TLS. */
+  /** The accepted parameters, in addition to the TLS parameters. */
   readonly parameters: readonly string[];
   /** How to turn TLS on, for messages. */
   readonly tlsSwitch: string;

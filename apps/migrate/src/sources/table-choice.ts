@@ -26,7 +26,11 @@ export function chosenTable(given: ListTable | undefined, columns: NamedColumns,
   return table;
 }
 
-/** For a source whose table is open. @param name of the source   @throws SourceRefused if it has seconds or stars */
+/**
+ * Call this if the options do not determine the table.
+ * @param name the name of the source
+ * @throws SourceRefused if the source has seconds or stars
+ */
 export function rejectUnclearTable(name: string, { seconds, stars }: Partial<Record<Field, string>>): void {
   if (seconds === undefined && stars === undefined) return;
   const [field, other] = seconds === undefined ? ['stars', 'ratings'] : ['seconds', 'bookmarks'];

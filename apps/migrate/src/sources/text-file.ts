@@ -112,7 +112,7 @@ function encodingOf(file: string, sample: Buffer, asked: string | undefined): { 
     );
   }
   const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
-  // The byte order of UTF-16 is always that of the mark.
+  // The byte order mark always determines the byte order of UTF-16.
   if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
     throw new SourceRefused(`${file} is marked as ${marked}, not as ${label}: remove --encoding`);
   }
