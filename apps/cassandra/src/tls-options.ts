@@ -1,6 +1,6 @@
 /**
- * TLS to the nodes. The driver reaches every node by its address, so by itself it sends no name and accepts only certificates
- * that list that address.
+ * TLS options for connections to Cassandra nodes. The driver connects to each node by address, so by default it sends no server
+ * name and accepts only certificates that list that address.
  */
 import { isIP } from 'node:net';
 import { checkServerIdentity, type ConnectionOptions, createSecureContext, type PeerCertificate } from 'node:tls';
@@ -26,7 +26,7 @@ export function tlsOptionsOf(
   return {
     ...common,
     ...(names.length === 1 && { servername: names[0]! }),
-    // Node passes the name that was sent, if any. The address is among the options of the connection, which are `this`.
+    // Node passes the server name that was sent, if any. The address comes from the connection options, which are `this`.
     checkServerIdentity(this: ConnectionOptions | undefined, sent: string, certificate: PeerCertificate): Error | undefined {
       const expected = [this?.host ?? sent, ...names];
       if (expected.some((name) => checkServerIdentity(name, certificate) === undefined)) return undefined;

@@ -1,6 +1,6 @@
 /**
- * Runs the code of adds and lists before a store node listens. Code that has never run costs several times as much CPU, so a node that
- * starts under load would be the slow replica of every request for seconds.
+ * Exercises the add and list code paths before a store node listens. Cold code uses several times as much CPU, so a node that
+ * starts under load would otherwise be the slowest replica of every request for several seconds.
  *
  * The requests go to a scratch cluster in this process, with its own id, loopback ports and temporary directory. Reserved rows in the real
  * cluster would appear in counts, exports and backups, and their causal contexts would grow with every start.
@@ -36,8 +36,8 @@ const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: 
 
 /**
  * Never rejects: a node that cannot warm up logs a warning and starts cold.
- * @param dataDirectory of the real node, which must hold its lock. It is not accessed. It determines the name of the temporary directory,
- * so the next start removes what a killed process left behind.
+ * @param dataDirectory the data directory of the real node, which must hold its lock. The path is used only to name the temporary
+ * directory, so that the next start removes whatever a killed process left behind.
  */
 export async function warmUp(dataDirectory: string, log: Pick<Logger, 'info' | 'warn'>, size: WarmUpSize = SIZE): Promise<void> {
   const beganMs = systemClock.monotonicMs();
@@ -83,7 +83,10 @@ function addAndList(store: ListStore, { rounds, timeoutMs }: WarmUpSize): Observ
   return range(rounds).pipe(mergeMap(run, CONCURRENCY), takeUntil(timer(timeoutMs)), count());
 }
 
-/** Members must know each other's ports in advance, but free ports are known only after listening. This maps the former to the latter. */
+/**
+ * Maps placeholder ports to real ones. Members must know each other's ports in advance, but a free port is known only after
+ * listening.
+ */
 function onFreePorts(network: WireNetwork): WireNetwork {
   const ports = new Map<number, number>();
   return {

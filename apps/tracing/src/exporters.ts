@@ -29,7 +29,7 @@ export function otlpExporter({ url, protocol }: NonNullable<TracingSettings['otl
   };
 }
 
-/** The JSON exporter's parts with the other serializer, so both read the same variables. */
+/** Built from the JSON exporter's components with the protobuf serializer, so both exporters read the same variables. */
 function protobufExporter(url: string): SpanExporter {
   const options = convertLegacyHttpOptions({ url }, 'TRACES', 'v1/traces', { 'Content-Type': 'application/x-protobuf' });
   const component = 'otlp_http_span_exporter';

@@ -1,4 +1,4 @@
-/** Traces over OpenTelemetry. A process loads this file only if tracing is on, so otherwise it takes neither time nor memory. */
+/** OpenTelemetry tracing. A process loads this file only if tracing is enabled, so disabled tracing costs no time or memory. */
 import { type Context, createTraceState, diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import {

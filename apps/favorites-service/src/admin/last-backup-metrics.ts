@@ -2,7 +2,7 @@ import type { MetricsText } from '@app/admin';
 import { lastBackupMs } from '@app/store';
 import type { RunningNode } from '@app/store/nest';
 
-/** The alerts TriptychBackupOld and TriptychNoBackup use it. */
+/** The alerts TriptychBackupOld and TriptychNoBackup use this metric. */
 export function lastBackupMetrics(text: MetricsText, engine: Pick<RunningNode['engine'], 'get'>): void {
   const help = 'The restore point of the last complete backup that this node took part in. 0 if there was none.';
   text.gauge('triptych_last_backup_timestamp_seconds', help, (lastBackupMs(engine) ?? 0) / 1_000);

@@ -31,7 +31,7 @@ export function storeMonitor({ running, network, connections, log, clock }: Stor
       self: node.id,
       isDraining: server.draining,
       storage: engine.state,
-      // With optional TLS the connections show whether peers mind.
+      // With optional TLS, only the connections show whether peers reject the certificate.
       certificateProblem: network?.state().mode === 'required' ? ownCertificateProblem() : null,
       membership: node.members.membership,
       unavailablePeers: unavailablePeers(stats, server.callers(), connections.handshakeFailures()),

@@ -1,4 +1,4 @@
-/** What a store node logs about itself: a function for each subject, over the node's statistics. */
+/** Derives a store node's log events from its statistics, with one function per subject. */
 import { type ConnectionLog, type Observation, PROBLEMS } from '@app/admin';
 import type { HistoryEntry, StoreNodeStats } from '@app/store';
 import type { PatternCalls } from '@app/wire';
@@ -41,7 +41,7 @@ function rebuild({ stats }: NodeSnapshot): Observation[] {
   if (waitingSlots > 0) {
     return [{ subject, state: `${reason}`, level: 'warn', message: 'rebuild started', fields: { reason, waitingSlots } }];
   }
-  // The count reveals a rebuild that began and ended between two looks.
+  // The count reveals a rebuild that began and ended between two polls.
   const state = `finished ${syncedSlots}`;
   const fields = { syncedSlots, rowsPulled };
   return [{ subject, state, isNormal: syncedSlots === 0, level: 'info', message: 'rebuild finished', fields }];
@@ -66,7 +66,7 @@ function storage({ stats: { engine, scrub, damagedRows, rebuiltRows } }: NodeSna
   ];
 }
 
-/** The mistakes of devices are logged by gateways. */
+/** Errors caused by devices are logged by the gateways. */
 function rejections({ calls }: NodeSnapshot): Observation[] {
   return [...calls].flatMap(([call, { errors }]) =>
     [...errors]

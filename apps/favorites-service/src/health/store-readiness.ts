@@ -1,6 +1,6 @@
 /**
- * Decides whether a store node serves in full, so that an orchestrator may stop the next one. A node that is not ready may still
- * serve some requests, and must stay reachable: it becomes ready only by talking to its peers.
+ * Decides whether a store node is fully operational, so that an orchestrator may stop the next one. A node that is not ready may
+ * still serve some requests, and must stay reachable: it becomes ready only by communicating with its peers.
  *
  * Readiness never depends on the readiness of another node, and one node that is down does not affect the others. So a cluster
  * can bootstrap, and restart as a whole, as long as its nodes are started without waiting for each other.
@@ -14,7 +14,7 @@ export interface NodeCondition {
   readonly storage: StorageEngine['state'];
   /** Why peers reject the certificate of this node; null if they have no reason to. */
   readonly certificateProblem: string | null;
-  /** Null until the node has learned it. */
+  /** Null until the node has learned the membership. */
   readonly membership: Membership | null;
   /** Peers with which this node cannot work, each with the reason. */
   readonly unavailablePeers: ReadonlyMap<NodeId, string>;
@@ -55,8 +55,8 @@ const wasMember = (node: NodeId, { history }: Membership): boolean =>
   history.some(({ what, outcome }) => outcome === 'done' && what.split(/,? /).includes(node));
 
 /**
- * Whether each row of this node has a majority of its replicas available: during a membership change, of the old and the new
- * ones.
+ * Whether a majority of the replicas is available for each row of this node. During a membership change, this must hold for both
+ * the old and the new replicas.
  */
 function hasQuorums(self: NodeId, membership: Membership, unavailable: ReadonlyMap<NodeId, string>): boolean {
   const { members, next, replicationFactor } = membership;

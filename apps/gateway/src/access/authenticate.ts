@@ -58,7 +58,10 @@ function authenticate(authenticator: Authenticator, fairUse: FairUse, request: F
   else admit(caller);
 }
 
-/** RFC 6750, 3: without a token there is no error to tell. A description is printable ASCII without quotes and backslashes. */
+/**
+ * RFC 6750, section 3: a request without a token gets no error code. A description is printable ASCII without quotes or
+ * backslashes.
+ */
 function challengeOf({ headers }: FastifyRequest, { message }: Error): string {
   const description = message.replaceAll('"', "'").replace(/[^ -~]|\\/g, '?');
   return headers.authorization ? `Bearer error="invalid_token", error_description="${description}"` : 'Bearer';

@@ -5,7 +5,10 @@ export interface Caller {
   readonly principal: Principal;
   /** When the caller's token expires, ms of wall time. Infinity without access control. */
   readonly expiresAtMs: number;
-  /** The user that `me` in a path means; null if the token names none. Absent unless users are mapped: `me` is then an ordinary id. */
+  /**
+   * The user that `me` refers to in a path; null if the token names no user. Absent if user mapping is off, in which case `me` is
+   * an ordinary id.
+   */
   readonly me?: string | null;
   /** Where the token's roles were looked for and what was found, for the log. */
   readonly roles?: { readonly claim: string; readonly values: unknown };

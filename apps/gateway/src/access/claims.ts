@@ -11,9 +11,12 @@ export type { Claims };
 export interface ClaimRules {
   /** Holds the user's id: a string or an integer. Default: `sub`, a string. */
   readonly user?: string | undefined;
-  /** Holds the roles: an array, a string with spaces between them, or an object with them as keys. Default: `roles`, not an object. */
+  /**
+   * The claim that holds the roles: an array, a space-separated string, or an object keyed by role. Default: `roles`, which must
+   * not be an object.
+   */
   readonly roles?: string | undefined;
-  /** Whether a value of the user claim that is not a valid id is mapped to one. Default: such a token is rejected. */
+  /** Whether to map a user claim that is not a valid id to a valid one. By default, such a token is rejected. */
   readonly mapsUsers?: boolean;
 }
 
@@ -30,7 +33,7 @@ export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
 /**
- * @param exactClaims returns the claims with each number as the text that the token has. Called only if the user claim is a number
+ * @param exactClaims returns the claims with each number as its source text. Called only if the user claim is a number
  * @throws AUTHENTICATION_REQUIRED if the token names nobody
  */
 export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => Claims): Holder {

@@ -1,6 +1,6 @@
 /**
- * Tells the operator why callers get 401 or 403. The response names only the reason. The log also has the expected and the actual value,
- * but never the token. Anybody can cause these lines, so repeats are summarized and values are truncated.
+ * Logs why callers get 401 or 403. The response gives only the reason. The log adds the expected and actual values, but never the
+ * token. Any caller can trigger these lines, so repeats are summarized and values are truncated.
  */
 import type { FastifyRequest } from 'fastify';
 import { type LineLog, SummarizedLog } from '@app/admin';
@@ -15,7 +15,7 @@ export interface Evidence {
   readonly actual: unknown;
 }
 
-/** Not in the error's details, which the caller would see. */
+/** Kept out of the error's details, which the caller would see. */
 const evidenceOf = new WeakMap<Error, Evidence>();
 
 const VALUE_MAX_LENGTH = 300;
@@ -64,7 +64,7 @@ export class RejectionLog {
   }
 }
 
-/** A short value as it is, a long one as the beginning of its JSON, a missing one as null. */
+/** Returns a short value unchanged, a long value as truncated JSON, and a missing value as null. */
 export function truncated(value: unknown = null): unknown {
   const text = JSON.stringify(value);
   return text.length <= VALUE_MAX_LENGTH ? value : `${text.slice(0, VALUE_MAX_LENGTH)}...`;

@@ -165,7 +165,10 @@ function claimsIn(token: string): JWTPayload {
   }
 }
 
-/** The claims of a verified token, with each number as its source text: a double would give two users with long ids the same one. */
+/**
+ * The claims of a verified token, with each number as its source text. Parsing long ids as doubles could give two users the same
+ * id.
+ */
 function exactClaimsIn(token: string): Claims {
   const asSource = (_: string, value: unknown, context?: { readonly source?: string }): unknown =>
     typeof value === 'number' ? context?.source : value;

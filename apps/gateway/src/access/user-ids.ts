@@ -14,7 +14,7 @@ const PREFIX = 'sha256~';
 export const isUserId = (claim: unknown): claim is string => typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
 
 /**
- * A valid id stays as it is, unless it is reserved or could be the result for another subject.
+ * A valid id is returned unchanged, unless it is reserved or could collide with the mapped id of another subject.
  * @returns null unless the subject is a non-empty, well-formed string: UTF-8 would turn all lone surrogates into the same bytes
  */
 export function mappedUserId(subject: unknown): string | null {

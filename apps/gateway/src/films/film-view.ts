@@ -9,7 +9,7 @@ export const GenreFilter = z.string().min(1).max(100).optional().describe(
   'Only films of this genre, as /v1/genres has it or as people write it: "Romantic Comedy", "romcom".',
 );
 
-/** `ids=a,b` and `ids=a&ids=b` alike, since some generated clients can only send the latter. */
+/** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
 const splitIds = (ids: unknown): string[] => String(ids).split(',').map((id) => id.trim()).filter((id) => id !== '');
 
 const FilmIds = z

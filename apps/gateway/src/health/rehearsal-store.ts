@@ -1,7 +1,7 @@
 /**
- * The store as the warm-up sees it. Every call is a real round trip to the store nodes, but only ever a read of a row that nobody can write,
- * because its name is not a valid id. So the warm-up neither sees nor changes users' data, with any engine. The store nodes warm up their
- * own write path.
+ * The store used during warm-up. Every call makes a real round trip to the store nodes, but only reads a row that cannot be
+ * written, because its name is not a valid id. The warm-up therefore never reads or changes user data, with any engine. The store
+ * nodes warm up their own write path.
  */
 import { map, type Observable, throwError } from 'rxjs';
 import { type Item, type RowKey, TriptychError } from '@app/contracts';

@@ -1,6 +1,6 @@
 /**
- * Runs the code of adds and lists before the gateway is ready, from the socket to the store nodes. Code that has never run costs several
- * times as much CPU, so a gateway that starts under load would let most requests time out for seconds.
+ * Exercises the add and list code paths, from the socket to the store nodes, before the gateway is ready. Cold code uses several
+ * times as much CPU, so on a gateway that starts under load, most requests would otherwise time out for several seconds.
  *
  * The requests go to a second, temporary gateway in this process. It shares the compiled code and the store connections with the real one,
  * but has its own counters, limits and secrets, so the real one needs no exceptions for them. Its loopback port needs no token, and gives
@@ -27,8 +27,8 @@ export interface RehearsedStore {
 const ROUNDS = 100;
 
 /**
- * Cold. Logs the result and completes, also after a failure. Unsubscribing ends it early.
- * @param rounds each is one add and one list
+ * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.
+ * @param rounds the number of rounds, each with one add and one list
  */
 export function rehearse(ports: GatewayPorts, rehearsed: RehearsedStore, rounds = ROUNDS): Observable<never> {
   const { clock, log } = ports;

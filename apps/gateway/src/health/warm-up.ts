@@ -42,7 +42,10 @@ export class WarmUp {
     return this.#isOver;
   }
 
-  /** Begins at once. Returns a function that ends it. @param rehearsal$ completes when adds and lists have been exercised */
+  /**
+   * Starts the warm-up immediately, and returns a function that stops it.
+   * @param rehearsal$ completes when adds and lists have been exercised
+   */
   begin(rehearsal$: Observable<never> = EMPTY): () => void {
     this.#isOver = false;
     const { clock } = this.ports;

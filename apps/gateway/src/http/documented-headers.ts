@@ -37,13 +37,13 @@ export const RETRY_TOKEN_HEADER: ParameterObject = {
 
 export const text = (description: string) => ({ description, schema: { type: 'string' } });
 
-/** Of every response of a gateway. */
+/** Headers that every gateway response includes. */
 export const GATEWAY_HEADERS = {
   'Trace-Id': text('Identifies this request in all logs.'),
   'Served-By': text('zone=<zone of the gateway>; gateway=<id>; and, if one store node responded, node=<its id>'),
 };
 
-/** Of every request. */
+/** Headers that every request may include. */
 export const TRACE_HEADERS: readonly ParameterObject[] = [
   { name: 'traceparent', ...text('W3C Trace Context. Its trace id becomes the `Trace-Id`. An invalid value is ignored.') },
   { name: 'X-Request-Id', ...text('Becomes the `Trace-Id` if it has 1 to 64 characters of A-Z a-z 0-9 . _ ~ - and there is no `traceparent`.') },

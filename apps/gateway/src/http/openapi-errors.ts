@@ -22,7 +22,10 @@ export const PROBLEM_SCHEMA: SchemaObject = {
 
 export const PROBLEM_REFERENCE = { $ref: '#/components/schemas/Problem' };
 
-/** Statuses that are not the usual one of their code. Any request can get them, because they are decided before or outside its route. */
+/**
+ * Statuses that differ from the usual status of their error code. Any request can get them, because they arise before or outside
+ * its route.
+ */
 const OF_HTTP: Readonly<Record<number, string>> = {
   408: 'REQUEST_INVALID: the request did not arrive in time',
   417: 'REQUEST_INVALID: the only supported `Expect` is 100-continue',

@@ -25,7 +25,7 @@ export function serveDocs(app: NestFastifyApplication, routes: readonly Route[],
 }
 
 function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIObject {
-  // A client that is generated from an open gateway can still send a token.
+  // A client generated from a gateway without access control can still send a token.
   const security: Record<string, string[]>[] = hasAccessControl ? [{ bearer: [] }] : [{}, { bearer: [] }];
   const schemas: Schemas = {};
   const paths: OpenAPIObject['paths'] = {};
@@ -94,7 +94,7 @@ function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas
   const { properties = {}, required = [] } = schemaOf(fields, 'input', schemas);
   return Object.entries(properties as Record<string, SchemaObject>).map(([name, schema]) => {
     const { description = place === 'path' && name === 'userId' ? USER_DESCRIPTION : undefined } = schema;
-    // Only our own schemas take commas. For those of endpoints the default applies: one parameter for each value.
+    // Only built-in schemas accept comma-separated values. Endpoint schemas use the default: one parameter per value.
     const list = (schema as { readonly 'x-comma-separated'?: true })['x-comma-separated'] && ({ style: 'form', explode: false } as const);
     return { name, required: required.includes(name), in: place, ...(description !== undefined && { description }), ...list, schema };
   });
@@ -108,8 +108,8 @@ function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schem
 }
 
 /**
- * Schemas refer to others by the place where these are now. `nullable` has no effect without a `type` beside it in OpenAPI 3.0, so null has to
- * be one more alternative: this is how to say "a film or null". Source: OpenAPI 3.0.3, clarification of `nullable`.
+ * Rewrites references to point to the schemas' new location. In OpenAPI 3.0, `nullable` has no effect without a sibling `type`,
+ * so "a film or null" must list null as another alternative. Source: OpenAPI 3.0.3, clarification of `nullable`.
  */
 function corrected(key: string, part: unknown): unknown {
   if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');

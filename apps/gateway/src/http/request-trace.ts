@@ -5,7 +5,7 @@ import type { Tracing } from '@app/contracts';
 
 const TRACE_ID = /^(?!0{32})[0-9a-f]{32}$/;
 
-/** A request whose `X-Request-Id` cannot be the id of a trace gets a new trace, and has that header as an attribute. */
+/** If `X-Request-Id` is not a valid trace id, the request gets a new trace, and the header is recorded as an attribute. */
 export function traceRequest(request: FastifyRequest, { raw }: FastifyReply, tracing: Tracing, traceIdOf: TraceIdOf): void {
   const parent = traceParentOf(request.headers) ?? { traceId: TRACE_ID.test(request.id) ? request.id : traceIdOf({}) };
   const span = tracing.begin(parent);

@@ -28,7 +28,7 @@ export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly events?: Readonly<Record<string, z.ZodType>>;
   /** Documents more of the successful answer than its schema. */
   readonly success?: Partial<ResponseObject>;
-  /** Error statuses besides 500 and those that any request can get (openapi-errors.ts). Empty: it cannot fail. */
+  /** Error statuses besides 500 and those that any request can get (openapi-errors.ts). Empty if the route cannot fail. */
   readonly refusals: readonly number[];
   /** Time limit, ms, if shorter than that of all requests. */
   readonly deadlineMs?: number;

@@ -1,4 +1,4 @@
-/** What a gateway logs about itself: a function for each subject, over the state of its parts. */
+/** Derives a gateway's log events from the state of its components, with one function per subject. */
 import type { ConnectionLog, Observation } from '@app/admin';
 import type { CircuitStatistics } from '@app/circuit';
 import type { ListStoreState } from '@app/store-client';

@@ -1,12 +1,13 @@
 /**
- * Finds gateways with a secret file that does not fit this gateway's, so that one rejects the tokens and cursors of the other.
+ * Detects gateways whose secret file is incompatible with this gateway's, so that one rejects the other's tokens and cursors.
  *
- * Each gateway records the ids of its keys in one row of the store, and reads that row every few seconds. Key ids are no secret:
- * every token carries one. Two files fit if each has the first key of the other, which holds at every step of a key rotation.
+ * Each gateway records its key ids in one row of the store, and reads that row every few seconds. Key ids are not secret: every
+ * token carries one. Two files are compatible if each contains the other's first key, which holds at every step of a key
+ * rotation.
  *
- * A record may be left from a gateway that no longer runs. So while a gateway sees a record that does not fit, it keeps rewriting
- * its own, and it reports only records that it sees change. One that stays the same is removed. Gateways that agree write nothing
- * after their first start, and no clocks are compared.
+ * A record may belong to a gateway that is no longer running. So while a gateway sees an incompatible record, it keeps rewriting
+ * its own record, and reports only the records that it sees change. A record that does not change is removed. Compatible gateways
+ * write nothing after their first start, and no clocks are compared.
  */
 import type { ProcessProblem } from '@app/admin';
 import { pause } from '@app/circuit';
@@ -19,9 +20,9 @@ import { z } from 'zod';
 
 export interface SecretCheckPorts {
   readonly gateway: string;
-  /** The first is that of the signing key. */
+  /** The first id is that of the signing key. */
   readonly keyIds: readonly string[];
-  /** Asked at each call, because a migration changes it. */
+  /** Called for each store access, because a migration changes the store. */
   readonly store: () => Pick<ListStore, 'list' | 'write'>;
   readonly clock: Clock;
   readonly random: Random;
@@ -31,15 +32,15 @@ const KeyRecord = z.object({ keyIds: z.array(z.string().regex(/^[\w-]{1,64}$/)).
 type KeyRecord = z.output<typeof KeyRecord>;
 
 const CHECK_EVERY_MS = 5_000;
-/** While a record does not fit, or the store cannot be reached. */
+/** The check interval while a record is incompatible or the store is unreachable. */
 const RECHECK_EVERY_MS = 1_000;
 const CALL_TIMEOUT_MS = 1_000;
 /** A gateway whose record has not changed for this long has stopped, ms. */
 const SILENT_MS = 15_000;
 const PAGE = 500;
 /**
- * Gateways in containers get a new name at each start. The oldest records past this number are removed, and return if they are in
- * use.
+ * Gateways in containers get a new name at each start. The oldest records beyond this number are removed; a gateway that is still
+ * running writes its record again.
  */
 const RECORDS_KEPT = 200;
 
@@ -68,7 +69,7 @@ export class SecretCheck {
     );
   }
 
-  /** One for each running gateway whose keys do not fit. */
+  /** One problem for each running gateway whose keys are incompatible. */
   problems(): ProcessProblem[] {
     const own = this.ports.keyIds;
     return [...this.#mismatches].filter(([, { isRunning }]) => isRunning).map(([gateway, { keyIds }]) => {
@@ -115,7 +116,7 @@ export class SecretCheck {
   }
 }
 
-/** Null if this release cannot read it. */
+/** Returns null if this release cannot read the record. */
 function recordIn({ value }: Item): KeyRecord | null {
   try {
     return KeyRecord.parse(parseJson(value, 'the key ids of a gateway'));
