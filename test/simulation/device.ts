@@ -71,7 +71,7 @@ export class Device {
     return `${this.name}.${this.#sessionNumber}`;
   }
 
-  /** Goes on in a cluster that was restored from a backup of the first, with its tokens and its own unfinished writes. */
+  /** Continues in a cluster restored from a backup of the first cluster, keeping the device's tokens and unfinished writes. */
   moveTo(world: DeviceWorld, lastWriter: Map<string, Gateway>): void {
     this.world = world;
     this.lastWriter = lastWriter;

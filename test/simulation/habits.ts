@@ -1,6 +1,6 @@
 /**
- * How the devices of a seed behave. Ordinary devices rarely meet a write of unknown outcome, and settle it soon. Erratic devices
- * meet one all the time, and do everything with their tokens that the API allows.
+ * Defines how the devices of a seed behave. Ordinary devices rarely have a write of unknown outcome, and resolve it quickly.
+ * Erratic devices have such writes constantly, and use their tokens in every way that the API allows.
  */
 import type { SeededRandom } from '@app/time';
 

@@ -130,8 +130,9 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
 }
 
 /**
- * Of a cluster that is restored from a backup: it may have other nodes, and all of them run today's release. A retry token whose basis
- * the restore took away starts a new operation whenever it is sent, so devices no longer share tokens or return to old ones.
+ * The profile of a cluster restored from a backup. It may have different nodes, all of which run the current release. A retry
+ * token whose basis was lost in the restore starts a new operation each time it is sent, so devices no longer share tokens or
+ * reuse old ones.
  */
 export function restoredProfile(former: SeedProfile, random: SeededRandom): SeedProfile {
   const copies = former.copies === 5 ? random.pick([3, 5] as const) : 3;

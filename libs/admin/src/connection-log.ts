@@ -1,6 +1,6 @@
 /**
- * Follows the wire connections of a process. It logs every failed TLS or wire handshake, in either direction and for whatever
- * reason, and remembers why a peer cannot be reached.
+ * Tracks the wire connections of a process. Logs every failed TLS or wire handshake, incoming or outgoing, and records why a peer
+ * is unreachable.
  */
 import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -23,7 +23,7 @@ export interface PeerConnection {
   readonly downReason: string | null;
 }
 
-/** Peers try again at least once a second, so a failure that has not recurred for this long is over, ms. */
+/** Peers retry at least once per second, so a failure that has not recurred for this long is considered resolved, ms. */
 const FAILURE_KEPT_MS = 10_000;
 /** Anybody who can reach the port chooses names and reasons, so their number and length are limited. */
 const FAILURES_MAX = 100;
@@ -32,7 +32,7 @@ const TEXT_MAX_CHARACTERS = 500;
 export class ConnectionLog {
   readonly #summaries: SummarizedLog;
   readonly #connections = new Map<string, PeerConnection>();
-  /** The latest of each peer and direction, oldest first. */
+  /** The latest failure for each peer and direction, oldest first. */
   readonly #failures = new Map<string, { readonly failure: HandshakeFailure; readonly atMs: number }>();
 
   constructor(

@@ -1,6 +1,6 @@
 /**
- * Looks at a gateway or store node twice a second, and logs what has changed since the last look. So the parts that do the work
- * need no logger, and requests pay nothing. The price: a state that lasts less than half a second may be missed.
+ * Polls a gateway or store node twice per second, and logs what has changed since the last poll. The monitored components
+ * therefore need no logger, and requests incur no overhead. However, a state that lasts less than half a second may be missed.
  *
  * To report something new, add it to a source: a **problem** if an operator has to act, otherwise an **observation**.
  */
@@ -8,7 +8,10 @@ import type { Cancel, Clock } from '@app/time';
 import type { ConnectionLog, HandshakeFailure } from './connection-log.js';
 import { type LineLog, type LogLine, SummarizedLog } from './summarized-log.js';
 
-/** Logged when it appears and when it is gone. Meanwhile it is in /admin/state, `status` and the metric `triptych_problems`. */
+/**
+ * Logged when detected and when resolved. While active, a problem appears in /admin/state, `status` and the metric
+ * `triptych_problems`.
+ */
 export interface ProcessProblem {
   /** One word, such as `certificate`: the label of the metric. */
   readonly kind: string;
@@ -18,9 +21,9 @@ export interface ProcessProblem {
 
 /** @property subject what is observed, unique in the process: `peer b1` */
 export type Observation = LogLine & { readonly subject: string } & (
-  /** Logged whenever `state` changes, and at first sight unless `isNormal`. */
+  /** Logged whenever `state` changes, and when first observed unless `isNormal` is set. */
   | { readonly state: string; readonly isNormal?: boolean }
-  /** A count of events since the process started. Its growth is logged as by SummarizedLog. */
+  /** A count of events since the process started. Increases are logged through SummarizedLog. */
   | { readonly total: number }
 );
 
@@ -52,7 +55,7 @@ export class ProcessMonitor {
   #hasBeenReady = false;
   #cancel: Cancel;
 
-  /** Begins to look. */
+  /** Starts polling. */
   constructor(
     private readonly sources: MonitorSources,
     private readonly log: LineLog,
@@ -75,7 +78,7 @@ export class ProcessMonitor {
     return { notReadyReason: this.notReadyReason(), problems: [...this.sources.problems(), ...ofHandshakes], handshakeFailures };
   }
 
-  /** Looks a last time, and logs the pending counts. */
+  /** Polls one last time, and logs the pending counts. */
   stop(): void {
     this.#cancel();
     this.#look();
@@ -91,7 +94,7 @@ export class ProcessMonitor {
     });
   }
 
-  /** Causes come before their effect on readiness. A bug in a source must not end a process that serves. */
+  /** Logs causes before their effect on readiness. A bug in a source must not crash a running process. */
   #look(): void {
     try {
       this.#logProblems();

@@ -1,6 +1,7 @@
 /**
- * Logs events that may repeat thousands of times a second. The first event of a kind is logged at once. Further ones are counted,
- * and logged as one line per interval, with the fields of the latest. A kind that stays away for an interval is forgotten.
+ * Logs events that may repeat thousands of times per second. The first event of a kind is logged immediately. Later events are
+ * counted and logged as one line per interval, with the fields of the latest event. A kind that does not recur for one interval
+ * is forgotten.
  *
  *     const rejections = new SummarizedLog(log, clock);
  *     rejections.record(error.code, { level: 'warn', message: 'request rejected', fields: { reason: error.message } });

@@ -17,7 +17,10 @@ export interface WarmUpCounts {
 const CONCURRENCY = 8;
 const ADD_BODY = '{"device":"tv"}';
 
-/** Never rejects. The server must not keep what it is sent. @param port on 127.0.0.1 */
+/**
+ * Never rejects. The server must not persist the data that it receives.
+ * @param port the server's port on 127.0.0.1
+ */
 export async function sendWarmUpRequests(port: number, { rounds, signal }: WarmUpLoad): Promise<WarmUpCounts> {
   const counts = { adds: 0, lists: 0 };
   let next = 0;

@@ -46,7 +46,7 @@ export interface CassandraState {
   readonly nodes: readonly CassandraNode[];
   /** When nodes write to their disks: `periodic` loses the last seconds if all of them end at once. Null: not known. */
   readonly commitLogSync: string | null;
-  /** What the operator should change although lists can be read and written, one line for each cause; null: nothing. */
+  /** Non-fatal problems that the operator should fix, one per line; null if there are none. */
   readonly warning: string | null;
   readonly attempts: CellCounts & { readonly uncertainWrites: number };
   /** None: the driver itself avoids nodes that fail. */

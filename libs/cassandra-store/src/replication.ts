@@ -1,4 +1,6 @@
-/** How many copies of each list a keyspace has, and what to do if there are too few or they ignore the racks. Pure. */
+/**
+ * Pure functions that count a keyspace's replicas, and advise the operator if there are too few or their placement ignores racks.
+ */
 
 /** As Cassandra has it: the class of its strategy, and the copies in each data centre. */
 export type Replication = Readonly<Record<string, string>>;

@@ -12,7 +12,7 @@ type Reading = { readonly location: string } | { readonly expected: string };
 /** The colons of a time do not make `backup-2026-12-24T18:00` a remote location. */
 const DATE_AND_TIME = /\d{4}-?\d\d-?\d\d[T_ -]\d\d(:\d\d){1,2}([+-]\d\d:\d\d)?/g;
 
-/** What a text must not begin with, and what it then is. The first match counts. */
+/** Prefixes that are rejected, each with a description for the error message. The first match applies. */
 const NOT_LOCAL: readonly (readonly [start: RegExp, kind: string])[] = [
   [/^[a-z][a-z0-9+.-]*:\/\/|^(s3|gs|https?)\/\//i, 'a URL'],
   [/^[^/]*:/, 'a URL or HOST:PATH'],

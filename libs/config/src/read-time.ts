@@ -3,7 +3,7 @@
 export const TIME_EXPECTED = 'a date and time, as 2026-12-24T18:00:00Z, or without Z in local time, that exists in the calendar';
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(.*)$/i;
-/** The name of a zone may follow an offset, as Go prints it. Alone it is ambiguous, except for UTC. */
+/** A time zone name may follow an offset, as in Go's output. Without an offset, any name except UTC is ambiguous. */
 const ZONE = /^(?:Z|UTC|GMT|([+-]\d\d)(?::?(\d\d))?(?: [A-Z]{2,5})?)$/i;
 
 /** @returns ms since 1970; undefined if the text is not a time, or names one that does not exist, such as 30 February */

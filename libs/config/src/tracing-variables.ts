@@ -1,6 +1,7 @@
 /**
- * Reads OpenTelemetry's variables. Unlike our own, an invalid one never stops a process: the specification wants it logged and ignored. Headers,
- * timeout, compression and certificates are read by the exporter itself.
+ * Reads the OpenTelemetry environment variables. Unlike an invalid Triptych variable, an invalid value here never stops a
+ * process: the specification requires it to be logged and ignored. The exporter itself reads the headers, timeout, compression
+ * and certificates.
  *
  * Source: OpenTelemetry specification, "Environment Variable Specification" and "OpenTelemetry Protocol Exporter".
  */
@@ -92,7 +93,7 @@ function otlpOf(variables: Variables, isChosen: boolean): TracingSettings['otlp'
 
 function samplerOf(variables: Variables): TracingSettings['sampler'] {
   const names = [...SAMPLERS, ...SAMPLERS.map((name) => `parentbased_${name}`)];
-  // Without an argument this equals the specification's default. With one, it is what earlier releases did.
+  // Without an argument, this matches the specification's default. With an argument, it matches earlier releases.
   const name = variables.choice('OTEL_TRACES_SAMPLER', names) ?? 'parentbased_traceidratio';
   const isParentBased = name.startsWith('parentbased_');
   if (!name.endsWith('traceidratio')) return { isParentBased, ratio: name.endsWith('always_on') ? 1 : 0 };

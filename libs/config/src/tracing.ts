@@ -1,4 +1,4 @@
-/** Loads the tracing of a build, if OpenTelemetry's variables turn it on. */
+/** Loads a build's tracing module if the OpenTelemetry variables enable tracing. */
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import type { Logger } from 'pino';
@@ -30,7 +30,7 @@ export type StartTracing = (names: TracedNames, settings: TracingSettings, logs:
 
 /**
  * @param build the directory of build.json
- * @param logs get invalid variables and failed exports
+ * @param logs receives warnings about invalid variables and failed exports
  * @returns null if tracing is off
  */
 export function tracingOf(build: string, names: TracedNames, environment: Environment, logs: TracingLogs): Tracing | null {

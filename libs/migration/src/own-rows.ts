@@ -5,7 +5,7 @@ import { REPORTS } from './gateway-reports.js';
 /** Has the name of the store, as an item. */
 export const STORE_ROW: RowKey = { table: 'catalog', row: 'store' };
 
-/** Has the ids of each gateway's keys, by which gateways compare their secret files. */
+/** Holds each gateway's key ids, which gateways use to compare their secret files. */
 export const KEY_IDS_ROW: RowKey = { table: 'catalog', row: 'gateway-keys' };
 
 export const isCopied = ({ table, row }: RowKey): boolean => ![REPORTS, STORE_ROW, KEY_IDS_ROW].some((own) => own.table === table && own.row === row);

@@ -30,8 +30,9 @@ export const causalSessionMemory: SessionMemory = {
 const isOwn = ({ seen: [first] }: SeenRows['rows'][number]): boolean => first === 1;
 
 /**
- * What another engine gave first, then the oldest: rows that a quorum holds, then contexts, then other rows, and pending writes at last.
- * The pending writes of an item go together, because a write must not be overridden without the ones that it supersedes (F14).
+ * Evicts entries from another engine first, then the oldest entries in this order: rows that a quorum holds, contexts, other
+ * rows, and finally pending writes. The pending writes of an item are evicted together, because a write must not be overridden
+ * without the writes that it supersedes (F14).
  */
 function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   const own = rows.filter(isOwn);

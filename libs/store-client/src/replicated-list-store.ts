@@ -280,7 +280,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return this.#run(this.#get, payload, context, { effect: 'none', answer, failure });
   }
 
-  /** PREPARE alone, which has no effect. `write` commits the delta if it gets it as `pending`. */
+  /** Sends only PREPARE, which has no effect. To commit the resulting delta, pass it to `write` as `pending`. */
   prepare(request: PrepareRequest, context: CallContext): Observable<PrepareReply> {
     return defer(() => this.#ask(this.#prepare, request, context, asItIs<PrepareReply>));
   }

@@ -1,12 +1,12 @@
-/** Tells a failed handshake from a connection that merely ended, and names the likely cause where the error itself does not. */
+/** Distinguishes a failed handshake from a connection that merely ended, and names the likely cause if the error does not. */
 import { TriptychError } from '@app/contracts';
 
 /** The first two bytes of a TLS handshake, which a server without TLS reads as part of a frame length. */
 const TLS_RECORD = 0x1603;
 
 /**
- * For a connection that ended before its handshake was complete. It has not failed if the peer could not be reached, is shutting
- * down, or only probed the port.
+ * Classifies a connection that ended before its handshake was complete. The handshake does not count as failed if the peer was
+ * unreachable, is shutting down, or only probed the port.
  */
 export function isHandshakeFailure({ code, details }: TriptychError, hasBegunTls: boolean): boolean {
   if (code === 'WIRE_HANDSHAKE_REFUSED') return details['reason'] !== 'draining';

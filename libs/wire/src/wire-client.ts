@@ -30,7 +30,7 @@ export interface WireClientOptions {
 }
 
 export type ConnectionEvent = {
-  /** The name that was asked for, or else the address. */
+  /** The requested peer name, or else the address. */
   readonly peer: string;
   /** `host:port` */
   readonly address: string;

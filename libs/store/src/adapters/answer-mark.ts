@@ -21,7 +21,8 @@ export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswe
 
 /**
  * Durably records that a backup is complete. Unsubscribing drops the response.
- * @param sentAtMs of its mark, ms since 1970. A time in the future counts as now, or a wrong clock would silence the alert.
+ * @param sentAtMs the time of the backup's mark, ms since 1970. A future time counts as now, so that a wrong clock cannot silence
+ * the alert.
  */
 export function answerCompleted({ engine }: MarkedNode, sentAtMs: number, clock: Pick<Clock, 'wallMs'>): Observable<null> {
   return new Observable((subscriber) => {

@@ -69,7 +69,10 @@ export class RemoteNode {
     }
   }
 
-  /** @returns null from an earlier release   @throws TriptychError */
+  /**
+   * @returns null if the node runs an earlier release
+   * @throws TriptychError
+   */
   standing(): Promise<BackupStanding | null> {
     return this.#ask<BackupStanding>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
   }

@@ -1,6 +1,7 @@
 /**
- * The items that were written after one time and gone at a later one. Neither state of the rows has them, so they are looked for in the
- * logs. The causal contexts of the two states, and no clock, decide whether a version was written in between.
+ * Finds the items that were written after one time and were gone at a later time. Neither state of the rows contains these items,
+ * so the logs are searched. Whether a version was written in between is decided by the causal contexts of the two states, not by
+ * clocks.
  */
 import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';
@@ -17,14 +18,17 @@ export class RemovedItems {
   /** By row id; the versions by item. */
   readonly #rows = new Map<string, { readonly key: RowKey; readonly versions: Map<string, LiveDelta[]> }>();
 
-  /** @param tables the names of those to look into */
+  /** @param tables the names of the tables to search */
   constructor(
     private readonly before: RestoredRows,
     private readonly after: RestoredRows,
     private readonly tables: readonly string[],
   ) {}
 
-  /** Looks into some files of a chain. @throws TriptychError STORE_RECORD_CORRUPT if one is damaged; the system's error */
+  /**
+   * Searches the given files of a chain.
+   * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, or a system error
+   */
   async search({ folder, cipher, names, fetch }: Omit<ArchivedChain, 'mark'>): Promise<void> {
     const release = await fetch?.();
     try {
@@ -40,7 +44,7 @@ export class RemovedItems {
     return Array.from(this.#rows.values(), ({ key }) => key);
   }
 
-  /** Each with the last value and position that it had. */
+  /** Returns each item with its last value and position. */
   items(key: RowKey): Item[] {
     return [...(this.#rows.get(rowId(key))?.versions ?? [])].flatMap(([item, written]) => {
       const versions = [...this.before.versions(key, item), ...written];

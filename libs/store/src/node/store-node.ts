@@ -99,7 +99,10 @@ export class StoreNode {
     return this.#parts.slotSync.waitingSlots;
   }
 
-  /** Whether none of these slots waits for its sync. @param slots for each slot of the ring, 1 if it is meant */
+  /**
+   * Whether all of the given slots are synced.
+   * @param slots one entry per slot of the ring; 1 selects the slot
+   */
   hasVoteForAll(slots: Uint8Array): boolean {
     return this.#parts.slotSync.hasVoteForAll(slots);
   }

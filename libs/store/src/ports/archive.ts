@@ -6,11 +6,11 @@ export interface Archive extends ReadableFiles {
   begin(name: string): ArchiveFile;
 }
 
-/** It does not exist before `finish`. All methods may throw the system's error. */
+/** The file does not exist until `finish` is called. All methods may throw a system error. */
 export interface ArchiveFile {
   add(piece: Uint8Array): void;
-  /** Makes it durable. */
+  /** Makes the file durable. */
   finish(): void;
-  /** Gives it up, unless it is finished. Idempotent. */
+  /** Discards the file unless it is finished. Idempotent. */
   close(): void;
 }

@@ -71,8 +71,8 @@ export type PeerReplyBody =
   /** Encoded by leaf-rows.ts, sorted by token. `more` if the page was full. */
   | { readonly kind: 'leaves'; readonly rows: Uint8Array; readonly more: boolean }
   /**
-   * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. Then `isKept` is true if the cause is not a
-   * lost, old or damaged disk. Older releases omit it.
+   * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. In that case, `isKept` is true if
+   * the cause is not a lost, old or damaged disk. Older releases omit `isKept`.
    */
   | { readonly kind: 'slots'; readonly vote: boolean; readonly isKept?: boolean; readonly rows: Uint8Array; readonly more: boolean }
   /** What was known of the sender before. `isAmnesic` if the receiver may have forgotten some of it. */
@@ -101,6 +101,8 @@ export interface PeerTransport {
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply>;
   /** Whether the connection's state suggests that the node is down. Use it to choose whom to ask, never as a verdict. */
   isDown(node: NodeId): boolean;
-  /** Makes a node that is not a member callable, until the result is called. A transport that can call any node omits this. */
+  /**
+   * Makes a non-member node callable until the returned function is called. A transport that can call any node omits this method.
+   */
   connectTo?(member: RingMember): Cancel;
 }

@@ -1,10 +1,10 @@
-/** Checks the certificate of this process as its peers will, so that the process that has the wrong one can say so itself. */
+/** Checks this process's certificate as its peers will, so that a process can report a problem with its own certificate. */
 import { certificateUri, type CertifiedName } from '@app/contracts';
 import type { TlsState } from './tls-network.js';
 
 /**
- * Why peers that require TLS reject the certificate: it is for another cluster, role or name, or is not valid now. Null if it is
- * in order, or TLS is off. Whether the peers trust its authority shows only in the handshake.
+ * Returns why peers that require TLS reject the certificate: it is for another cluster, role or name, or is not currently valid.
+ * Returns null if the certificate is acceptable or TLS is off. Only a handshake shows whether peers trust the issuing authority.
  * @param nowMs wall time, ms since 1970
  */
 export function certificateProblem(tls: TlsState | null, process: CertifiedName, nowMs: number): string | null {

@@ -29,7 +29,7 @@ export interface TlsNetworkOptions {
 
 export interface TlsState {
   readonly mode: 'optional' | 'required';
-  /** Whom the certificate of this process is for: `triptych://CLUSTER/store/a1`. */
+  /** The identities in this process's certificate, such as `triptych://CLUSTER/store/a1`. */
   readonly names?: readonly string[];
   /** When the certificate of this process becomes valid, ISO 8601. */
   readonly validFrom?: string;
@@ -95,7 +95,7 @@ class TlsSockets implements TlsNetwork {
             channel.becomes(new TlsChannel(secured, events, () => secured.getPeerX509Certificate(), validUntilMs));
             if (secured.authorized) return;
             if (!this.#isRequired) return this.#countUnprotected(secured);
-            // Node can reject it too, but tells neither end why.
+            // Node could reject the peer too, but would tell neither end why.
             events.refuse?.(refusal('untrusted', '', String(secured.authorizationError)));
             channel.end();
           },

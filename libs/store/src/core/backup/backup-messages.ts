@@ -48,7 +48,7 @@ export interface BackupStanding {
   readonly isComplete: boolean;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
-  /** During a membership change, the old ones. */
+  /** During a membership change, the old members. */
   readonly members: readonly RingMember[];
   /** The new members during a change, else null. Absent from earlier releases. */
   readonly next?: readonly RingMember[] | null;

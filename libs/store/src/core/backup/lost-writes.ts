@@ -1,7 +1,7 @@
 /**
  * Compares a row of a running cluster with the same row in a backup, to find the adds and removals that the cluster has lost. A
- * removal leaves no record, but the backup's causal context shows it: it covers the dots of the item, which it no longer holds.
- * A dot that the backup has never seen was written since, and its item is left alone.
+ * removal leaves no record, but can be inferred: the backup's causal context covers the item's dots, yet the backup no longer
+ * holds the item. A dot that the backup has never seen was written later, so its item is left unchanged.
  *
  * Contexts cannot show whether a lost item was removed again after the loss, because they do not tell which item a dot belongs to.
  * Such an item is marked as doubtful.
@@ -15,7 +15,7 @@ import { decodeDelta, encodeDelta, isCell, type LiveDelta } from '../row/delta.j
 export interface ItemRepair {
   /** Deltas to commit again, encoded. Replicas that know of their removal ignore them. */
   readonly writes: readonly Uint8Array[];
-  /** Whether the versions that the cluster has of the item are to be removed, after the writes. */
+  /** Whether to remove the cluster's versions of the item after the writes. */
   readonly isOutdated: boolean;
   /** Set if the item may have been removed since the backup. It is then put back only if `writes` is not empty. */
   readonly isDoubtful?: true;

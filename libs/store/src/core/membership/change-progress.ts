@@ -22,7 +22,7 @@ export interface ChangeStatus {
 }
 
 interface NodeProgress {
-  /** At its first report, and at its latest. Null before the first. */
+  /** The slots left at the node's first and latest reports. Null before the first report. */
   readonly slots: { readonly first: number; readonly firstAtMs: number; readonly left: number } | null;
   readonly rowsPulled: number;
   readonly advancedAtMs: number;

@@ -1,13 +1,14 @@
 /**
  * Decides whether the nodes that took a mark have every write that was acknowledged before it, also during a membership change.
  *
- * The latest epoch that any of them is in names the members. In a joint epoch those are the old members: every write needs a quorum
- * of them too (row model, F18), and they drop no rows before the change has ended. So a majority of the old replicas of each row is
- * enough, and a node that joins is not needed.
+ * The latest epoch among these nodes determines the members. In a joint epoch, the old members are used: every write also needs a
+ * quorum of the old members (row model, F18), and they drop no rows before the change has ended. A majority of the old replicas
+ * of each row is therefore enough, and a joining node is not needed.
  *
- * That holds only if the change had not ended without these nodes knowing. A write of the next epoch needs the new replicas alone,
- * and the old ones that took the mark may all have missed it. So a mark in a joint epoch also needs proof that no such write exists.
- * A stable epoch needs none: a new replica must first sync from a majority of the old ones, which then know of the change.
+ * This holds only if the change has not ended without these nodes knowing. A write in the next epoch needs only the new replicas,
+ * so all old replicas that took the mark may have missed that write. A mark in a joint epoch therefore also needs proof that no
+ * such write exists. A stable epoch needs no proof: a new replica must first sync from a majority of the old replicas, which then
+ * know of the change.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import type { BackupStanding } from '../../core/backup/backup-messages.js';
@@ -20,7 +21,7 @@ export type MarkVerdict =
   | {
       readonly kind: 'complete';
       readonly epoch: number;
-      /** During a change, the old ones. */
+      /** During a membership change, the old members. */
       readonly members: readonly RingMember[];
       /** The nodes that have every write that they acknowledged for their rows among `members`. */
       readonly complete: ReadonlySet<string>;
@@ -64,7 +65,7 @@ function mayHaveEnded(
   // The next epoch needs the votes of a majority of the old members.
   const withoutVote = members.filter(({ node }) => standings.get(node)?.mayHaveVoted === false);
   if (2 * withoutVote.length >= members.length) return false;
-  // A write in it needs a majority of the new replicas.
+  // A write in the next epoch needs a majority of the new replicas.
   if (next) return missingAmong(next, replicationFactor, complete) !== null;
   // Earlier releases report neither. A change adds at most one node, so each majority of the new replicas has an old member.
   return replicationFactor === 1 || rowHolders(members).some(({ node }) => !complete.has(node));

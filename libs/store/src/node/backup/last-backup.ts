@@ -1,6 +1,6 @@
 /**
- * The time of the last complete backup, which every backup reports to the nodes when it has finished. A backup runs in a process that
- * ends or never starts, so only the nodes can tell monitoring that backups have stopped.
+ * Stores the time of the last complete backup, which every backup reports to the nodes when it finishes. The backup process may
+ * exit or never start, so only the nodes can tell monitoring that backups have stopped.
  */
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
@@ -10,7 +10,10 @@ import type { StorageEngine } from '../../ports/storage-engine.js';
 const RECORD_KEY = nodeKey('n\0last-backup');
 const FORMAT = 1;
 
-/** @param atMs of the restore point, ms since 1970   @param settled called once it is durable */
+/**
+ * @param atMs the time of the restore point, ms since 1970
+ * @param settled called once the record is durable
+ */
 export function recordLastBackup(engine: Pick<StorageEngine, 'write'>, atMs: number, settled: (error?: Error) => void): void {
   const writer = new ByteWriter();
   writer.u8(FORMAT);

@@ -21,7 +21,7 @@ import type { RowStore } from '../rows/row-store.js';
 
 /** More writes at once would fill the memory; RowStore refuses them far later. */
 const WRITES_AT_ONCE = 1_000;
-/** Rows that other archived nodes had too need no write, and the caller must still get a turn. */
+/** Yields to the caller after this many rows, even if they needed no write because other archived nodes had them too. */
 const ROWS_A_TURN = 1_000;
 const HINTS_AT_ONCE = 100;
 const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
@@ -94,7 +94,10 @@ function snapshotOf({ context, voided }: RowKnowledge, items: RowItems): RowSnap
   return { base: NOTHING_KNOWN, context, voided, live: CausalContext.of(versions.map(({ dot }) => dot)), versions };
 }
 
-/** In the order of table and name. @param only the name of a table; default: all */
+/**
+ * Sorted by table and name.
+ * @param only the name of a table; default: all tables
+ */
 export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string): Generator<RowKey> {
   let from: Uint8Array = only === undefined ? ROWS_START : Buffer.from(`${only}\0`, 'latin1');
   const end = only === undefined ? END_OF_KEYS : Buffer.from(`${only}\x01`, 'latin1');

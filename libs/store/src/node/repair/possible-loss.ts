@@ -1,7 +1,7 @@
 /**
- * Remembers that acknowledged writes may have been lost. If as many replicas of a slot lose their data as a write needs, a sync can only
- * collect what the others still have. The cluster then serves that state, which is better than serving nothing, but it may lack
- * acknowledged adds and show removed items. The report is durable, and stays until an administrator dismisses it.
+ * Records that acknowledged writes may have been lost. If a write quorum of a slot's replicas lose their data, a sync can collect
+ * only what the other replicas still have. The cluster then serves that state, which is better than serving nothing, but may lack
+ * acknowledged adds and show removed items. The report is durable, and remains until an administrator dismisses it.
  */
 import { nodeId, type NodeId } from '@app/contracts';
 import type { Clock } from '@app/time';
