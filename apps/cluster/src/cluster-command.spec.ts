@@ -53,8 +53,8 @@ describe('the command line', () => {
   export TABLE --from DIR [--at TIME]          prints a table of a backup as JSON lines
   restore --from DIR --undo-removals TIME TIME puts back what was removed between the two times
   restore --from DIR --user USER [--at TIME]   puts back what the lists of a user had
-  restore --from DIR --table TABLE [--at TIME] repeats the adds and removals that a table has lost
-    [--with-removed]                           instead puts back all that the table had, even if it was removed since
+  restore --from DIR --table TABLE [--at TIME] replays the adds and removals that a table has lost
+    [--with-removed]                           instead restores every item that the table had, even items removed since
   --dry-run                                    with restore: lists the changes, and makes none
   --key FILE                                   with backup, export and restore: the key of an encrypted backup
   DIR of a backup can also be a bucket: s3://BUCKET/PREFIX

@@ -27,8 +27,8 @@ Fills the empty data directory of a store node from a backup, on the machine of 
 Start the nodes when all are restored.
 Into a running cluster, with the environment variables of a gateway:
   --user USER [--at TIME]                 puts back what the lists of a user had
-  --table TABLE [--at TIME]               repeats the adds and removals that a table has lost
-    [--with-removed]                      instead puts back all that the table had, even if it was removed since
+  --table TABLE [--at TIME]               replays the adds and removals that a table has lost
+    [--with-removed]                      instead restores every item that the table had, even items removed since
   --undo-removals TIME TIME               puts back what was removed between the two times
   --dry-run                               with any of these: lists the changes, and makes none
 For a cluster of ${commandTo('start')}, use ${commandTo('start', '--restore DIR')} and ${commandTo('cluster', 'restore')}.`;

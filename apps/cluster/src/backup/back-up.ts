@@ -109,7 +109,10 @@ async function reportCompleted(marked: readonly MarkedStore[], mark: Mark, warn:
   const outcomes = await Promise.allSettled(marked.map(async ({ store }) => store.completed(mark)));
   const failures = outcomes.filter((outcome) => outcome.status === 'rejected');
   if (failures.length < outcomes.length) return;
-  warn(`no store node has recorded this backup, so their metrics show an earlier one: ${(failures[0]!.reason as Error).message}`);
+  warn(
+    'no store node recorded this backup, so the metrics still show an earlier backup: ' +
+      (failures[0]!.reason as Error).message,
+  );
 }
 
 /** One node after the other. Goes on without nodes that are lost meanwhile, unless they are needed. */
@@ -126,7 +129,7 @@ async function copyNodes(backup: Backup, { cluster, print, warn = print, ending 
     } catch (error) {
       ending?.throwIfAborted();
       if (!(error instanceof NodeLost)) throw error;
-      print(`${error.message}: it takes no part`);
+      print(`${error.message}; skipping this node`);
       left = left.filter((other) => other !== one);
       if (left.length === 0) throw error;
       requireAllWrites(left, members, cluster.replicationFactor);
@@ -138,7 +141,10 @@ async function copyNodes(backup: Backup, { cluster, print, warn = print, ending 
 /** A node that writes much trims its log before the backup has it. Null if the backup has all of it. */
 function gapBefore(part: ChainPart, previous: LastPart | null): string | null {
   if (previous?.part.directory !== part.directory || goesBackTo(part, previous.part)) return null;
-  return `${part.node} has removed a part of its log that was written since ${timeOf(previous.sentAtMs)}, so times between then and now may be lost to a restore: back up more often`;
+  return (
+    `${part.node} has removed part of the log that it wrote since ${timeOf(previous.sentAtMs)}, ` +
+    'so a restore to a time between then and now may not be possible: back up more often'
+  );
 }
 
 /**

@@ -18,8 +18,8 @@ import { repairRow, type RepairedStore } from './repair-row.js';
 export const BACKUP_USAGE = `  export TABLE --from DIR [--at TIME]          prints a table of a backup as JSON lines
   restore --from DIR --undo-removals TIME TIME puts back what was removed between the two times
   restore --from DIR --user USER [--at TIME]   puts back what the lists of a user had
-  restore --from DIR --table TABLE [--at TIME] repeats the adds and removals that a table has lost
-    [--with-removed]                           instead puts back all that the table had, even if it was removed since
+  restore --from DIR --table TABLE [--at TIME] replays the adds and removals that a table has lost
+    [--with-removed]                           instead restores every item that the table had, even items removed since
   --dry-run                                    with restore: lists the changes, and makes none`;
 
 export interface BackupWords {
@@ -74,7 +74,10 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
     await withRemovals({ backup, keyFile, fromMs: fromMs!, toMs: toMs!, print }, async ({ rows, gap }) => {
       await change(target, rows, putBack);
       if (gap === null) return;
-      throw new ClusterRefused(`the backup lacks a part of the logs ${gap}, so items that were both added and removed then may be missing; all others are complete`);
+      throw new ClusterRefused(
+        `the backup lacks part of the logs ${gap}, so items that were both added and removed in that period ` +
+          'may be missing; all other items are complete',
+      );
     });
     return true;
   }

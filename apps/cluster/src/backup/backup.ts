@@ -79,7 +79,7 @@ export class Backup {
       const backup = new Backup(storage, cipher, files);
       const damaged = await backup.#readBackUntil(() => true, Infinity);
       if (backup.moments.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-      for (const { damage } of damaged) print(`${damage.message}: it is passed over`);
+      for (const { damage } of damaged) print(`${damage.message}; skipping this restore point`);
       backup.#requireCluster(clusterId);
       return backup;
     } catch (error) {

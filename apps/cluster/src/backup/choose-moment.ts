@@ -68,8 +68,11 @@ export async function openBackup(
   const lastMs = moments.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, isLast } of damaged) {
     // Nobody knows its time, so it may be the one that is wanted.
-    if (isLast && (atMs === null || atMs > lastMs)) throw new ClusterRefused(`${damage.message}. The last moment before it is ${timeOf(lastMs)}: choose that one with --at`, { cause: damage });
-    warn(`${damage.message}: it is passed over`);
+    if (isLast && (atMs === null || atMs > lastMs)) {
+      const advice = `The latest readable restore point is ${timeOf(lastMs)}: select it with --at`;
+      throw new ClusterRefused(`${damage.message}. ${advice}`, { cause: damage });
+    }
+    warn(`${damage.message}; skipping this restore point`);
   }
   const { canLack, chains, ...chosen } = chooseMoment(moments, atMs, backup, options);
   const lost = new Set<string>();
@@ -100,7 +103,7 @@ const SAME_MS = 1_000;
 
 /** @param atMs null for the last moment   @throws ClusterRefused, naming the moments that can be restored, if that time cannot */
 export function chooseMoment(moments: readonly Moment[], atMs: number | null, backup: string, { isExact = false }: ChoiceOptions = {}): Choice {
-  if (moments.length === 0) throw new ClusterRefused(`${backup} is not a backup, or has no complete one`);
+  if (moments.length === 0) throw new ClusterRefused(`${backup} is not a backup, or has no complete restore point`);
   if (atMs === null) return whole(moments, moments.at(-1)!);
   const same = momentAt(moments, atMs);
   if (same?.mark.sentAtMs === atMs) return whole(moments, same);
@@ -125,7 +128,12 @@ function whole(moments: readonly Moment[], moment: Moment): Choice {
  */
 function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice {
   const [pair, ...morePairs] = pairsAround(moments, atMs);
-  if (pair === undefined) throw new ClusterRefused(`the first moment in ${backup} is ${timeOf(moments[0]!.mark.sentAtMs)}: choose that or a later time with --at`);
+  if (pair === undefined) {
+    throw new ClusterRefused(
+      `the earliest restore point in ${backup} is ${timeOf(moments[0]!.mark.sentAtMs)}: ` +
+        'choose that time or a later one with --at',
+    );
+  }
   if (morePairs.length > 0) {
     const names = [pair, ...morePairs].map(([from, to]) => (to === undefined ? `after ${timeOf(from.mark.sentAtMs)}` : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`));
     throw new ClusterRefused(`the clock of the machine that ran backup was wrong, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these moments with --at`);

@@ -51,7 +51,7 @@ describe('a backup over the network', () => {
   it('can do without one zone, which may go while it is copied, but not without two', async () => {
     await cluster.stopNode('c1');
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\): it takes no part$/));
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
     await cluster.startNode('c1');
     await cluster.add('contact');
     const restarts: Promise<void>[] = [];
@@ -61,7 +61,7 @@ describe('a backup over the network', () => {
     };
     await cluster.backUp({ print });
     await Promise.all(restarts);
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 could not be copied \(.*\): it takes no part$/));
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 could not be copied \(.*\); skipping this node$/));
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
 
     await cluster.stopNode('b1');
@@ -94,7 +94,7 @@ describe('a backup over the network', () => {
     await firstValueFrom(old.listen({ host, port }));
     try {
       await cluster.backUp();
-      expect(cluster.said).toContain('c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it): it takes no part');
+      expect(cluster.said).toContain('c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it); skipping this node');
     } finally {
       await lastValueFrom(old.drain(0), { defaultValue: null });
     }

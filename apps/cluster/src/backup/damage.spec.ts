@@ -41,7 +41,7 @@ describe('a backup of three zones', () => {
     const [segment] = fs.readdirSync(cluster.in('a1')).filter((name) => name.startsWith('log-')).sort();
     rot(cluster.in('a1', segment!));
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 could not be copied \(.*damaged.*\): it takes no part$/));
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 could not be copied \(.*damaged.*\); skipping this node$/));
     expect(await cluster.films()).toEqual(['alien']);
     await cluster.stopNode('b1');
     await expect(cluster.backUp()).rejects.toThrow('would lack acknowledged writes, because a1 and b1');
@@ -64,7 +64,7 @@ describe('a damaged moment', () => {
     rot(momentFile(1), 0);
     rot(momentFile(3), 0);
     expect(await films()).toEqual(['alien', 'brazil', 'contact', 'dune']);
-    expect(cluster.said.at(-1)).toMatch(/moment-000003.json is damaged: it is not JSON: it is passed over$/);
+    expect(cluster.said.at(-1)).toMatch(/moment-000003.json is damaged: it is not JSON; skipping this restore point$/);
     await cluster.add('eraserhead');
     for (let i = 0; i < 2; i++) await cluster.backUp({ keyFile, keepMs: 1 });
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual(['moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
@@ -78,7 +78,7 @@ describe('a damaged moment', () => {
       await cluster.backUp();
     }
     rot(momentFile(2), 0);
-    await expect(cluster.films()).rejects.toThrow(/moment-000002.json is damaged: it is not JSON. The last moment before it is .*: choose that one with --at/);
+    await expect(cluster.films()).rejects.toThrow(/moment-000002.json is damaged: it is not JSON. The latest readable restore point is .*: select it with --at/);
     const { mark } = JSON.parse(fs.readFileSync(momentFile(1), 'utf8')) as { mark: { sentAtMs: number } };
     expect(await cluster.films(cluster.in('backup'), null, mark.sentAtMs)).toEqual(['alien']);
     await cluster.add('contact');
@@ -94,7 +94,7 @@ it('a backup goes on without a node whose data directory is gone', async () => {
     const { processes: [a1] } = cluster.record;
     const lost = { ...a1!, name: 'b1', state: 'exited', dataDirectory: cluster.in('gone') } as const;
     await cluster.backUp({ cluster: await cluster.backedUp({ processes: [lost, a1!] }) });
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 cannot be backed up \(ENOENT.*\): it takes no part$/));
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 cannot be backed up \(ENOENT.*\); skipping this node$/));
     expect(await cluster.films()).toEqual(['alien']);
   } finally {
     await cluster.end();

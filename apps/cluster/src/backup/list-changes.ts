@@ -62,7 +62,7 @@ export class ListChanges {
         } catch (error) {
           if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
           this.#fullLists++;
-          this.print(`${row.key.table} of ${row.key.row}: not everything could be put back: ${error.message}`);
+          this.print(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
         }
       }
     };

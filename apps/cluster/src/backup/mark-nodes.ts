@@ -54,7 +54,10 @@ export async function markNodes(stores: readonly BackedUpStore[], request: MarkR
     const marked = await sendMark(ready.stores, ready.excuses, request);
     if (marked !== null) return marked;
   }
-  throw new ClusterRefused('the store nodes are in the middle of entering a new membership epoch, and too few of them respond to tell which: repeat the backup');
+  throw new ClusterRefused(
+    'the store nodes are switching to a new membership epoch, and too few of them respond to determine the current epoch: ' +
+      'run the backup again',
+  );
 }
 
 /** The nodes to send a mark to; null if the nodes are between two epochs. */
@@ -97,7 +100,7 @@ async function sendMark(stores: readonly BackedUpStore[], earlier: readonly stri
   }));
   const verdict = requireComplete({ answers, excuses }, request.replicationFactor);
   if (verdict === null) return null;
-  for (const excuse of excuses) request.print(`${excuse}: it takes no part`);
+  for (const excuse of excuses) request.print(`${excuse}; skipping this node`);
   const { epoch, members, complete } = verdict;
   const marked = stores.filter(({ name }) => answers.has(name) && isAmong(members, name)).map((store) => {
     const { segment, directory } = answers.get(store.name)!;
@@ -126,7 +129,8 @@ export function requireAllWrites(marked: readonly MarkedStore[], members: readon
 
 function wouldLackWrites(missing: readonly string[], excuses: readonly string[]): ClusterRefused {
   const why = `${missing.join(' and ')} are down or not up to date`;
-  return new ClusterRefused([`the backup would lack acknowledged writes, because ${why}: repeat it when one of them is back`, ...excuses].join('\n'));
+  const message = `the backup would lack acknowledged writes, because ${why}: run it again when one of them is back`;
+  return new ClusterRefused([message, ...excuses].join('\n'));
 }
 
 const isAmong = (members: readonly RingMember[], name: string): boolean => members.some(({ node }) => node === name);

@@ -74,7 +74,7 @@ describe('a backup that is kept for a time', () => {
     expect(momentFiles()).toHaveLength(4);
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune']);
     const oldest = JSON.parse(fs.readFileSync(cluster.in('backup', momentFiles()[1]!), 'utf8')) as Moment;
-    await expect(cluster.films(cluster.in('backup'), null, oldest.mark.sentAtMs - 1)).rejects.toThrow('the first moment in');
+    await expect(cluster.films(cluster.in('backup'), null, oldest.mark.sentAtMs - 1)).rejects.toThrow('the earliest restore point in');
 
     await cluster.backUp({ keepMs: 3_600_000 });
     expect(momentFiles()).toEqual([2, 3, 4, 5].map((number) => `moment-00000${number}.json`));

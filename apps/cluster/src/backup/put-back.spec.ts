@@ -68,7 +68,7 @@ it('goes on with all other lists if some have no room, and names those', async (
     return changes;
   };
   expect(await fill()).toMatchObject({ summary: '116 items put back, in 58 lists', fullLists: 2 });
-  expect(said).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: not everything could be put back: no room`));
+  expect(said).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: could not restore all items: no room`));
   codes.set('user-2', 'STORE_FAILED');
   await expect(fill()).rejects.toThrow('no room');
 });

@@ -75,7 +75,7 @@ async function searchLogs(written: RemovedItems, first: Moment, later: ReadBacku
   for (const [folder, own] of Map.groupBy(parts, (part) => part.folder)) {
     const names = own.flatMap(({ files }) => files.map(({ name }) => name));
     await written.search(later.place({ folder, names }, later.scratch)).catch((error: unknown) => {
-      warn(`the log in ${folder} is skipped: ${(error as Error).message}`);
+      warn(`skipping the log in ${folder}: ${(error as Error).message}`);
       unreadable.add(folder);
     });
   }

@@ -162,7 +162,7 @@ describe('a restore', () => {
   });
 
   it('is refused before the first moment, into a directory that is not empty, and from one that is no backup', async () => {
-    await expect(restore(HOUR_MS - 1)).rejects.toThrow('the first moment in');
+    await expect(restore(HOUR_MS - 1)).rejects.toThrow('the earliest restore point in');
     await expect(restore(null, inScratch('data'))).rejects.toThrow('a restore needs an empty directory');
     fs.mkdirSync(inScratch('empty'));
     await expect(restoreCluster({ backup: inScratch('empty'), atMs: null, dataDirectory: inScratch('new'), layout: {}, say: () => {} })).rejects.toThrow('is not a backup');

@@ -63,7 +63,7 @@ export async function runBackupOf({ to, keep, every }: BackupWords, { keyFile, r
   };
   /** Describes the work that is left undone if the command stops now; null if there is none. */
   const shortfall = (): string | null => {
-    if (state.coveredMs === null) return 'the backup was not complete; repeat it to continue';
+    if (state.coveredMs === null) return 'the backup was not complete; run it again to resume';
     return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;
   };
   return untilStopped(shortfall, async (ending) => {

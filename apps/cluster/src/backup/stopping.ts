@@ -31,7 +31,7 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
     cleanUp();
     // The last listener ends the process.
     if (process.listenerCount(signal) > 0) return;
-    process.stderr.write(`triptych: stopped by ${signal} before the command was complete; repeat it\n`);
+    process.stderr.write(`triptych: stopped by ${signal} before the command was complete; run it again\n`);
     process.kill(process.pid, signal);
     // PID 1 in a container is not terminated by a signal that it sends to itself.
     process.exit(128 + constants.signals[signal]);

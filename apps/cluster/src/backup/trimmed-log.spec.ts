@@ -16,7 +16,7 @@ it('a backup says if a node has removed log that it lacked, and a restore to a t
     await cluster.add('contact');
     for (const film of ['dune', 'eraserhead']) await cluster.addWithCheckpoint(film);
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 has removed a part of its log that was written since 2.*: back up more often$/));
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 has removed part of the log that it wrote since 2.*: back up more often$/));
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
 
     // The same with more time between the runs.

@@ -118,7 +118,7 @@ export class SdkBucket {
       const upload = randomUUID();
       await uploadParts(this.connection, key, { count: Math.ceil(size / partBytes), read }, { ...metadata, upload });
       const stored = await this.head(key);
-      if (stored?.metadata['upload'] !== upload) throw new Error(`${key} was not stored, or was replaced by somebody else`);
+      if (stored?.metadata['upload'] !== upload) throw new Error(`${key} was not stored, or was replaced by another writer`);
       if (stored.sizeBytes !== size) throw new Error(`${key} has ${stored.sizeBytes} bytes instead of ${size}`);
     } finally {
       await source.close();
@@ -134,7 +134,7 @@ export class SdkBucket {
         const length = Math.min(partBytes, sizeBytes - from);
         const bytes = await this.get(key, `bytes=${from}-${from + length - 1}`);
         if (bytes === null) throw new Error(`${key} is missing`);
-        if (bytes.length !== length) throw new Error(`${key} has another size than listed`);
+        if (bytes.length !== length) throw new Error(`the size of ${key} differs from its size in the bucket listing`);
         await target.write(bytes, 0, length, from);
       });
     } finally {
@@ -150,7 +150,9 @@ export class SdkBucket {
     const command = new PutObjectCommand({ ...this.#object(key), ...options, Body: bytes, ContentMD5: contentMd5(bytes) });
     const { ETag } = await this.connection.send(`PUT ${key}`, (client) => client.send(command), patienceFor(bytes));
     // Any web server can respond with 200. Without the ETag of S3, only the object itself proves that it was stored.
-    if (ETag === undefined && (await this.get(key))?.equals(bytes) !== true) throw notS3(`a success without storing ${key}`);
+    if (ETag === undefined && (await this.get(key))?.equals(bytes) !== true) {
+      throw notS3(`a success status without storing ${key}`);
+    }
   }
 
   #object(key: string): { readonly Bucket: string; readonly Key: string } {
