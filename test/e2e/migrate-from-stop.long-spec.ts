@@ -101,6 +101,6 @@ describe('migrate', () => {
 
   it('rejects an option of another command before it copies', async () => {
     const { said, ended } = begin(['from', fileWith('other.csv', 'user,film\ndan,a\n'), '--mend']);
-    expect([await ended, said()]).toEqual([1, 'triptych: --mend is not an option of from, but of check\n']);
+    expect([await ended, said()]).toEqual([1, 'triptych: --mend is not an option of from; it applies to check\n']);
   });
 });

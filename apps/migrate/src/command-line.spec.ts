@@ -13,10 +13,10 @@ it.each([
 ])('accepts "%s"', (line, verb, argument) => expect(read(line)).toMatchObject({ verb, argument }));
 
 it.each([
-  ['copy --table ratings', '--table is not an option of copy, but of from'],
-  ['both on --writes 5%', '--writes is not an option of both, but of shadow'],
+  ['copy --table ratings', '--table is not an option of copy; it applies to from'],
+  ['both on --writes 5%', '--writes is not an option of both; it applies to shadow'],
   ['from a.csv --dates day-first --dates month-first', '--dates is given twice: "day-first" and "month-first"'],
-  ['from redis://x --once --follow', '--once and --follow exclude each other'],
+  ['from redis://x --once --follow', '--once and --follow cannot be used together'],
   ['copy new', 'usage: '],
   ['both', 'usage: '],
   ['from a.csv b.csv', 'usage: '],

@@ -14,8 +14,8 @@ export const USAGE: string = `usage: ${commandTo('migrate', 'COMMAND')} [--data 
   serve new | old                   lets the new store serve, or the old one again
   from SOURCE [--follow]            adds the lists of a file, a Redis server or a table in Cassandra
   --follow                          with from: copies what changes in Redis or Cassandra, too, until Ctrl-C
-  --rate N, --between 22:00-06:00   with copy, check, serve and from: lists a second, and times of the day
-  --workers N                       with the same commands: lists at the same time; default: 8
+  --rate N, --between 22:00-06:00   with copy, check, serve and from: lists per second, and the hours in which to run
+  --workers N                       with the same commands: lists to process concurrently; default: 8
 Options of from:
 ${SOURCE_USAGE}`;
 
@@ -62,14 +62,14 @@ export function commandLineOf(args: readonly string[]): CommandLine | null {
     if (token.kind !== 'option') continue;
     const owners = Object.entries(COMMANDS).flatMap(([owner, { options }]) => (token.name in options ? [owner] : []));
     if (!(token.name in COMMON) && !owners.includes(verb)) {
-      throw new MigrateRefused(`--${token.name} is not an option of ${verb}, but of ${owners.join(', ')}`);
+      throw new MigrateRefused(`--${token.name} is not an option of ${verb}; it applies to ${owners.join(', ')}`);
     }
     const last = values[token.name];
     if (typeof last === 'string' && last !== token.value) {
       throw new MigrateRefused(`--${token.name} is given twice: ${quoted(token.value ?? '')} and ${quoted(last)}`);
     }
   }
-  if (values.once && values.follow) throw new MigrateRefused('--once and --follow exclude each other');
+  if (values.once && values.follow) throw new MigrateRefused('--once and --follow cannot be used together');
   return { verb, argument: argument ?? '', values };
 }
 

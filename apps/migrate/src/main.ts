@@ -56,7 +56,7 @@ async function main(ending: AbortSignal): Promise<number> {
   const whileMarked = async <T>(run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>, onRefusal: (refusal: MigrateRefused) => void = () => {}): Promise<T> => {
     const sides = connection.sides();
     if (await unlessAborted(isCopying(connection.reports, systemClock), ending)) {
-      throw new MigrateRefused('lists are being copied already, by another command: end it first');
+      throw new MigrateRefused('another command is already copying lists: stop that command first');
     }
     const mark = await markCopying({ store: connection.engine.migration!.unheld, plan: connection.plan, clock: systemClock });
     const { serving } = connection.plan();
@@ -152,7 +152,7 @@ async function main(ending: AbortSignal): Promise<number> {
         say(
           writesBoth
             ? 'from now on, a write is acknowledged once both stores have it'
-            : 'from now on, only the store that serves gets the writes',
+            : 'from now on, writes go only to the serving store',
         );
         return 0;
       }

@@ -53,7 +53,7 @@ export class CassandraTable {
     if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS)) throw new SourceRefused(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
     const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
     if (opaque !== undefined) {
-      throw new SourceRefused(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected a text, a number or a date`);
+      throw new SourceRefused(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected text, a number or a date`);
     }
     return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
   }

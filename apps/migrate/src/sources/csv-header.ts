@@ -57,8 +57,8 @@ export async function findHeader(file: TextFile, named: NamedColumns): Promise<H
   throw new SourceRefused(
     `${file.name} has no header with columns for ${needed}. ` +
       `It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ` +
-      'Say what its columns are called, such as --column user=Customer --column film=Title_ID, ' +
-      'or name them all if it has no header: --header user,film,date',
+      'Specify the column names, such as --column user=Customer --column film=Title_ID, ' +
+      'or list all columns if the file has no header: --header user,film,date',
   );
 }
 
@@ -94,7 +94,8 @@ export async function givenHeader(file: TextFile, header: readonly string[], nam
   const fitting = tries.find(({ records }) => records[0]?.cells.length === header.length);
   if (fitting === undefined) {
     throw (
-      tries[0]!.error ?? new SourceRefused(`${file.name} does not begin with ${header.length} values, as many as --header names`)
+      tries[0]!.error ??
+      new SourceRefused(`${file.name} does not begin with ${header.length} values, one for each name in --header`)
     );
   }
   const { cells, line } = fitting.records[0]!;

@@ -38,13 +38,13 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
     const date = dateOf(text, dates ?? 'day-first');
     if (date !== null) return date;
     throw dates !== undefined && ordersOf(text, nowMs).length > 0
-      ? rejected(`does not have ${partOf(dates)} first, as --dates says`)
+      ? rejected(`does not have ${partOf(dates)} first, as --dates specifies`)
       : unknown();
   }
   const valid = ordersOf(text, nowMs);
   if (valid.length === 0) throw unknown();
   const fitting = valid.filter((order) => possibleOrders.includes(order));
-  if (fitting.length === 0) throw rejected(`does not have ${possibleOrders.map(partOf).join(' or ')} first, as others do`);
+  if (fitting.length === 0) throw rejected(`does not have ${possibleOrders.map(partOf).join(' or ')} first, unlike other dates`);
   const likely = isDotted(text) && valid.includes('day-first') ? fitting.filter((order) => order !== 'month-first') : fitting;
   const readings = likely.map((order) => dateOf(text, order)!);
   if (likely[0] !== undefined && likely[0] !== 'year-first' && readings.every(({ ms }) => ms === readings[0]!.ms)) {

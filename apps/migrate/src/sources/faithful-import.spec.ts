@@ -139,11 +139,11 @@ describe('a file is rejected with the cause:', () => {
   it.each<[string, string, RegExp, string?]>([
     ['a JSON key that no record has', JSON_LINE, /no record of FILE has the key "nope" of --column date/, '--column date=nope'],
     ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta" has dates/],
-    ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a key twice/],
+    ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a duplicate key/],
     ['a padded id in JSON', '{"user":"u ","film":"a"}', /the user "u " cannot be an id/],
     ['a reference of MongoDB', '{"user":{"$ref":"users","$id":"u"},"film":"a"}', /"user" is .*: expected a text or a number/],
-    ['a JSON array without its end', `[${JSON_LINE}`, /FILE is cut off/],
-    ['a JSON line without its end', `{"user":"u",\n${JSON_LINE.repeat(60_000)}`, /line 1: .* is no JSON object/],
+    ['a JSON array without its end', `[${JSON_LINE}`, /FILE is truncated/],
+    ['a JSON line without its end', `{"user":"u",\n${JSON_LINE.repeat(60_000)}`, /line 1: .* is not a JSON object/],
     [
       'a stray quote that would swallow a row',
       'user,film,device\nu,a,"TV\nv,b,"Phone"\n',
@@ -160,7 +160,7 @@ describe('a file is rejected with the cause:', () => {
     [
       'a column of another table',
       'user,film,n\nu,a,1\n',
-      /--column stars is not for favorites/,
+      /--column stars does not apply to favorites/,
       '--column stars=n --table favorites',
     ],
     ['a column that is named twice', CSV, /--column film is given twice/, '--column film=user --column film=film'],

@@ -100,7 +100,7 @@ it('a title in Windows-1252 matters to nobody', async () => {
 describe('a file is refused, with the place and what helps:', () => {
   it.each<[string, string | Buffer, RegExp, Options?]>([
     ['a date with two meanings', 'user,film,date\nann,a,2/2/2022\nann,b,1/2/2022\n', /^FILE, line 3: the date "1\/2\/2022" can have .* choose with --dates day-first or --dates month-first$/],
-    ['dates that contradict each other', 'user,film,date\nann,a,1/2/2022\nann,b,13/2/2022\nann,c,2/13/2022\n', /^FILE, line 4: the date "2\/13\/2022" does not have the day first, as others do$/],
+    ['dates that contradict each other', 'user,film,date\nann,a,1/2/2022\nann,b,13/2/2022\nann,c,2/13/2022\n', /^FILE, line 4: the date "2\/13\/2022" does not have the day first, unlike other dates$/],
     ['dates under an unknown name', 'user,film,note,Seit\nann,a,4.5,\nann,b,,05.01.2022\n', /^FILE, line 3: the column "Seit" has dates, but its name is unknown: use it with --column date=NAME, or .* --undated 2024-12-31$/],
     ['a date in the future', 'user,film,date\nann,a,2031-01-02\n', /line 2: the date "2031-01-02" is in the future/],
     ['two columns for the film', 'user,film,movie id\nann,a,b\n', /line 1: the columns "film" and "movie id" could both be the film: choose one with --column film=NAME/],
@@ -125,8 +125,8 @@ describe('a file is refused, with the place and what helps:', () => {
     ['a header alone', 'user,film\n', /^FILE has no films$/],
     ['a spreadsheet', Buffer.from('504b030414', 'hex'), /^FILE is a spreadsheet or a zip archive: save it as CSV, or unpack it$/],
     ['half a gzip file', gzipSync(CSV.repeat(9)).subarray(0, 90), /^FILE is cut off/],
-    ['other JSON', `${ann1}\n"x"\n`, /line 2: "\\"x\\"" is no JSON object/],
-    ['JSON that ends early', `${ann1}\n${bob1.slice(0, 30)}`, /line 2: .* is no JSON object/],
+    ['other JSON', `${ann1}\n"x"\n`, /line 2: "\\"x\\"" is not a JSON object/],
+    ['JSON that ends early', `${ann1}\n${bob1.slice(0, 30)}`, /line 2: .* is not a JSON object/],
     ['an unknown encoding', CSV, /--encoding "klingon" is unknown/, { encoding: 'klingon' }],
     ['an unknown time zone', CSV, /--time-zone "Mars" is unknown/, { timeZone: 'Mars' }],
   ])('%s', async (_, content, message, options) => expect(await refusal(content, options)).toMatch(message));

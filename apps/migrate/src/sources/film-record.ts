@@ -79,7 +79,7 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
 
 function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: RecordOptions): string {
   if (id === undefined || id === '') throw new SourceRefused(`no ${what}`);
-  if (!exactIds && NOTHING.test(id)) throw new SourceRefused(`no ${what}, but ${quoted(id)} (--exact-ids if this is one)`);
+  if (!exactIds && NOTHING.test(id)) throw new SourceRefused(`no ${what}, but ${quoted(id)} (if this is an id, use --exact-ids)`);
   if (!ID_PATTERN.test(id)) {
     const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
     const cause = isRounded ? 'is a number that a spreadsheet has rounded: export it again as text' : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';

@@ -51,7 +51,7 @@ export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): Asy
     }
     rest = text.slice(done);
   }
-  if (isInArray) throw new SourceRefused(`${file.name} is cut off: its JSON array has no end`);
+  if (isInArray) throw new SourceRefused(`${file.name} is truncated: its JSON array is not closed`);
 }
 
 /** @throws SourceRefused unless the text is one object within the limits */
@@ -98,11 +98,11 @@ function parsed(text: string, keyCount: number): JsonObject {
   } catch {
     throw notAnObject(text);
   }
-  if (Object.keys(object).length !== keyCount) throw new SourceRefused(`${quoted(text)} has a key twice`);
+  if (Object.keys(object).length !== keyCount) throw new SourceRefused(`${quoted(text)} has a duplicate key`);
   return object;
 }
 
 const notAnObject = (text: string): SourceRefused =>
   new SourceRefused(
-    `${quoted(text)} is no JSON object: expected one a line or an array of them, such as {"user":"ann","film":"alien-1979"}`,
+    `${quoted(text)} is not a JSON object: expected one per line or an array of them, such as {"user":"ann","film":"alien-1979"}`,
   );

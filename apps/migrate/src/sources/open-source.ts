@@ -107,7 +107,7 @@ export async function openSource(from: string, values: Values, ports: SourcePort
   };
   if (isRedis) {
     if (values.key === undefined) throw new SourceRefused('say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}');
-    if (columns.user !== undefined) throw new SourceRefused('--column user is not for Redis: the user is a part of the key');
+    if (columns.user !== undefined) throw new SourceRefused('--column user does not apply to Redis: the user is part of the key');
     const scores = choice(values, 'scores', ['order']);
     const source = await redisSource(from, {
       ...common,

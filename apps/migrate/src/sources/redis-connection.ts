@@ -72,7 +72,7 @@ function optionsOf(text: string) {
     return parameter;
   };
   const database = once('database', url.path.join('/'), 'db');
-  if (!/^\d{0,9}$/.test(database)) throw new SourceRefused(`the database of Redis is a number: ${EXPECTED}`);
+  if (!/^\d{0,9}$/.test(database)) throw new SourceRefused(`the Redis database must be a number: ${EXPECTED}`);
   const family = parameters.get('family') ?? '0';
   if (!/^[046]$/.test(family)) throw new SourceRefused('the URL parameter family: expected 0, 4 or 6');
   const tls = tlsOf(url, scheme === 'rediss', FORM);

@@ -148,7 +148,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       [`redis://:${PASSWORD}@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server: .* write \/ as %2F/],
       [`redis://:secret#1@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server/],
       [`http://:secret@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server/],
-      [url.replace(/3$/, 'favorites'), /^the database of Redis is a number/],
+      [url.replace(/3$/, 'favorites'), /^the Redis database must be a number/],
     ];
     for (const [wrong, message] of failures) {
       const { message: said } = await redisSource(wrong, DEFAULTS).then(() => expect.unreachable(wrong), (error: Error) => error);

@@ -91,7 +91,7 @@ export function tlsOf({ parameters }: SourceUrl, isEncrypted: boolean, form: Url
     try {
       return readFileSync(parameters.get(name)!, 'utf8');
     } catch (error) {
-      throw new SourceRefused(`the file of the URL parameter ${name} cannot be read: ${(error as Error).message}`);
+      throw new SourceRefused(`the file named by the URL parameter ${name} cannot be read: ${(error as Error).message}`);
     }
   };
   return {

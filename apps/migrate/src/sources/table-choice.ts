@@ -18,7 +18,7 @@ export function chosenTable(given: ListTable | undefined, columns: NamedColumns,
   if (table === undefined) return undefined;
   const unused = (Object.keys(columns) as Field[]).find((field) => !FIELDS_OF[table].includes(field));
   if (unused !== undefined) {
-    throw new SourceRefused(`--column ${unused} is not for ${table}, which have ${FIELDS_OF[table].join(', ')}`);
+    throw new SourceRefused(`--column ${unused} does not apply to ${table}, which have ${FIELDS_OF[table].join(', ')}`);
   }
   if (hasOrder && table !== 'favorites') {
     throw new SourceRefused(`--order is for favorites only: ${table} are in the order of their dates`);
