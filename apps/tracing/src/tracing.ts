@@ -56,7 +56,7 @@ export const startTracing: StartTracing = ({ role, node, zone, release }, settin
   const stop = async (): Promise<void> => {
     const timeout = new Promise<false>((resolve) => setTimeout(resolve, STOP_TIMEOUT_MS, false).unref());
     const isExported = await Promise.race([provider.shutdown().then(() => true, () => false), timeout]);
-    if (!isExported) log.warn({ timeoutMs: STOP_TIMEOUT_MS }, 'the last spans could not be exported before the stop');
+    if (!isExported) log.warn({ timeoutMs: STOP_TIMEOUT_MS }, 'the last spans could not be exported before shutdown');
     problems.flush();
   };
   return { begin, stop };

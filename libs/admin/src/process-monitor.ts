@@ -73,7 +73,7 @@ export class ProcessMonitor {
     const handshakeFailures = this.sources.connections.handshakeFailures();
     const ofHandshakes = handshakeFailures.map(({ direction, peer, reason }) => ({
       kind: 'handshake',
-      detail: `connections ${direction === 'incoming' ? 'from' : 'to'} ${peer} fail in the handshake: ${reason}`,
+      detail: `connections ${direction === 'incoming' ? 'from' : 'to'} ${peer} fail during the handshake: ${reason}`,
     }));
     return { notReadyReason: this.notReadyReason(), problems: [...this.sources.problems(), ...ofHandshakes], handshakeFailures };
   }

@@ -17,7 +17,7 @@ function keysPlaceIn(text: string): string | undefined {
 }
 
 /** A single issuer or audience may contain commas itself, so the whole text is accepted as well as its parts. */
-const alternatives = variable('a text, or several with commas between', (text) => {
+const alternatives = variable('a value, or a comma-separated list of values', (text) => {
   const parts = text.split(',').map((part) => part.trim());
   return text.trim() === text && !parts.includes('') ? [...new Set([...parts, text])] : undefined;
 });

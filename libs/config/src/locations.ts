@@ -19,7 +19,7 @@ const NOT_LOCAL: readonly (readonly [start: RegExp, kind: string])[] = [
   [/^\\\\/, 'a network share'],
   [/^~[^/]/, '~USER'],
   [/^\$[\w{(]|^%\w+%/, 'a variable that was not expanded'],
-  [/^["'\s]/, 'a text that begins with a quote or a space'],
+  [/^["'\s]/, 'text that begins with a quote or a space'],
   [/^-$/, 'standard input or output'],
 ];
 

@@ -102,7 +102,7 @@ function samplerOf(variables: Variables): TracingSettings['sampler'] {
 }
 
 function resourceOf(variables: Variables): TracingSettings['resource'] {
-  const attributes = variables.read('OTEL_RESOURCE_ATTRIBUTES', 'percent-encoded key=value pairs with commas between', attributesIn);
+  const attributes = variables.read('OTEL_RESOURCE_ATTRIBUTES', 'comma-separated, percent-encoded key=value pairs', attributesIn);
   const name = variables.text('OTEL_SERVICE_NAME');
   return { ...attributes, ...(name !== undefined && { 'service.name': name }) };
 }

@@ -37,7 +37,7 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
 }
 
 function readiness(text: MetricsText, { notReadyReason, problems }: ProcessStatus): void {
-  text.gauge('triptych_store_ready', 'Whether the store node serves in full, as /health/ready says.', Number(notReadyReason === null));
+  text.gauge('triptych_store_ready', 'Whether the store node is ready, as in /health/ready.', Number(notReadyReason === null));
   problemMetrics(text, problems);
 }
 

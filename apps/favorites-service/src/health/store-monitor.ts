@@ -63,7 +63,7 @@ function unavailablePeers(
     const failure = failures.find((each) => each.peer === peer && each.direction === 'outgoing');
     if (failure !== undefined) unavailable.set(peer, `fails the handshake (${failure.reason})`);
     else if (peers[peer]!.state === 'down') unavailable.set(peer, 'is unreachable');
-    else if (membership.gossip.strangers.includes(peer)) unavailable.set(peer, 'has another list of members');
+    else if (membership.gossip.strangers.includes(peer)) unavailable.set(peer, 'has a different member list');
     else if (!connected.has(peer)) unavailable.set(peer, 'has not connected to this node');
   }
   return unavailable;

@@ -38,7 +38,7 @@ describe('a store node', () => {
 
   it.each<[string, Partial<NodeCondition>, RegExp]>([
     ['it drains', { isDraining: true }, /shutting down/],
-    ['its disk has failed', { storage: 'failed' }, /takes no writes/],
+    ['its disk has failed', { storage: 'failed' }, /cannot accept writes/],
     ['its certificate is wrong', { certificateProblem: 'the certificate expired' }, /certificate expired/],
     ['it knows no members', { membership: null }, /not joined/],
     ['it knows the members and is none of them', { membership: clusterOf('a11 b1 c1') }, /not joined/],

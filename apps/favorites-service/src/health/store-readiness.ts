@@ -28,7 +28,7 @@ export interface NodeCondition {
 export function notReadyReason(node: NodeCondition): string | null {
   const { self, membership, unavailablePeers } = node;
   if (node.isDraining) return 'this node is shutting down';
-  if (node.storage !== 'open') return 'this node takes no writes: its disk is full or has failed';
+  if (node.storage !== 'open') return 'this node cannot accept writes: its disk is full or has failed';
   if (node.certificateProblem !== null) return node.certificateProblem;
   if (membership === null) return 'this node has not joined the cluster, and has not heard from a member';
   const everyone = new Set([...membership.members, ...(membership.next ?? [])].map((member) => member.node));

@@ -24,7 +24,7 @@ export function rejectionOf(error: unknown, token: string, expectations: Expecta
   if (error instanceof errors.JWSSignatureVerificationFailed) return tokenRejected("the token's signature is wrong", keyIds());
   if (error instanceof errors.JOSEAlgNotAllowed) {
     const evidence = { claim: 'alg', expected: expectations.algorithms, actual: decodeProtectedHeader(token).alg };
-    return tokenRejected('the token is signed with an algorithm that is not accepted, or not at all', evidence);
+    return tokenRejected('the token is unsigned, or is signed with an algorithm that is not accepted', evidence);
   }
   const evidence = { claim: 'format', expected: '3 parts: header, claims and signature', actual: `${token.split('.').length} part(s)` };
   return tokenRejected('the token is not a valid JSON Web Token', evidence);

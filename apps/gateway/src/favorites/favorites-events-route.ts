@@ -70,7 +70,11 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
     headers: [SESSION_TOKEN_HEADER, LAST_EVENT_ID_HEADER],
     output: z.string(),
     events: FAVORITES_EVENTS,
-    success: { description: 'The stream runs until the client disconnects or the gateway stops; with access control for ten minutes at most.' },
+    success: {
+      description:
+        'The stream stays open until the client disconnects or the gateway stops. ' +
+        'With access control, it closes after at most ten minutes.',
+    },
     refusals: [400, 403, 503],
     answer({ path: { userId }, query: { lastEventId, include } }, request, reply) {
       const call = callOf(request, 'read', ports);

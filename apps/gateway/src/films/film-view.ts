@@ -16,13 +16,16 @@ const FilmIds = z
   .preprocess(splitIds, z.array(Id).min(1).max(PAGE_LIMIT_MAX, `must be at most ${PAGE_LIMIT_MAX} ids`))
   .optional()
   .meta({
-    description: 'Return these films, in this order, without those that the catalog does not have. Not with `genre`, `search` or `cursor`.',
+    description:
+      'Returns these films in the given order, omitting any that are not in the catalog. ' +
+      'Cannot be combined with `genre`, `search` or `cursor`.',
     'x-comma-separated': true,
   });
 
 export const SEARCH_MAX_LENGTH = 200;
 const Search = z.string().max(SEARCH_MAX_LENGTH).optional().describe(
-  'Return the films whose title is most like this text, the best match first, at most `limit`. Typing errors are forgiven. Not with `cursor`.',
+  'Returns up to `limit` films whose titles best match this text, best match first. Tolerates typos. ' +
+    'Cannot be combined with `cursor`.',
 );
 
 export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search: Search })

@@ -12,8 +12,9 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   required: false,
   description:
     'How many replicas the answer is based on, or `session` (everything this session has seen, from a single replica if possible), or ' +
-      '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, the level is ' +
-      'the one that the operators chose, usually `quorum`. `linearizable` is rejected with a cursor, and over Cassandra.',
+      '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
+      'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
+      'or the store is Cassandra.',
   // No default: generated clients would send it, and override the operators' choice.
   schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
 };

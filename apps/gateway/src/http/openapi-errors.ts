@@ -30,7 +30,7 @@ const OF_HTTP: Readonly<Record<number, string>> = {
   408: 'REQUEST_INVALID: the request did not arrive in time',
   417: 'REQUEST_INVALID: the only supported `Expect` is 100-continue',
   431: 'REQUEST_INVALID: the URL and the headers exceed 32 KiB',
-  502: 'WIRE_CONNECTION_LOST: only from a load balancer; a write may have been applied',
+  502: 'WIRE_CONNECTION_LOST: sent only by a load balancer; a write may have been applied',
 };
 
 export function errorResponsesOf(route: Route): Record<number, ResponseObject> {
@@ -60,11 +60,13 @@ function headersOf(status: number, { headers, isEndpoint }: Route): ResponseObje
     ...GATEWAY_HEADERS,
     // A missing item is the result of a read.
     ...(status === 404 && !isWrite && !isEndpoint && ANSWER_HEADERS),
-    ...(isWrite && { 'Retry-Token': text('If the outcome of this write, or of the attempt that it repeats, is unknown.') }),
-    ...(isUncertain && { 'Session-Token': text('If the outcome of the write is unknown.') }),
+    ...(isWrite && { 'Retry-Token': text('Sent if the outcome of this write, or of the attempt that it retries, is unknown.') }),
+    ...(isUncertain && { 'Session-Token': text('Sent if the outcome of the write is unknown.') }),
     ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, and what is wrong with the token.') }),
     ...(status === 429 && { 'Retry-After': seconds('Seconds to wait before the next request.') }),
-    ...(status === 503 && { 'Retry-After': seconds('Seconds to wait after GATEWAY_OVERLOADED, and after some GATEWAY_STARTING.') }),
+    ...(status === 503 && {
+      'Retry-After': seconds('Seconds to wait. Sent with GATEWAY_OVERLOADED, and sometimes with GATEWAY_STARTING.'),
+    }),
   };
 }
 

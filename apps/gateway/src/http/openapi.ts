@@ -79,7 +79,7 @@ function eventsSchemaOf(events: NonNullable<Route['events']>, schemas: Schemas):
   const mapping: Record<string, string> = {};
   for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
     const name = `${event.charAt(0).toUpperCase()}${event.slice(1)}Event`;
-    const id = { type: 'string', description: 'Send the latest one as `Last-Event-ID` to resume.' };
+    const id = { type: 'string', description: 'Send the latest event id as `Last-Event-ID` to resume.' };
     schemas[name] = { type: 'object', required: ['event', 'data'], properties: { event: { type: 'string', enum: [event] }, id, data } };
     mapping[event] = `#/components/schemas/${name}`;
   }

@@ -40,7 +40,7 @@ describe('the secret check', () => {
     start('b', 'k1');
     reportedWithin(60);
     start('c', 'k2');
-    const expected = ['a: c', 'b: c', 'c: a', 'c: b'].map((pair) => expect.stringContaining(`${pair} has another secret file`));
+    const expected = ['a: c', 'b: c', 'c: a', 'c: b'].map((pair) => expect.stringContaining(`${pair} has a different secret file`));
     expect(reportedWithin(10)).toEqual(expected);
     reportedWithin(600);
     expect(reportedWithin(1)).toEqual(expected);
@@ -54,8 +54,8 @@ describe('the secret check', () => {
     start('a', 'old');
     start('b', 'new', 'old');
     expect(reportedWithin(10)).toEqual([
-      'a: b has another secret file: this gateway rejects the tokens of b (key ids here: old; there: new old)',
-      'b: a has another secret file: a rejects the tokens of this gateway (key ids here: new old; there: old)',
+      'a: b has a different secret file: this gateway rejects the tokens of b (key ids here: old; there: new old)',
+      'b: a has a different secret file: a rejects the tokens of this gateway (key ids here: new old; there: old)',
     ]);
   });
 

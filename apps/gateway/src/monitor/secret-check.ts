@@ -78,7 +78,7 @@ export class SecretCheck {
         ...(keyIds.includes(own[0]!) ? [] : [`${gateway} rejects the tokens of this gateway`]),
       ];
       const ids = `key ids here: ${own.join(' ')}; there: ${keyIds.join(' ')}`;
-      return { kind: 'secret', detail: `${gateway} has another secret file: ${effects.join(', and ')} (${ids})` };
+      return { kind: 'secret', detail: `${gateway} has a different secret file: ${effects.join(', and ')} (${ids})` };
     });
   }
 

@@ -126,7 +126,7 @@ describe('[M29] a new node without a feature that is in use', () => {
     cluster.advance(2_000);
     const member = cluster.memberOf(cluster.newNode('b'));
     const change = kind === 'join' ? ({ kind, member } as const) : ({ kind, node: nodeId('b1'), member } as const);
-    expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow('b2 cannot enter epoch 2: upgrade it if its release lacks what the cluster uses (table favorites)');
+    expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow('b2 cannot enter epoch 2: upgrade it if its release lacks the features in use (table favorites)');
     expect(cluster.membership).toMatchObject({ epoch: 2, next: null });
     upgrade('b2');
     cluster.changeMembers(change, { via: 'a1' });

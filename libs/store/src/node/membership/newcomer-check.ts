@@ -45,6 +45,6 @@ function checkRelease({ ask }: NewcomerCheckPorts, known: KnownEpoch, { node }: 
   if (features.length === 0) return settle(null);
   ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt) => {
     if (learnt !== null) return settle(null);
-    settle(`${node} cannot enter epoch ${epoch}: upgrade it if its release lacks what the cluster uses (${features.join(', ')})`);
+    settle(`${node} cannot enter epoch ${epoch}: upgrade it if its release lacks the features in use (${features.join(', ')})`);
   });
 }
