@@ -7,9 +7,9 @@
  */
 import type { Clock } from '@app/time';
 
-const PENDING_MAX = 32;
-/** Longer than a gateway lets a burst wait for admission, ms. */
-const SLOW_MS = 300;
+const PENDING_MAX = 24;
+/** With more, clients that wait for a second begin to time out before anything is rejected, ms. */
+const SLOW_MS = 200;
 
 /** The requests that wait for the response of one gateway. */
 export class Backlog {
