@@ -17,6 +17,8 @@ export interface Description {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
 
+/** The client turns events into updates with types of its own. */
+const OF_EVENTS = /^(?:\w+Event|WholeList|(?:Placed|Changed|Removed)Favorite)$/;
 const LINE_MAX = 140;
 const HEAD = `/**
  * The data of the REST API. Generated from the gateway's schemas: \`npx vitest run test/repository/client-types -u\` writes this file.
@@ -27,7 +29,8 @@ export function clientTypes({ components: { schemas } }: Description): string {
   const { Problem, Health, ...data } = schemas;
   const codes = Problem?.properties?.['code']?.enum;
   if (codes === undefined || Health === undefined) throw new Error('the description has no error codes');
-  const types = Object.keys(data).sort().map((name) => `export interface ${name} ${typeOf(data[name]!, '')}\n`);
+  const names = Object.keys(data).filter((name) => !OF_EVENTS.test(name));
+  const types = names.sort().map((name) => `export interface ${name} ${typeOf(data[name]!, '')}\n`);
   const union = codes.map((code) => `\n  | '${code}'`).join('');
   return [HEAD, ...types, `/** docs/ERRORS.md describes each of them. */\nexport type ErrorCode =${union};\n`].join('\n');
 }
