@@ -1,4 +1,4 @@
-/** The command line of `migrate`. An argument or option that the command would not use is rejected. */
+/** The command line of `migrate`. Arguments and options of other commands are rejected, except for the pace options. */
 import { parseArgs } from 'node:util';
 import { commandTo } from '@app/config';
 import { MigrateRefused } from './migrate-refused.js';

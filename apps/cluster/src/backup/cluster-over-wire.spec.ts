@@ -53,6 +53,7 @@ describe('a backup over the network', () => {
     await cluster.backUp();
     expect(cluster.said).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
     await cluster.startNode('c1');
+    await cluster.allVote();
     await cluster.add('contact');
     const restarts: Promise<void>[] = [];
     const print = (line: string): void => {

@@ -54,6 +54,10 @@ export class WireCluster {
 
   async startAll(): Promise<void> {
     await Promise.all(this.members.map(({ node }) => this.startNode(node)));
+    await this.allVote();
+  }
+
+  async allVote(): Promise<void> {
     await eventually('all nodes vote', () => [...this.nodes.values()].every(({ node }) => node.standing !== 'unknown'), 60_000);
   }
 
