@@ -108,8 +108,9 @@ async function restore(words: readonly string[], environment: Environment, print
   const atMs = at === undefined ? null : readTime(at);
   if (positionals.length > 0 || values['with-removed'] === true) throw new ClusterRefused(RESTORE_USAGE);
   if (atMs === undefined) throw new ClusterRefused(`--at is ${JSON.stringify(at)}: expected ${TIME_EXPECTED}`);
+  const location = backupLocation(from);
   const store = storeConfiguration(environment);
-  await withRestoreScratch(store.dataDirectory, () => restoreStore({ backup: backupLocation(from), atMs, keyFile, store, say: print }));
+  await withRestoreScratch(store.dataDirectory, () => restoreStore({ backup: location, atMs, keyFile, store, say: print }));
   return 0;
 }
 
