@@ -3,7 +3,7 @@ import { type DynamicModule, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { CircuitModule, CircuitRegistry } from '@app/circuit';
-import { RejectionLog } from './access/rejections.js';
+import { AccessFailureLog } from './access/access-failures.js';
 import { RequestCounters } from './admin/request-counters.js';
 import type { Endpoint } from './endpoints/endpoint.js';
 import { endpointRoute } from './endpoints/endpoint-route.js';
@@ -69,7 +69,7 @@ export async function createGateway(
   admission = new Admission(ports),
   endpoints: readonly Endpoint[] = ENDPOINTS,
 ): Promise<Gateway> {
-  const rejections = new RejectionLog(ports.log, ports.clock);
+  const rejections = new AccessFailureLog(ports.log, ports.clock);
   const filter = new ProblemFilter(ports.errorLog ?? ports.log, rejections);
   const counters = new RequestCounters(ports.clock);
   const adapter = httpAdapter(ports, filter, drain, counters, admission);

@@ -2,7 +2,7 @@
 import type { Principal } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
 import { claimAt, type Claims } from './claim-path.js';
-import { tokenRejected } from './rejections.js';
+import { tokenRejected } from './access-failures.js';
 import { isUserId, mappedUserId } from './user-ids.js';
 
 export type { Claims };

@@ -11,7 +11,7 @@ import type { Authenticator, Caller } from './caller.js';
 import { claimAt } from './claim-path.js';
 import { type ClaimRules, type Claims, holderOf, rolesIn } from './claims.js';
 import type { KeyRing, KeySet } from './key-ring.js';
-import { tokenRejected, truncated } from './rejections.js';
+import { tokenRejected, truncated } from './access-failures.js';
 import { rejectionOf } from './token-faults.js';
 
 export interface TokenRules extends ClaimRules {

@@ -2,7 +2,7 @@
 import { decodeProtectedHeader, errors } from 'jose';
 import type { TriptychError } from '@app/contracts';
 import type { KeySet } from './key-ring.js';
-import { type Evidence, tokenRejected } from './rejections.js';
+import { type Evidence, tokenRejected } from './access-failures.js';
 
 /** What the token was checked against. */
 export interface Expectations {

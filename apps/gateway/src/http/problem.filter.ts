@@ -3,14 +3,14 @@ import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/admin';
 import { TriptychError } from '@app/contracts';
-import type { RejectionLog } from '../access/rejections.js';
+import type { AccessFailureLog } from '../access/access-failures.js';
 import { echoRetryToken } from './retry-token-header.js';
 
 @Catch()
 export class ProblemFilter implements ExceptionFilter {
   constructor(
     private readonly log: ErrorLog,
-    private readonly rejections: RejectionLog,
+    private readonly rejections: AccessFailureLog,
   ) {}
 
   catch(thrown: unknown, host: ArgumentsHost): void {

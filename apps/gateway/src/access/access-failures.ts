@@ -29,7 +29,7 @@ export function tokenRejected(reason: string, evidence: Evidence | null, details
   return error;
 }
 
-export class RejectionLog {
+export class AccessFailureLog {
   readonly #log: SummarizedLog;
 
   constructor(log: LineLog, clock: Clock) {
