@@ -11,7 +11,7 @@ import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
-import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, redacted, refusal, refusalOf, type Greeting, type WireIdentity } from './handshake.js';
+import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, received, redacted, refusal, refusalOf, type Greeting, type WireIdentity } from './handshake.js';
 import { isHandshakeFailure } from './handshake-failure.js';
 import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
@@ -160,7 +160,7 @@ export class ClientSession implements LinkOwner {
 
   #handshake(kind: number, bytes: Buffer, start: number, end: number): void {
     if (kind === FrameKind.refuse) {
-      this.#refusedWith = decodeError(this.link.decodePayload(bytes, start, end));
+      this.#refusedWith = received(decodeError(this.link.decodePayload(bytes, start, end)));
       this.link.close(this.#refusedWith);
       return;
     }

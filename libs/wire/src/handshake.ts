@@ -143,9 +143,22 @@ const REFUSALS: Record<RefusalReason, string> = {
   untrusted: 'The certificate of the caller is missing, expired, or signed by an unknown authority.',
 };
 
-/** The refusal as the peer gets it: without our own values, which would tell a stranger what to send. */
-export function redacted({ code, message, details }: TriptychError): TriptychError {
+/**
+ * The refusal as the peer gets it: without our own values, which would tell a stranger what to send. Restore points are compared
+ * only with peers that belong to the cluster, and an operator needs both.
+ */
+export function redacted(error: TriptychError): TriptychError {
+  const { code, message, details } = error;
+  if (details['reason'] === 'restore-point') return error;
   return new TriptychError(code, message, Object.fromEntries(Object.entries(details).filter(([name]) => name !== 'ours')));
+}
+
+/** Converts a refusal that the peer sent to this process's point of view, by swapping `ours` and `theirs`. */
+export function received(error: TriptychError): TriptychError {
+  if (error.code !== 'WIRE_HANDSHAKE_REFUSED') return error;
+  const { ours, theirs, ...rest } = error.details;
+  const swapped = { ...(theirs !== undefined && { ours: theirs }), ...(ours !== undefined && { theirs: ours }) };
+  return new TriptychError(error.code, error.message, { ...rest, ...swapped });
 }
 
 export function refusal(reason: RefusalReason, ours: string, theirs: string): TriptychError {

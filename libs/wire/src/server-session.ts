@@ -7,7 +7,7 @@ import { TriptychError } from '@app/contracts';
 import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
-import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusal, refusalOf, type Peer, type WireIdentity } from './handshake.js';
+import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, received, refusal, refusalOf, type Peer, type WireIdentity } from './handshake.js';
 import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
@@ -124,7 +124,7 @@ export class ServerSession implements LinkOwner, CallSession {
   /** A caller that rejects our WELCOME says why. */
   #goawayReason(bytes: Buffer, start: number, end: number): TriptychError {
     const told = end > start ? decodeError(this.link.decodePayload(bytes, start, end)) : undefined;
-    if (told?.code === 'WIRE_HANDSHAKE_REFUSED') return told;
+    if (told?.code === 'WIRE_HANDSHAKE_REFUSED') return received(told);
     return new TriptychError('WIRE_CONNECTION_LOST', GOAWAY, { peer: this.peer.name });
   }
 

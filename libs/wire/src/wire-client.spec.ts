@@ -219,6 +219,19 @@ it('a handler sees which release calls it', () => {
   expect(peers).toEqual([{ name: 'a1', role: 'gateway', remote, release: '1.4.0' }, { name: 'a1', role: 'gateway', remote }]);
 });
 
+it('both ends of a connection name both restore points, each from its own view', () => {
+  const wire = new SimWire({ handlers: {} });
+  const address = { host: 'sim', port: 9_999 };
+  wire.serverNamed('c1', { restorePoint: '10:00' }).listen(address).subscribe();
+  wire.clock.advance(0);
+  const client = wire.clientOf({ address, peer: 'c1', identity: { ...identityOf('a1'), restorePoint: '11:00' } });
+  const seen = wire.see(client.call('echo', 1, wire.context()));
+  wire.settle();
+  expect(seen.error!.details).toEqual({ reason: 'restore-point', ours: '11:00', theirs: '10:00' });
+  expect(wire.reports).toMatchObject([{ error: { details: { ours: '10:00', theirs: '11:00' } } }]);
+  client.close();
+});
+
 describe('a stranger', () => {
   it.each([
     ['cluster', { clusterId: 'cluster-2' }],
@@ -232,7 +245,7 @@ describe('a stranger', () => {
     expect(client.state).toMatchObject({ kind: 'down', reason: { code: 'WIRE_HANDSHAKE_REFUSED' } });
     // Only the log of the refusing side shows what would have been accepted.
     const [theirs] = Object.values(difference);
-    expect(seen.error!.details).toEqual({ reason, theirs });
+    expect(seen.error!.details).toEqual({ reason, ours: theirs });
     expect(wire.reports).toMatchObject([{ kind: 'peer-refused', peer: { name: 'a1' }, error: { details: { reason, theirs, ours: expect.stringMatching(/-1$/) } } }]);
     expect(wire.server.connections).toBe(0);
     client.close();
