@@ -71,7 +71,7 @@ export async function startStoreProcess({ configuration, release = null, opened,
       if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation) die('an invariant is broken', report.error);
     },
   });
-  const monitor = storeMonitor({ running, network, connections, log, clock: systemClock });
+  const monitor = storeMonitor({ running, zone: configuration.zone, network, connections, log, clock: systemClock });
   const faults = faultRoutes(links && { links, ...injectable }, log, systemClock);
   const routes = [
     adminState(configuration, release, running, network, monitor),

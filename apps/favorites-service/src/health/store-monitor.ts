@@ -11,6 +11,8 @@ import { notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
+  /** The configured zone of this process. */
+  readonly zone: string;
   /** Null without TLS. */
   readonly network: TlsNetwork | null;
   readonly connections: ConnectionLog;
@@ -18,7 +20,7 @@ export interface StoreMonitorPorts {
   readonly clock: Clock;
 }
 
-export function storeMonitor({ running, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
+export function storeMonitor({ running, zone, network, connections, log, clock }: StoreMonitorPorts): ProcessMonitor {
   const { node, engine, server } = running;
   const ownCertificateProblem = () => certificateProblem(network?.state() ?? null, server.identity, clock.wallMs());
   let isMembershipConfirmed = false;
@@ -46,7 +48,7 @@ export function storeMonitor({ running, network, connections, log, clock }: Stor
     connections: connections.connections,
     calls: server.callsByPattern(),
   });
-  const problems = () => storeProblems(node.stats(), ownCertificateProblem());
+  const problems = () => storeProblems({ node: node.id, zone }, node.stats(), ownCertificateProblem());
   const observations = () => storeObservations(snapshot());
   return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }

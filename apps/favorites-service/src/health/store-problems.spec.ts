@@ -4,7 +4,7 @@ import { storeProblems } from './store-problems.js';
 
 it('a membership change becomes a problem when its new node has been away for a minute, and stops being one when it is cancelled', () => {
   const cluster = testCluster();
-  const problems = () => storeProblems(cluster.node('c1').stats(), null);
+  const problems = () => storeProblems({ node: 'c1', zone: 'zone-c' }, cluster.node('c1').stats(), null);
   const answer = cluster.beginChange({ kind: 'join', member: cluster.memberOf(cluster.newNode('b')) });
   cluster.clock.runUntil(() => answer() !== null, 5_000);
   cluster.crash('b2');
@@ -15,4 +15,9 @@ it('a membership change becomes a problem when its new node has been away for a 
   cluster.node('a1').members.cancelChange(5_000, () => {});
   cluster.advance(5_000);
   expect(problems()).toEqual([]);
+});
+
+it('a node that runs in another zone than its membership record says has a problem', () => {
+  const problems = storeProblems({ node: 'c1', zone: 'zone-a' }, testCluster().node('c1').stats(), null);
+  expect(problems).toEqual([{ kind: 'zone', detail: expect.stringMatching(/^this node runs in zone-a, but is a member of zone-c/) }]);
 });

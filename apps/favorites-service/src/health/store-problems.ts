@@ -2,15 +2,29 @@
 import type { ProcessProblem } from '@app/admin';
 import type { StoreNodeStats } from '@app/store';
 
-export function storeProblems(stats: StoreNodeStats, certificateProblem: string | null): ProcessProblem[] {
+/** The name and the zone with which the process was started. */
+interface Self {
+  readonly node: string;
+  readonly zone: string;
+}
+
+export function storeProblems(self: Self, stats: StoreNodeStats, certificateProblem: string | null): ProcessProblem[] {
   const strangers = stats.membership.gossip.strangers.join(', ');
   const details: Readonly<Record<string, string | null>> = {
     certificate: certificateProblem,
     members: strangers === '' ? null : `TRIPTYCH_MEMBERS differed when this node and ${strangers} were bootstrapped`,
+    zone: wrongZone(self, stats),
     'stuck-change': stuckChange(stats),
     'data-loss': dataLoss(stats),
   };
   return Object.entries(details).flatMap(([kind, detail]) => (detail === null ? [] : [{ kind, detail }]));
+}
+
+function wrongZone(self: Self, { membership: { members } }: StoreNodeStats): string | null {
+  const { zone } = members.find(({ node }) => node === self.node) ?? self;
+  if (zone === self.zone) return null;
+  const effect = `The loss of ${self.zone} may take two replicas of a list`;
+  return `this node runs in ${self.zone}, but is a member of ${zone}. ${effect}. Correct TRIPTYCH_ZONE, or replace the node`;
 }
 
 function stuckChange({ membership: { change } }: StoreNodeStats): string | null {
@@ -25,6 +39,6 @@ function dataLoss({ slotSync: { possibleLoss } }: StoreNodeStats): string | null
   if (possibleLoss === null) return null;
   const { nodes, slotCount, detectedAtMs } = possibleLoss;
   const cause = `${nodes.join(', ')} lost their data at the same time (detected at ${new Date(detectedAtMs).toISOString()})`;
-  const effect = `In ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
+  const effect = `In at least ${slotCount} of 4096 slots, acknowledged adds may be missing and removed items may be back`;
   return `${cause}. ${effect}. Repair the tables from an earlier backup, then dismiss this report with DELETE /admin/possible-loss`;
 }

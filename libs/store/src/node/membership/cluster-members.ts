@@ -155,7 +155,8 @@ export class ClusterMembers {
         });
       case 'progress': {
         const progress = this.ports.syncProgress();
-        return settle({ kind: 'progress', epoch: keeper.epoch, isSynced: progress.slotsLeft === 0, ...progress });
+        const { zone } = this.ports.view;
+        return settle({ kind: 'progress', epoch: keeper.epoch, isSynced: progress.slotsLeft === 0, zone, ...progress });
       }
       case 'promise':
       case 'accept': {

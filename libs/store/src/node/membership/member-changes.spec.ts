@@ -1,6 +1,6 @@
 /** Which nodes may join, and what members report while a change is in progress. */
 import { describe, expect, it } from 'vitest';
-import { nodeId } from '@app/contracts';
+import { nodeId, zoneId } from '@app/contracts';
 import { testCluster, type TestCluster } from '@app/store/testing';
 import { STUCK_AFTER_MS } from '../../core/membership/change-progress.js';
 
@@ -12,6 +12,13 @@ function filledCluster(): TestCluster {
   for (let user = 0; user < 400; user++) cluster.add(`user-${user}`, 'x');
   return cluster;
 }
+
+it('[M30] a node cannot join another zone than the one that it runs in', () => {
+  const cluster = testCluster();
+  const member = { ...cluster.memberOf(cluster.newNode('a')), zone: zoneId('zone-b') };
+  expect(() => cluster.changeMembers({ kind: 'join', member })).toThrow(/^a2 runs in zone-a, not in zone-b/);
+  expect(cluster.membership).toMatchObject({ epoch: 1, next: null });
+});
 
 describe('[M30] a node that does not respond', () => {
   it.each(['join', 'replace'] as const)('cannot %s, and the cluster still survives the loss of a node', (kind) => {

@@ -1,8 +1,9 @@
 /**
  * Checks a node before it joins. A joint epoch needs a quorum of the new members too, and ends only when the new node has its rows. So
  * a node that cannot be reached, or cannot enter the epoch, would leave the cluster without fault tolerance until the change is cancelled.
+ * A node that joins the wrong zone would put two replicas into one zone.
  */
-import type { RingMember } from '@app/contracts';
+import { type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import type { AskMember } from './epoch-agreement.js';
 import type { KnownEpoch } from './epoch-keeper.js';
@@ -23,20 +24,28 @@ const ASK_TIMEOUT_MS = 1_000;
  */
 export function checkNewcomer(ports: NewcomerCheckPorts, known: KnownEpoch, member: RingMember, settle: (problem: string | null) => void): Cancel {
   const { clock, ask } = ports;
-  const { node, host, port } = member;
+  const { node, zone, host, port } = member;
   const untilMs = clock.monotonicMs() + RESPOND_WITHIN_MS;
   let cancel: Cancel;
   const probe = (): void => {
     const call = ask(node, { kind: 'progress' }, ASK_TIMEOUT_MS, (reply, error) => {
+      if (reply?.kind === 'progress' && (reply.zone ?? zone) !== zone) {
+        return settle(`${node} runs in ${reply.zone}, not in ${zone}: correct the zone in the request or in the node's settings`);
+      }
       if (reply !== null) return checkRelease(ports, known, member, settle);
       if (clock.monotonicMs() < untilMs) return void (cancel = clock.after(RETRY_MS, probe));
-      const cause = error === undefined ? '' : ` (${error.message})`;
-      settle(`${node} does not respond at ${host}:${port}${cause}: start it first, and check its name, address and certificate`);
+      settle(`${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`);
     });
     cancel = () => call.unsubscribe();
   };
   probe();
   return () => cancel();
+}
+
+function causeOf(error: Error | undefined): string {
+  if (error === undefined) return '';
+  const { reason, theirs } = error instanceof TriptychError ? error.details : ({} as ErrorDetails);
+  return ` (${reason === 'name' && typeof theirs === 'string' ? `${theirs} listens there` : error.message})`;
 }
 
 /** Finds a node that responds but does not enter the current epoch, because its release lacks features that are in use. */
