@@ -89,6 +89,17 @@ describe('a date', () => {
     });
   });
 
+  it('is not ignored in a record that lacks the named key', async () => {
+    const json = '{"user":"u","film":"a","date":"2021-03-05"}\n{"user":"u","film":"b","since":"2022-03-05"}';
+    await expect(listsOf(json, '--column date=since')).rejects.toThrow(/line 1: the key "date" has a date, but .* lacks "since"/);
+  });
+
+  it('is found under a nested key, by the name that the error suggests', async () => {
+    const json = '{"user":"u","film":"a","meta":{"listed":"2021-03-05"}}';
+    await expect(listsOf(json)).rejects.toThrow('the key "meta.listed" has dates');
+    expect(await listsOf(json, '--column date=meta.listed')).toEqual({ u: ['a 2021-03-05'] });
+  });
+
   it.each([
     '{"user":"u","film":"a","since":"2023-02-07T10:00:00Z"}',
     '{"user":"u","film":"a","since":1675764000}',
@@ -138,7 +149,7 @@ describe('a file is rejected with the cause:', () => {
   const [CSV, JSON_LINE] = ['user,film\nu,a\n', '{"user":"u","film":"a"}\n'];
   it.each<[string, string, RegExp, string?]>([
     ['a JSON key that no record has', JSON_LINE, /no record of FILE has the key "nope" of --column date/, '--column date=nope'],
-    ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta" has dates/],
+    ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta.since" has dates/],
     ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a duplicate key/],
     ['a padded id in JSON', '{"user":"u ","film":"a"}', /the user "u " cannot be an id/],
     ['a reference of MongoDB', '{"user":{"$ref":"users","$id":"u"},"film":"a"}', /"user" is .*: expected a text or a number/],

@@ -32,8 +32,8 @@ export interface TableOptions {
   readonly exactIds?: boolean | undefined;
 }
 
-/** Whether to reject dates in a column or key with an unknown name. True if the user has not specified where dates come from. */
-export const asksForDate = ({ isUndated, columns }: TableOptions): boolean => isUndated !== true && columns.date === undefined;
+/** Whether to reject a record whose only date is in a column or key that is not read. */
+export const asksForDate = ({ isUndated }: Pick<TableOptions, 'isUndated'>): boolean => isUndated !== true;
 
 export const unknownDates = (what: 'column' | 'key', name: string): SourceRefused =>
   new SourceRefused(

@@ -40,22 +40,28 @@ export class ObjectShapes {
   /** The names in `named` that an object has had. */
   readonly matched = new Set<string>();
   readonly #known = new Map<string, Columns>();
+  /** The names that may refer to nested keys. */
+  readonly #paths: readonly string[];
 
   /** @param rejectsUnknownDates whether to reject dates under an unknown key, in an object that has no date key */
   constructor(
     private readonly named: NamedColumns,
     private readonly rejectsUnknownDates = false,
-  ) {}
+  ) {
+    this.#paths = Object.values(named).filter((name) => name.includes('.'));
+  }
 
   /** @throws SourceRefused if it has no user or film, or if its keys are unclear */
   textsOf(given: JsonObject): FieldTexts {
-    const object: JsonObject = isExported(given) ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) } : given;
+    const object: JsonObject = isExported(given)
+      ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) }
+      : this.#paths.reduce(withNestedKey, given);
     const keys = Object.keys(object);
     const columns = this.#columnsOf(keys);
     if (this.rejectsUnknownDates && columns.date === undefined) {
       const used = Object.values(columns);
-      const dated = keys.find((key, at) => !used.includes(at) && hasDate(object[key]));
-      if (dated !== undefined) throw unknownDates('key', dated);
+      const dated = dateKey(Object.entries(object).filter((_, at) => !used.includes(at)));
+      if (dated !== undefined) throw this.named.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.named.date);
     }
     const texts: Partial<Record<Field, string>> = {};
     for (const [field, at] of Object.entries(columns) as [Field, number][]) {
@@ -81,10 +87,30 @@ export class ObjectShapes {
 /** Whether it is an item of a table that was exported from a backup of ours. */
 const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
-function hasDate(value: unknown): boolean {
-  if (typeof value === 'string' || typeof value === 'number') return looksLikeDate(String(value));
-  return typeof value === 'object' && value !== null && Object.values(value).some(hasDate);
+const isNested = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
+
+/** Copies the value at a path such as `meta.added` to a top-level key of that name. */
+function withNestedKey(object: JsonObject, path: string): JsonObject {
+  const child = (parent: unknown, key: string): unknown => (isNested(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined);
+  const value = path.split('.').reduce(child, object);
+  return value === undefined ? object : { [path]: value, ...object };
 }
+
+/** The first key that holds a date, as `--column` would name it. */
+function dateKey(entries: readonly (readonly [string, unknown])[]): string | undefined {
+  for (const [key, value] of entries) {
+    if ((typeof value === 'string' || typeof value === 'number') && looksLikeDate(String(value))) return key;
+    const inner = isNested(value) ? dateKey(Object.entries(value)) : undefined;
+    if (inner !== undefined) return value instanceof JsonNumber || inner.startsWith('$') ? key : `${key}.${inner}`;
+  }
+  return undefined;
+}
+
+const ignoredDate = (key: string, named: string): SourceRefused =>
+  new SourceRefused(
+    `the key ${quoted(key)} has a date, but this record lacks ${quoted(named)} of --column date: use one key for all dates, ` +
+      'or say which date such films get: --undated 2024-12-31',
+  );
 
 /** The wrappers in which MongoDB exports a single value. */
 const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
