@@ -101,7 +101,7 @@ describe('the configuration of a cluster', () => {
     expect(restoreAt('2026-12-24T18:00+01:00')).toBe(Date.UTC(2026, 11, 24, 17));
     expect(restoreAt('2026-12-24 18:00:30')).toBe(new Date(2026, 11, 24, 18, 0, 30).getTime());
     for (const wrong of ['yesterday', '24.12.2026 18:00', '2026-12-24', '2026-13-24T18:00', '18:00']) {
-      expect(() => restoreAt(wrong)).toThrow(`--at is "${wrong}": expected a date and time, as 2026-12-24T18:00:00Z, or without Z in local time`);
+      expect(() => restoreAt(wrong)).toThrow(`--at is "${wrong}": expected a date and time of day, such as 2026-12-24T18:00:00Z`);
     }
     expect(() => clusterConfiguration(['--at', '2026-12-24T18:00Z'], {})).toThrow('expected --restore DIR as well');
     expect(() => clusterConfiguration(['--restore', 'backup', '--fresh'], {})).toThrow('expected no --fresh beside it: choose an empty directory with --data');

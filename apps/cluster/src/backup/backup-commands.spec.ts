@@ -5,6 +5,7 @@ import { restoreCluster } from './restore.js';
 import { WireCluster } from './testing/wire-cluster.js';
 
 const RATINGS = { table: 'ratings', row: 'ann' };
+const NOTHING_LOST = expect.stringMatching(/^found no lost writes in the backup as of 20.*: if .* choose an earlier time with --at$/);
 const WAIT = { timeout: 30_000, interval: 10 };
 
 let cluster: WireCluster;
@@ -97,7 +98,8 @@ it('--dry-run lists what --user and --table would put back, and changes nothing'
   const listed = ['favorites of ann: would put back alien', '1 item would be put back, in 1 list'];
   expect(await restore('--user', 'ann', '--dry-run')).toEqual(listed);
   expect(await restore('--table', 'favorites', '--with-removed', '--dry-run')).toEqual(listed);
-  expect(await restore('--table', 'favorites', '--dry-run')).toEqual(['0 items would be put back, in 0 lists']);
+  expect(await restore('--table', 'favorites', '--dry-run')).toEqual([NOTHING_LOST, '0 items would be put back, in 0 lists']);
+  expect(await restore('--user', 'nobody')).toContainEqual(expect.stringMatching(/^the backup has no items of nobody as of 20/));
   expect(await cluster.list()).toEqual(['brazil']);
   await expect(restore('--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
 });
@@ -140,7 +142,7 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
   expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed again, in 2 lists']);
   expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
   expect(await cluster.list('favorites', 'bob')).toEqual([]);
-  expect(await restore('--table', 'favorites')).toEqual(['0 items put back, in 0 lists']);
+  expect(await restore('--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);
   expect(await restore('--table', 'ratings')).toContain('ratings of ann: skipped contact, which was probably removed since the backup');
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
 });

@@ -7,6 +7,7 @@ import type { ClusterRecord } from '../cluster-file.js';
 import { ClusterRefused } from '../cluster-refused.js';
 import { certificatesIn } from '../data-directory.js';
 import { networkFor, OWN_CALLS } from '../supervised-tls.js';
+import { timeOf } from './choose-moment.js';
 import { exportTable, requireTable } from './export.js';
 import { inTurns } from './in-turns.js';
 import { ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
@@ -86,10 +87,15 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
   if (table !== undefined) requireTable(table);
   const atMs = timeIn(at);
   const target = { cluster: await ports.findCluster(), isDryRun, print };
-  await withBackup({ backup, keyFile, atMs }, (rows) => {
-    if (user !== undefined) return change(target, rowsOfUser(rows, user), putBack);
+  await withBackup({ backup, keyFile, atMs }, (rows, chosen) => {
+    const asOf = `as of ${timeOf(chosen.atMs)}`;
+    if (user !== undefined) {
+      if (rowsOfUser(rows, user).next().done === true) print(`the backup has no items of ${user} ${asOf}`);
+      return change(target, rowsOfUser(rows, user), putBack);
+    }
     if (withRemoved) return change(target, rowsOfTable(rows, table!), putBack);
-    return change(target, keysOfTable(rows, table!), (store, { key }, options) => repairRow(store, rows, key, options));
+    const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
+    return change({ ...target, ifUnchanged }, keysOfTable(rows, table!), (store, { key }, options) => repairRow(store, rows, key, options));
   });
   return true;
 }
@@ -112,11 +118,13 @@ const PROGRESS_MS = 5_000;
 interface Target extends Pick<ReadingPorts, 'print'> {
   readonly cluster: ListStoreConnectionOptions;
   readonly isDryRun: boolean;
+  /** Printed if the restore completes without any change. */
+  readonly ifUnchanged?: string;
 }
 
 /** @throws ClusterRefused if any change could not be made */
 async function change<Row extends { readonly key: RowKey }>(
-  { cluster, isDryRun, print }: Target,
+  { cluster, isDryRun, ifUnchanged, print }: Target,
   rows: Rows<Row>,
   changeRow: (store: RepairedStore, row: Row, options: ChangeOptions) => Promise<void>,
 ): Promise<void> {
@@ -126,6 +134,7 @@ async function change<Row extends { readonly key: RowKey }>(
   try {
     await whenReady(connection);
     await changes.apply(rows, (row, options) => changeRow(connection.store, row, options));
+    if (ifUnchanged !== undefined && changes.isEmpty) print(ifUnchanged);
   } catch (error) {
     throw new ClusterRefused(`the restore is not complete; repeat it to go on: ${(error as Error).message}`, { cause: error });
   } finally {

@@ -43,6 +43,10 @@ export class ListChanges {
     return this.#fullLists;
   }
 
+  get isEmpty(): boolean {
+    return this.#counts.lists === 0 && this.#fullLists === 0;
+  }
+
   /** A summary of the changes so far. */
   get summary(): string {
     const { 'put back': items, remove: removed, lists } = this.#counts;
