@@ -7,6 +7,8 @@ export default defineConfig({
   test: {
     globals: true,
     include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
+    // These tests start hundreds of processes. The end-to-end tests and test/overload cover the warm-up.
+    env: { TRIPTYCH_WARM_UP: 'off' },
     fileParallelism: false,
     testTimeout: 30 * 60_000,
     hookTimeout: 10 * 60_000,

@@ -10,7 +10,8 @@ import { systemClock } from '@app/time';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 let cluster: LocalCluster;
-beforeAll(async () => void (cluster = await localCluster({ nodesPerZone: 1 })));
+const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'info', TRIPTYCH_WARM_UP: 'on' };
+beforeAll(async () => void (cluster = await localCluster({ nodesPerZone: 1, environment })));
 afterAll(() => cluster.end());
 
 const named = (name: string) => cluster.processes.find((each) => each.name === name)!;

@@ -6,7 +6,7 @@ import { sendWarmUpRequests, type WarmUpCounts } from '@app/admin';
 import { createRoundRobin } from './round-robin-server.js';
 
 const HOST = '127.0.0.1';
-const ROUNDS = 250;
+const ROUNDS = 1_000;
 const TIMEOUT_MS = 2_000;
 
 /** @throws the system's error if it cannot listen on loopback */

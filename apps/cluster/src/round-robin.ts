@@ -14,13 +14,13 @@ function metricsOf(names: ProcessNames): string {
 
 answerHelp(usageOfProcess('Passes requests to the gateways in turn.', PROCESS_VARIABLES.roundRobin));
 try {
-  const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics } = roundRobinConfiguration(process.env);
+  const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(process.env);
   const log = createLogger({ role: 'round-robin', node: nodeId }, logLevel);
   const server = createRoundRobin(gateways, { cors: new Cors(corsOrigins) });
   process.once('disconnect', () => process.exit(1));
   let servers: readonly Server[] = [];
   process.once('SIGTERM', () => void Promise.all(servers.map((each) => once(each.close(), 'close'))).then(() => process.exit(0)));
-  log.info(await warmUpRoundRobin(), 'warmed up');
+  if (warmsUp) log.info(await warmUpRoundRobin(), 'warmed up');
   servers = [server, ...(await listenOnSharedPort(server, { host, port: httpPort }))];
   log.info({ host, port: httpPort, gateways }, 'listening');
   if (metrics !== undefined) serveMetrics(metrics, { metrics: () => metricsOf({ role: 'round-robin', node: nodeId, clusterId, release: null }), obstacle: () => null, log });

@@ -83,7 +83,8 @@ async function main(): Promise<void> {
   const release = releaseIn(BUILD);
   const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
   const ports = { configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die };
-  const starting = warmUp(dataDirectory, log).then(() => startStoreProcess(ports));
+  const warm = configuration.warmsUp ? warmUp(dataDirectory, log) : Promise.resolve();
+  const starting = warm.then(() => startStoreProcess(ports));
   const store = await starting;
   if (isStopping) return;
 

@@ -35,6 +35,7 @@ function configurationOf(over: Partial<StoreConfiguration> = {}): StoreConfigura
     host: HOST,
     clusterId: 'cluster-1',
     logLevel: 'silent',
+    warmsUp: false,
     adminPort: 0,
     wirePort: 0,
     secretFile: 'unused',

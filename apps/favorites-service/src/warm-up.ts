@@ -26,7 +26,7 @@ export interface WarmUpSize {
   readonly timeoutMs: number;
 }
 
-const SIZE: WarmUpSize = { rounds: 48, timeoutMs: 3_000 };
+const SIZE: WarmUpSize = { rounds: 200, timeoutMs: 3_000 };
 const CONCURRENCY = 8;
 const USERS = 16;
 const RETRY_MS = 20;

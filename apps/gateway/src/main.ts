@@ -104,7 +104,7 @@ async function main(): Promise<void> {
   const { app, drain, counters, admission, services, warmUp } = await createGateway(ports, undefined, undefined, [...ENDPOINTS, ...endpoints]);
   const followingSettings = followSettings(settings, { store: lists.store, clock: systemClock }).subscribe();
   lists.begin();
-  const endWarmUp = warmUp.begin(rehearse(ports, lists));
+  const endWarmUp = warmUp.begin(configuration.warmsUp ? rehearse(ports, lists) : undefined);
   admission.eventLoopLag.start();
   const changePorts = { store: lists.migration?.unheld ?? lists.store, clock: systemClock, random: systemRandom, copies: configuration.replicationFactor };
   const obstacle = () => readinessObstacle(ports, drain, warmUp)?.message ?? null;

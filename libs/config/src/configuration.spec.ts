@@ -158,6 +158,7 @@ describe('the configuration of a child', () => {
       logLevel: 'info',
       adminPort: 3010,
       wirePort: 3004,
+      warmsUp: true,
       secretFile: path.resolve('data/secret'),
       adminTokenFile: path.resolve('data/admin-token'),
       dataDirectory: path.resolve('data/a1'),

@@ -30,6 +30,7 @@ const processVariables = {
   TRIPTYCH_HOST: host.default('127.0.0.1'),
   TRIPTYCH_CLUSTER_ID: name,
   TRIPTYCH_LOG_LEVEL: logLevel,
+  TRIPTYCH_WARM_UP: oneOf('on', 'off').default('on'),
   TRIPTYCH_PORT_METRICS: port.optional(),
   TRIPTYCH_HOST_METRICS: host.optional(),
 };
@@ -56,6 +57,8 @@ const processOf = (read: z.infer<z.ZodObject<typeof processVariables>>) => ({
   host: read.TRIPTYCH_HOST,
   clusterId: read.TRIPTYCH_CLUSTER_ID,
   logLevel: read.TRIPTYCH_LOG_LEVEL,
+  /** Whether to exercise the add and list code paths before serving. */
+  warmsUp: read.TRIPTYCH_WARM_UP === 'on',
   ...metricsOf(read),
 });
 const zonedOf = (read: z.infer<z.ZodObject<typeof zonedVariables>>) => ({

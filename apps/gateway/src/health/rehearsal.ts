@@ -24,7 +24,7 @@ export interface RehearsedStore {
   readonly sessionMemory: SessionMemory;
 }
 
-const ROUNDS = 100;
+const ROUNDS = 400;
 
 /**
  * Returns a cold observable that logs the result and completes, even after a failure. Unsubscribe to end the warm-up early.
