@@ -31,8 +31,8 @@ interface FirstRecords {
 async function firstRecords(file: TextFile, separator: string, escapes: Escapes, count: number): Promise<FirstRecords> {
   const records: CsvRecord[] = [];
   try {
-    for await (const { cells, line } of csvRecords(file, { separator, escapes }, HEADER_WITHIN_LINES)) {
-      if (records.push({ cells: cells.map(nameOf), line }) === count) break;
+    for await (const record of csvRecords(file, { separator, escapes }, HEADER_WITHIN_LINES)) {
+      if (records.push({ ...record, cells: record.cells.map(nameOf) }) === count) break;
     }
     return { separator, records, error: null };
   } catch (error) {

@@ -14,6 +14,8 @@ export interface CsvRecord {
   readonly cells: readonly string[];
   /** The line on which the record begins, starting at 1. */
   readonly line: number;
+  /** False only for a last record that no line break follows. */
+  readonly hasLineEnd: boolean;
 }
 
 export interface CsvDialect {
@@ -42,7 +44,7 @@ export async function* csvRecords(
       if (line > lastLine) return;
       const cells = within(file, line, () => scanner.next());
       if (cells === null) break;
-      if (cells.some((cell) => /[^ \t]/.test(cell))) yield { cells, line };
+      if (cells.some((cell) => /[^ \t]/.test(cell))) yield { cells, line, hasLineEnd: scanner.hasLineEnd };
       line += 1 + scanner.innerLineEnds;
     }
     rest = scanner.rest;
@@ -56,6 +58,8 @@ const ESCAPED: Readonly<Record<string, string>> = { '"': '"', '\\': '\\', n: '\n
 class RecordScanner {
   /** Of the last record, inside its quoted values. */
   innerLineEnds = 0;
+  /** Of the last record. */
+  hasLineEnd = true;
   #start = 0;
   #at = 0;
   readonly #separatorCode: number;
@@ -96,6 +100,7 @@ class RecordScanner {
     if (this.#at - this.#start > RECORD_MAX_BYTES) throw tooLarge();
     // The next chunk may begin with the LF of a CRLF.
     if (!this.isLast && this.#at >= text.length - (text.endsWith('\r') ? 1 : 0)) return null;
+    this.hasLineEnd = this.#at < text.length;
     this.#start = Math.min(this.#at + (text.startsWith('\r\n', this.#at) ? 2 : 1), text.length);
     return cells;
   }

@@ -23,6 +23,7 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
   const fields = Object.entries(columns) as [Field, number][];
   const used = fields.map(([, at]) => at);
   const others = columns.date === undefined && asksForDate(options) ? [...cells.keys()].filter((at) => !used.includes(at)) : [];
+  const isHeaderName = headerNames(options.exactIds === true ? [] : cells);
   const notes = new Map<string, string>();
   let detected: Promise<Escapes> | undefined;
   const detect = async (): Promise<Escapes> => {
@@ -39,7 +40,7 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
     names: Object.fromEntries(fields.map(([field, at]) => [field, cells[at]!])),
     notes: () => [...notes.values()],
     async *rows() {
-      for await (const { cells: row, line } of csvRecords(file, { separator, escapes: options.escapes ?? detect })) {
+      for await (const { cells: row, line, hasLineEnd } of csvRecords(file, { separator, escapes: options.escapes ?? detect })) {
         // Files that were joined have their header again.
         if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === bare(cells[at]!))) continue;
         const texts: Partial<Record<Field, string>> = {};
@@ -49,6 +50,13 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
             const help = `put values that contain ${quoted(separator)} in quotes`;
             throw new SourceRefused(`${row.length} values, but the header has ${cells.length} names: ${help}`);
           }
+          if (!hasLineEnd && row.length < cells.length && used.some((at) => at >= row.length - 1) && !isEmpty(texts)) {
+            const cause = `its last row has only ${row.length} of ${cells.length} values`;
+            throw new SourceRefused(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
+          }
+          if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
+            throw new SourceRefused('this looks like a header with another column order: import the joined files one by one');
+          }
           const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
           if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);
         });
@@ -56,6 +64,11 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
       }
     },
   };
+}
+
+function headerNames(cells: readonly string[]): (text?: string) => boolean {
+  const names = new Set(cells.map((cell) => bare(cell).toLowerCase()));
+  return (text = '') => text !== '' && names.has(text.toLowerCase());
 }
 
 /**

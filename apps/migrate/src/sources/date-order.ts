@@ -10,10 +10,13 @@ export interface OrderOptions {
 }
 
 const THREE_NUMBERS = /(?<!\d)\d{1,2}([-/.])\d{1,2}\1\d/;
+const MONTH_BETWEEN = /(?<!\d)\d\d([-/])\p{L}{3,}\1\d\d(?!\d)/u;
+/** Dates that are recognizable even if they cannot be read, for example because they name a time zone. */
+const DATE_SHAPE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
 const DAY_MS = 86_400_000;
 
-/** Whether the date consists of three numbers, the first of which could be the day, the month or the year. */
-export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text);
+/** Whether the first number of the date could be the day, the month or the year, as in 04/03/24 and 24-Jan-05. */
+export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text) || MONTH_BETWEEN.test(text);
 /** Dates with dots have the day first unless the user specifies otherwise. */
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
 
@@ -50,7 +53,7 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
   if (likely[0] !== undefined && likely[0] !== 'year-first' && readings.every(({ ms }) => ms === readings[0]!.ms)) {
     return readings[0]!;
   }
-  const choices = fitting.length > 1 ? fitting : valid;
+  const choices = (fitting.length > 1 ? fitting : valid).filter((order) => order !== 'month-first' || THREE_NUMBERS.test(text));
   throw rejected(
     `can have ${choices.map(partOf).join(' or ')} first: choose with ${choices.map((order) => `--dates ${order}`).join(' or ')}`,
   );
@@ -64,5 +67,6 @@ const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`
 export function looksLikeDate(value: string): boolean {
   const text = value.trim();
   if (!/\d\d/.test(text) || /^\d{1,7}(?:[.,]\d+)?$/.test(text)) return false;
+  if (DATE_SHAPE.test(text)) return true;
   return (dependsOnOrder(text) ? DAY_ORDERS : (['day-first'] as const)).some((order) => dateOf(text, order) !== null);
 }

@@ -15,6 +15,8 @@ export interface WrittenDate {
 const ISO = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? ?(?:(Z|UTC)|([+-])(\d\d):?(\d\d)?)?$/i;
 const COMPACT = /^(\d{4})(\d\d)(\d\d)(?:T?(\d\d)(\d\d)(\d\d)(Z)?)?$/i;
 const TIME = /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
+/** Pacific, Central and Atlantic Time. Before the time, these are weekdays or the word "at". */
+const ZONES_LIKE_IGNORED_WORDS = /\b[pca]t\b/;
 const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
@@ -43,7 +45,9 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
   const time = TIME.exec(plain);
   if (time === null) return at(dayIn(plain, order), 0, false);
   const [all, hour, minute = '', second = '0', fraction = '', half, utc, sign, zoneHour, zoneMinute] = time;
-  const dayMs = dayIn(`${plain.slice(0, time.index)} ${plain.slice(time.index + all.length)}`, order);
+  const afterTime = plain.slice(time.index + all.length);
+  if (ZONES_LIKE_IGNORED_WORDS.test(afterTime)) return null;
+  const dayMs = dayIn(`${plain.slice(0, time.index)} ${afterTime}`, order);
   return at(dayMs, timeOf(hourOf(Number(hour), half), minute, second, fraction), utc !== undefined, sign, zoneHour, zoneMinute);
 }
 

@@ -2,7 +2,7 @@
 import { gzipSync } from 'node:zlib';
 import { ID_PATTERN } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
-import { importedFile } from '../testing/imported.js';
+import { imported, importedFile } from '../testing/imported.js';
 
 const UNDATED = '--undated 2020-01-01';
 const listsOf = async (content: string | Buffer, options?: string) => (await importedFile(content, options)).lists;
@@ -78,6 +78,8 @@ describe('a date', () => {
     [['31.01.2023'], '--dates month-first', /does not have the month first/],
     [['2023-02-07 10:00 (EST)'], '', /is unknown/],
     [['2023-02-07T10:00+45:00'], '', /is unknown/],
+    [['7 Feb 2023 1:04 PM PT'], '', /is unknown/],
+    [['23-Feb-07'], '', /choose with --dates day-first or --dates year-first$/],
     [['202302071000'], '', /is unknown/],
     [['638113608000000000'], '', /is unknown/],
   ])('%j with "%s" is rejected', async (dates, options, message) => expect(datesOf(dates, options)).rejects.toThrow(message));
@@ -108,6 +110,10 @@ describe('a date', () => {
     'user,film,since\nu,a,1675764000',
     'user,film,since\nu,a,1675764000000',
     'user,film,since\nu,a,20230207',
+    'user,film,since\nu,a,2024-01-05 13:04:09 CET',
+    'user,film,since\nu,a,Fri Jan 05 13:04:09 CET 2024',
+    'user,film,since\nu,a,05-JAN-24 01.04.09.000000 PM',
+    'user,film,since\nu,a,/Date(1704459849000)/',
     'user,film,since\nu,a,2/17/2023',
     'user,film,since\nu,a,7. März 2023',
   ])('under an unknown name is asked about: %s', async (content) => {
@@ -148,6 +154,8 @@ describe('a value', () => {
 describe('a file is rejected with the cause:', () => {
   const [CSV, JSON_LINE] = ['user,film\nu,a\n', '{"user":"u","film":"a"}\n'];
   it.each<[string, string, RegExp, string?]>([
+    ['a last row that is cut off', 'user,film,device\nu,a,TV\nu,heat-19', /line 3: the file seems to be truncated/],
+    ['joined files with different column orders', `${CSV}film,user\nb,v\n`, /line 3: this looks like a header/],
     ['a JSON key that no record has', JSON_LINE, /no record of FILE has the key "nope" of --column date/, '--column date=nope'],
     ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta.since" has dates/],
     ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a duplicate key/],
@@ -205,3 +213,12 @@ describe('a record past a limit is rejected quickly:', () => {
     expect((await listsOf(array))['u']).toHaveLength(3);
   });
 });
+
+it.each([' redis://u:secret@h', 'jdbc:cassandra://u:secret@h/k.t', 'redis://h?password=a&secret'])(
+  'the password in the malformed URL "%s" is not printed',
+  async (url) => {
+    const message = await imported(url, url.startsWith('redis') ? '--key f:{user}' : '').catch(String);
+    expect(message).toMatch(/expected/);
+    expect(message).not.toContain('secret');
+  },
+);

@@ -106,10 +106,10 @@ class ReadInRounds implements LiveSource {
 
   async #page(part: number, parts: number, after = ''): Promise<TableScanReply> {
     const users = (await this.#usersBy(part, parts, after === ''))[part]!;
-    const start = after === '' ? 0 : users.findIndex((user) => user > after);
-    const page = start === -1 ? [] : users.slice(start, start + PAGE_LISTS);
+    const start = firstAfter(users, after);
+    const page = users.slice(start, start + PAGE_LISTS);
     const lists = await this.#read(page);
-    return { rows: page.map((row, at) => ({ row, version: versionOf(lists[at]!) })), next: start !== -1 && start + PAGE_LISTS < users.length ? page.at(-1)! : null };
+    return { rows: page.map((row, at) => ({ row, version: versionOf(lists[at]!) })), next: start + PAGE_LISTS < users.length ? page.at(-1)! : null };
   }
 
   /** Looked up once for all parts of a round. If that fails, so does the whole round. */
@@ -142,4 +142,15 @@ class ReadInRounds implements LiveSource {
     const present = await Promise.all(this.#sample.map((user) => this.lists.has(user)));
     return 2 * present.filter(Boolean).length >= present.length;
   }
+}
+
+/** The index of the first user after `after`, or the length of the sorted array. */
+function firstAfter(users: readonly string[], after: string): number {
+  let [low, high] = [0, users.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (users[middle]! > after) high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }

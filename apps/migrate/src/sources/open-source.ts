@@ -10,6 +10,7 @@ import { fileSource } from './file-source.js';
 import { AHEAD_MAX_MS, type ListTable } from './film-record.js';
 import { cassandraSource } from './cassandra-source.js';
 import type { LiveSource } from './live-source.js';
+import { withHome } from './home-path.js';
 import { redisSource } from './redis-source.js';
 import { quoted, SourceRefused } from './source-refused.js';
 import { chosenTable } from './table-choice.js';
@@ -85,9 +86,9 @@ export async function openSource(from: string, values: Values, ports: SourcePort
   const isRedis = REDIS.test(from);
   const isCassandra = CASSANDRA.test(from);
   // If the URL were treated as a file name, messages would show its password.
-  const scheme = isRedis || isCassandra ? undefined : /^[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
+  const scheme = isRedis || isCassandra ? undefined : /^\s*(?:jdbc:)?[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
   if (scheme !== undefined) {
-    throw new SourceRefused(`${scheme} is not supported: expected a file, redis://, rediss:// or cassandra://`);
+    throw new SourceRefused(`${scheme.trim() === scheme ? scheme : quoted(scheme)} is not supported: expected a file, redis://, rediss:// or cassandra://`);
   }
   const misplaced = [...(isRedis ? ['order' as const] : REDIS_ONLY), ...(isRedis || isCassandra ? FILE_ONLY : [])].find((name) => values[name] !== undefined);
   if (misplaced !== undefined) throw new SourceRefused(`--${misplaced} is for ${REDIS_ONLY.some((name) => name === misplaced) ? 'Redis' : 'files'} only`);
@@ -112,6 +113,7 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     const source = await redisSource(from, {
       ...common,
       table: table ?? 'favorites',
+      isTableAssumed: table === undefined,
       key: values.key,
       scores,
       skipsOthers: values['skip-other-keys'],
@@ -129,7 +131,7 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     encoding: values.encoding,
     escapes: choice(values, 'escapes', ['backslash', 'none']),
   };
-  const source = await fileSource(from, { ...common, ...format, nowMs: clock.wallMs(), table, order, signal });
+  const source = await fileSource(withHome(from), { ...common, ...format, nowMs: clock.wallMs(), table, order, signal });
   return { source, table: source.table, keepsExtra: true, reading: [`${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`, ...source.reading] };
 }
 

@@ -115,6 +115,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
 
   it.each<[string, (string | Buffer)[], RegExp, string?]>([
     ['a date with two meanings', ['{"film":"a","date":"1/2/2023"}'], /--dates day-first or --dates month-first/],
+    ['ratings without --table', ['{"film":"a","stars":1}'], /choose with --table ratings or --table favorites/],
     ['a padded id', ['a '], /the film "a " cannot be an id/],
     ['a key that no entry has', ['{"film":"a"}'], /no entry .* has the key "nope" of --column date/, '--column date=nope'],
     ['a column for the user', ['a'], /--column user does not apply to Redis/, '--column user=x'],

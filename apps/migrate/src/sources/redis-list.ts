@@ -8,8 +8,11 @@ import type { NamedColumns } from './columns.js';
 import { unambiguous } from './number-text.js';
 import { LIST_MAX_ENTRIES, RECORD_MAX_BYTES, tooLarge } from './record-limits.js';
 import { quoted, SourceRefused } from './source-refused.js';
+import { rejectUnclearTable } from './table-choice.js';
 
 export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
+  /** True if the user has not chosen the table. Entries with seconds or stars are then rejected. */
+  readonly isTableAssumed?: boolean | undefined;
   /** The names of fields in values that are JSON. */
   readonly columns?: NamedColumns | undefined;
   /** What the scores of a sorted set mean besides the order. Default: a date if at least 1e8, otherwise seconds or stars. */
@@ -46,7 +49,9 @@ export class RedisLists {
     const entryCount = type === 'list' || type === 'set' ? content.length : content.length / 2;
     if (entryCount > LIST_MAX_ENTRIES) throw new SourceRefused(`it has more than ${LIST_MAX_ENTRIES} entries`);
     if (content.some((entry) => Buffer.byteLength(entry) > RECORD_MAX_BYTES)) throw tooLarge();
-    const records = this.#texts(user, type, content).map((texts, at) => recordOf(texts, at + 1, this.options));
+    const entries = this.#texts(user, type, content);
+    if (this.options.isTableAssumed === true) for (const texts of entries) rejectUnclearTable('an entry', texts);
+    const records = entries.map((texts, at) => recordOf(texts, at + 1, this.options));
     // ioredis puts U+FFFD in the place of bytes that it cannot decode.
     const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
     if (damaged !== undefined) throw new SourceRefused(`the device ${quoted(String(damaged.value))} is not UTF-8`);

@@ -1,6 +1,7 @@
 /** Shared parsing of Redis and Cassandra URLs. Every part of a URL is used or rejected, and no message shows a password. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
+import { withHome } from './home-path.js';
 import { quoted, SourceRefused } from './source-refused.js';
 
 export interface SourceUrl {
@@ -37,7 +38,7 @@ export interface UrlTls {
 const TLS_PARAMETERS = ['servername', 'ca', 'cert', 'key'];
 
 export const malformedUrl = ({ expected }: UrlForm): SourceRefused =>
-  new SourceRefused(`${expected}. In a password, write / as %2F, ? as %3F, # as %23, @ as %40 and % as %25`);
+  new SourceRefused(`${expected}. In a password, write / as %2F, ? as %3F, # as %23, @ as %40, & as %26, + as %2B and % as %25`);
 
 /** @throws SourceRefused if it is malformed, or has a parameter that is unknown, repeated or empty */
 export function readUrl(text: string, form: UrlForm): SourceUrl {
@@ -50,6 +51,8 @@ export function readUrl(text: string, form: UrlForm): SourceUrl {
   const parameters = new Map<string, string>();
   for (const [name, value] of url.searchParams) {
     if (!known.includes(name)) {
+      // An & in a password would make its rest look like a parameter.
+      if (url.searchParams.has('password') && known.includes('password')) throw malformedUrl(form);
       throw new SourceRefused(
         `the URL has the unknown parameter ${quoted(name)}: expected ${known.join(', ')}. For TLS, use ${form.tlsSwitch}`,
       );
@@ -89,7 +92,7 @@ export function tlsOf({ parameters }: SourceUrl, isEncrypted: boolean, form: Url
   }
   const read = (name: string): string => {
     try {
-      return readFileSync(parameters.get(name)!, 'utf8');
+      return readFileSync(withHome(parameters.get(name)!), 'utf8');
     } catch (error) {
       throw new SourceRefused(`the file named by the URL parameter ${name} cannot be read: ${(error as Error).message}`);
     }
