@@ -19,13 +19,18 @@ describe('the location of a backup', () => {
     expect(() => backupLocation(text)).toThrow(`is ${JSON.stringify(text)}: expected a local path or s3://BUCKET/PREFIX`);
   });
 
+  it.each(['//nas/films', '/backup/$HOSTNAME', '/backup-$(POD)', 's3://films/${ENV}', 's3://films/x?region=eu', '/backup ', 's3://films/x '])(
+    'is not %j, which would put it in an unintended place',
+    (text) => expect(() => backupLocation(text)).toThrow('expected a local path or s3://BUCKET/PREFIX, '),
+  );
+
   it.each([
     ['s3://films/x', 's3://films/x'],
     ['~', '/people/ann'],
     ['~/', '/people/ann'],
     ['~//films/x', '/people/ann/films/x'],
     ['/backup/18:00', '/backup/18:00'],
-    ...['films', 'a/b:c', 'a/~', './~', './gs:/x', '../x', 'my films', 'films-2026-12-24T18:00:00+01:00/x'].map((text) => [text, path.resolve(text)]),
+    ...['films', 'a/b:c', 'a/~', './~', './$x', './gs:/x', '../x', 'my films', 'films-2026-12-24T18:00:00+01:00/x'].map((text) => [text, path.resolve(text)]),
   ])('%j is %j', (text, location) => {
     expect(backupLocation(text)).toBe(location);
   });

@@ -44,8 +44,21 @@ function homeDirectory(): string | null {
 }
 
 const readLocalPath = (text: string): Reading => readPath(text, 'a local path');
-const readBackupLocation = (text: string): Reading =>
-  /^s3:\/\/\P{Cc}*$/u.test(text) ? { location: text } : readPath(text, 'a local path or s3://BUCKET/PREFIX');
+
+/** Valid names that would put a backup where nobody looks for it. Other paths may have them, because existing nodes must still start. */
+const NOT_A_BACKUP: readonly (readonly [pattern: RegExp, kind: string])[] = [
+  [/^\/\/[^/]/, 'not a network share (mount it first)'],
+  [/^(?!\.\/).*(?:\/\$[A-Za-z_]|\$[{(])/, 'without a variable that was not expanded'],
+  [/^s3:.*\?/, 'without a query'],
+  [/ $/, 'without a space at the end'],
+];
+
+function readBackupLocation(text: string): Reading {
+  const expected = 'a local path or s3://BUCKET/PREFIX';
+  const reading = /^s3:\/\/\P{Cc}*$/u.test(text) ? { location: text } : readPath(text, expected);
+  const mistake = 'location' in reading ? NOT_A_BACKUP.find(([pattern]) => pattern.test(text))?.[1] : undefined;
+  return mistake === undefined ? reading : { expected: `${expected}, ${mistake}` };
+}
 
 function locationOf(reading: Reading, text: string, name: string): string {
   if ('location' in reading) return reading.location;
