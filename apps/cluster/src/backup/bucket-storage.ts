@@ -79,7 +79,7 @@ export class BucketStorage implements BackupStorage {
       bucket.download(`${this.#prefix}${folder}/${name}`, sizeOf(name), path.join(directory, name));
     const small = names.filter((name) => sizeOf(name) <= LARGE_BYTES);
     await eachAtMost(REQUESTS_AT_ONCE, small.length, (index) => get(small[index]!));
-    for (const name of names) if (!small.includes(name)) await get(name);
+    for (const name of names) if (sizeOf(name) > LARGE_BYTES) await get(name);
   }
 
   close(): void {
