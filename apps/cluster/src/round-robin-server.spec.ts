@@ -3,7 +3,8 @@ import { Agent, createServer, request, type IncomingMessage, type OutgoingHttpHe
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { Cors } from '@app/admin';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
+import { Backlog } from './round-robin-backlog.js';
 import { createRoundRobin } from './round-robin-server.js';
 import { eventually } from './testing/condition.js';
 
@@ -79,6 +80,28 @@ describe('the round robin', () => {
     let served = '';
     for (let turn = 0; turn < 6; turn++) served += (await send(port, { agent })).body;
     expect(['abcabc', 'bcabca', 'cabcab']).toContain(served);
+  });
+
+  it('completes a request from a shared port after its own socket has closed', async () => {
+    const slow = createServer();
+    const roundRobin = createRoundRobin([await listen(slow)]);
+    await listen(roundRobin);
+    const { port } = await listen(createTcpServer((socket) => roundRobin.emit('connection', socket)));
+    const reply = send(port);
+    const [, response] = (await once(slow, 'request')) as [unknown, ServerResponse];
+    await once(roundRobin.close(), 'close');
+    response.end('late');
+    expect(await reply).toMatchObject({ status: 200, body: 'late' });
+  });
+
+  it('reports the requests that it rejects under overload, and still forwards health checks', async () => {
+    const isFull = vi.spyOn(Backlog.prototype, 'isFull', 'get').mockReturnValue(true);
+    closers.push(() => isFull.mockRestore());
+    const rejected: string[] = [];
+    const { port } = await listen(createRoundRobin([await gateway('a')], { onOverload: (method) => rejected.push(method) }));
+    expect((await send(port, { path: '/health/live' })).status).toBe(200);
+    expect((await send(port, { method: 'PUT', path: '/v1/x' })).status).toBe(503);
+    expect(rejected).toEqual(['PUT']);
   });
 
   it('reuses its connections to the gateways', async () => {
@@ -284,7 +307,7 @@ describe('the round robin', () => {
     const silent = await listen(createServer(() => {}));
     const dying = await listen(createServer((incoming) => incoming.socket.destroy()));
     for (const [gateways, code] of [[[silent], 'DEADLINE_EXCEEDED'], [[await refused()], 'WIRE_UNREACHABLE'], [[dying], 'WIRE_CONNECTION_LOST']] as const) {
-      const { port } = await listen(createRoundRobin(gateways, { answerTimeoutMs: 50 }));
+      const { port } = await listen(createRoundRobin(gateways, code === 'DEADLINE_EXCEEDED' ? { answerTimeoutMs: 50 } : {}));
       const { status, headers, body } = await send(port, { headers: { accept: 'text/event-stream' } });
       expect([status, headers['content-type'], headers['cache-control']]).toEqual([200, 'text/event-stream', 'no-store, no-transform']);
       expect(body).toMatch(new RegExp(`^retry: \\d+\n\nevent: unavailable\ndata: {.*"code":"${code}".*}\n\n$`));

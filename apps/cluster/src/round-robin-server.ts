@@ -35,8 +35,16 @@ export interface RoundRobinOptions {
   readonly keepAliveMs: number;
   /** For its own refusals; the gateways have the same setting. */
   readonly cors: Cors;
+  /** Called for each request that is rejected because of overload. */
+  readonly onOverload: (method: string) => void;
 }
-const DEFAULTS: RoundRobinOptions = { answerTimeoutMs: 5_000, streamTimeoutMs: 40_000, keepAliveMs: 72_000, cors: new Cors([]) };
+const DEFAULTS: RoundRobinOptions = {
+  answerTimeoutMs: 5_000,
+  streamTimeoutMs: 40_000,
+  keepAliveMs: 72_000,
+  cors: new Cors([]),
+  onOverload: () => {},
+};
 
 /**
  * The same header size limit as a gateway's. Node's default is too small for the longest retry token, in a request or a response.
@@ -58,7 +66,7 @@ const CONNECTION_HEADERS = new Set([
 const traceIdOf = traceIds(systemRandom);
 
 export function createRoundRobin(gateways: readonly GatewayAddress[], options: Partial<RoundRobinOptions> = {}): Server {
-  const { answerTimeoutMs, streamTimeoutMs, keepAliveMs, cors } = { ...DEFAULTS, ...options };
+  const { answerTimeoutMs, streamTimeoutMs, keepAliveMs, cors, onOverload } = { ...DEFAULTS, ...options };
   const agent = new Agent({ keepAlive: true, timeout: answerTimeoutMs });
   const backlogs = gateways.map(() => new Backlog(systemClock));
   let turn = 0;
@@ -66,8 +74,10 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   function forward(incoming: IncomingMessage, outgoing: ServerResponse, first: number, attempt: number): void {
     const gateway = gateways[(first + attempt) % gateways.length] as GatewayAddress;
     const backlog = backlogs[(first + attempt) % gateways.length] as Backlog;
-    // A browser would report a rejected preflight as a network error.
-    if (backlog.isFull && incoming.method !== 'OPTIONS') return refuseWith(incoming, outgoing, cors, OVERLOADED);
+    if (backlog.isFull && mayBeShed(incoming)) {
+      onOverload(incoming.method!);
+      return refuseWith(incoming, outgoing, cors, OVERLOADED);
+    }
     const upstream = httpRequest({
       agent,
       host: gateway.host,
@@ -123,9 +133,12 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   const protocolErrors = new ProtocolErrors(systemClock, () => traceIdOf({}));
   protocolErrors.follow(server);
   server.on('clientError', protocolErrors.answer);
-  server.on('close', () => agent.destroy());
+  // The agent is not destroyed on `close`, which does not wait for the connections of a shared port. Its idle sockets time out.
   return server;
 }
+
+/** A browser would report a rejected preflight as a network error, and a failed health check may get a busy process restarted. */
+const mayBeShed = ({ method, url = '' }: IncomingMessage): boolean => method !== 'OPTIONS' && !url.startsWith('/health');
 
 function whenConnected(upstream: ReturnType<typeof httpRequest>, then: () => void): void {
   upstream.once('socket', (socket) => {

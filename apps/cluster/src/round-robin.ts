@@ -1,14 +1,20 @@
 /** Runs the round robin as a process of its own, so that it can be killed, paused and measured like the others. */
 import { once } from 'node:events';
 import type { Server } from 'node:net';
-import { Cors, listenOnSharedPort, MetricsText, processMetrics, type ProcessNames, serveMetrics } from '@app/admin';
+import { Cors, listenOnSharedPort, MetricsText, processMetrics, type ProcessNames, serveMetrics, SummarizedLog } from '@app/admin';
 import { answerHelp, ConfigurationRefused, createLogger, PROCESS_VARIABLES, roundRobinConfiguration, usageOfProcess } from '@app/config';
+import { systemClock } from '@app/time';
 import { createRoundRobin } from './round-robin-server.js';
 import { warmUpRoundRobin } from './round-robin-warm-up.js';
+
+/** The requests that were rejected because of overload, by method. */
+const shed = new Map<string, number>();
 
 function metricsOf(names: ProcessNames): string {
   const text = new MetricsText();
   processMetrics(text, names);
+  const counts = [...shed].map(([method, count]) => [{ method, route: '', status: '503' }, count] as const);
+  text.counter('triptych_http_requests_total', 'Requests that the round robin rejected because of overload.', counts);
   return text.toString();
 }
 
@@ -16,7 +22,12 @@ answerHelp(usageOfProcess('Passes requests to the gateways in turn.', PROCESS_VA
 try {
   const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(process.env);
   const log = createLogger({ role: 'round-robin', node: nodeId }, logLevel);
-  const server = createRoundRobin(gateways, { cors: new Cors(corsOrigins) });
+  const rejections = new SummarizedLog(log, systemClock);
+  const onOverload = (method: string): void => {
+    shed.set(method, (shed.get(method) ?? 0) + 1);
+    rejections.record('overload', { level: 'warn', message: 'request rejected', fields: { code: 'GATEWAY_OVERLOADED', status: 503 } });
+  };
+  const server = createRoundRobin(gateways, { cors: new Cors(corsOrigins), onOverload });
   process.once('disconnect', () => process.exit(1));
   let servers: readonly Server[] = [];
   process.once('SIGTERM', () => void Promise.all(servers.map((each) => once(each.close(), 'close'))).then(() => process.exit(0)));
