@@ -24,6 +24,15 @@ it('rejected requests are logged by cause, without ids from their path; successe
   expect(JSON.stringify(lines)).not.toContain('heat-1995');
 });
 
+it('the query of an unknown path is not logged, because it may contain a token', async () => {
+  const { log, lines } = recordedLog();
+  const gateway = await testGateway({ errorLog: new RejectionLog(log, new SimClock()) });
+  onTestFinished(() => gateway.close());
+  await gateway.ask('GET', '/v1/favourites/events?access_token=secret');
+  expect(lines).toMatchObject([{ status: 404 }]);
+  expect(JSON.stringify(lines)).not.toContain('secret');
+});
+
 const line = (waited: number) => ({ waiting: 0, admitted: 0, refused: { 'line-full': 0, waited, deadline: 0 } });
 const QUIET: GatewaySnapshot = {
   store: { nodes: [], circuits: [] },
