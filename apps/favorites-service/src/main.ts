@@ -49,10 +49,10 @@ async function main(): Promise<void> {
     log.fatal({ err: error }, why);
     process.exit(1);
   };
-  let isStopping = false;
+  const stopping = new AbortController();
   const stop = (why: string, graceMs: number): void => {
-    if (isStopping) return;
-    isStopping = true;
+    if (stopping.signal.aborted) return;
+    stopping.abort();
     log.info({ why }, 'draining');
     const stopped = (): void => {
       log.info('stopped');
@@ -83,10 +83,10 @@ async function main(): Promise<void> {
   const release = releaseIn(BUILD);
   const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
   const ports = { configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die };
-  const warm = configuration.warmsUp ? warmUp(dataDirectory, log) : Promise.resolve();
+  const warm = configuration.warmsUp ? warmUp(dataDirectory, log, stopping.signal) : Promise.resolve();
   const starting = warm.then(() => startStoreProcess(ports));
   const store = await starting;
-  if (isStopping) return;
+  if (stopping.signal.aborted) return;
 
   tuneV8();
   log.info({ host, ...store.ports, release }, 'listening');

@@ -10,7 +10,7 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
-import { concatMap, count, lastValueFrom, mergeMap, type Observable, range, retry, takeUntil, timer } from 'rxjs';
+import { concatMap, count, fromEvent, lastValueFrom, merge, mergeMap, type Observable, range, retry, takeUntil, timer } from 'rxjs';
 import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
@@ -38,15 +38,21 @@ const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: 
  * Never rejects: a node that cannot warm up logs a warning and starts cold.
  * @param dataDirectory the data directory of the real node, which must hold its lock. The path is used only to name the temporary
  * directory, so that the next start removes whatever a killed process left behind.
+ * @param signal skips the remaining rounds
  */
-export async function warmUp(dataDirectory: string, log: Pick<Logger, 'info' | 'warn'>, size: WarmUpSize = SIZE): Promise<void> {
+export async function warmUp(
+  dataDirectory: string,
+  log: Pick<Logger, 'info' | 'warn'>,
+  signal: AbortSignal,
+  size: WarmUpSize = SIZE,
+): Promise<void> {
   const beganMs = systemClock.monotonicMs();
   const name = createHash('sha256').update(path.resolve(dataDirectory)).digest('hex').slice(0, 16);
   const directory = path.join(tmpdir(), `triptych-warm-up-${name}`);
   try {
     rmSync(directory, { recursive: true, force: true });
     mkdirSync(directory, { mode: 0o700 });
-    const rounds = await runScratchCluster(directory, size).finally(() => rmSync(directory, { recursive: true, force: true }));
+    const rounds = await runScratchCluster(directory, signal, size).finally(() => rmSync(directory, { recursive: true, force: true }));
     log.info({ adds: rounds, lists: rounds, durationMs: Math.round(systemClock.monotonicMs() - beganMs) }, 'warmed up');
   } catch (error) {
     log.warn({ reason: String(error) }, 'could not warm up: the first requests will be slow');
@@ -54,7 +60,7 @@ export async function warmUp(dataDirectory: string, log: Pick<Logger, 'info' | '
 }
 
 /** @returns the number of completed rounds */
-async function runScratchCluster(directory: string, size: WarmUpSize): Promise<number> {
+async function runScratchCluster(directory: string, signal: AbortSignal, size: WarmUpSize): Promise<number> {
   const shared = { clusterId: randomUUID(), tables: FILM_TABLES, network: onFreePorts(tcpNetwork()) };
   const nodes: RunningNode[] = [];
   try {
@@ -62,14 +68,14 @@ async function runScratchCluster(directory: string, size: WarmUpSize): Promise<n
       nodes.push(await startNode({ ...shared, zone, members: MEMBERS, directory: path.join(directory, zone) }));
     }
     const client = connectListStore({ ...shared, seeds: MEMBERS, nodeName: 'warm-up', zone: zoneId('a') });
-    return await lastValueFrom(addAndList(client.store, size)).finally(() => client.close());
+    return await lastValueFrom(addAndList(client.store, signal, size)).finally(() => client.close());
   } finally {
     await Promise.allSettled(nodes.map((node) => node.stop(0)));
   }
 }
 
 /** Emits the number of completed rounds. A round is retried, because the new cluster needs a moment to form. */
-function addAndList(store: ListStore, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
+function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
   const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
   const context: CallContext = { deadlineMs, traceId: 'warm-up', priority: 'write', principal: { kind: 'service', name: 'warm-up' } };
@@ -80,7 +86,8 @@ function addAndList(store: ListStore, { rounds, timeoutMs }: WarmUpSize): Observ
       retry({ delay: RETRY_MS }),
     );
   };
-  return range(rounds).pipe(mergeMap(run, CONCURRENCY), takeUntil(timer(timeoutMs)), count());
+  const end$ = merge(timer(timeoutMs), fromEvent(signal, 'abort'));
+  return range(0, signal.aborted ? 0 : rounds).pipe(mergeMap(run, CONCURRENCY), takeUntil(end$), count());
 }
 
 /**
