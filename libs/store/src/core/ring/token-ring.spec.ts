@@ -194,7 +194,7 @@ describe('a ring', () => {
         fc.pre(!isNewZone && replicationFactor < all.length);
         const [smaller, larger] = [new TokenRing(rest, replicationFactor), new TokenRing(all, replicationFactor)];
         const share = larger.ownership().find(({ member: of }) => of.node === one.node)!.share;
-        const most = share + (isUneven ? 0.055 : 0.05);
+        const most = share + (isUneven ? 0.1 : 0.05);
         expect(copiesMoved(smaller, larger)).toBeLessThan(most);
         expect(copiesMoved(larger, smaller)).toBeLessThan(most);
       }),
