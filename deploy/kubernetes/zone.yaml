@@ -10,10 +10,9 @@ metadata:
   name: store-${ZONE}
 spec:
   serviceName: store
+  # With more replicas in a new cluster, also set `podManagementPolicy: Parallel`: a store node becomes ready only after it reaches
+  # its peers, so pods must not wait for each other.
   replicas: 1
-  # A store node becomes ready only after it reaches its peers, so pods must not wait for each other. This field is immutable. To add it
-  # to an existing StatefulSet, first run `kubectl delete statefulset store-a --cascade=orphan`, which leaves the pods running.
-  podManagementPolicy: Parallel
   selector:
     matchLabels:
       app: triptych-store

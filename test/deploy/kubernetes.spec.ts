@@ -102,7 +102,7 @@ describe('deploy/kubernetes', () => {
     expect(service?.spec).toMatchObject({ clusterIP: 'None', publishNotReadyAddresses: true });
     const live = { httpGet: { path: '/health/live' } };
     const container = { readinessProbe: { httpGet: { path: '/health/ready' } }, livenessProbe: live, startupProbe: live };
-    const store = { spec: { podManagementPolicy: 'Parallel', template: { spec: { containers: [container] } } } };
+    const store = { spec: { replicas: 1, template: { spec: { containers: [container] } } } };
     expect(pods.filter(({ kind }) => kind === 'StatefulSet')).toMatchObject(ZONES.map(() => store));
   });
 
