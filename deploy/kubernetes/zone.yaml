@@ -10,8 +10,8 @@ metadata:
   name: store-${ZONE}
 spec:
   serviceName: store
-  # With more replicas in a new cluster, also set `podManagementPolicy: Parallel`: a store node becomes ready only after it reaches
-  # its peers, so pods must not wait for each other.
+  # If you increase `replicas` for a new cluster, also set `podManagementPolicy: Parallel`. A store node becomes ready only after it
+  # reaches its peers, so pods must not wait for each other.
   replicas: 1
   selector:
     matchLabels:

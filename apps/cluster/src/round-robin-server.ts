@@ -133,11 +133,11 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
   const protocolErrors = new ProtocolErrors(systemClock, () => traceIdOf({}));
   protocolErrors.follow(server);
   server.on('clientError', protocolErrors.answer);
-  // The agent is not destroyed on `close`, which does not wait for the connections of a shared port. Its idle sockets time out.
+  // Do not destroy the agent on `close`: that event does not wait for connections on a shared port. The agent's idle sockets time out.
   return server;
 }
 
-/** A browser would report a rejected preflight as a network error, and a failed health check may get a busy process restarted. */
+/** A browser would report a rejected preflight as a network error, and a failed health check may cause a busy process to be restarted. */
 const mayBeShed = ({ method, url = '' }: IncomingMessage): boolean => method !== 'OPTIONS' && !url.startsWith('/health');
 
 function whenConnected(upstream: ReturnType<typeof httpRequest>, then: () => void): void {

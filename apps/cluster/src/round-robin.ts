@@ -7,7 +7,7 @@ import { systemClock } from '@app/time';
 import { createRoundRobin } from './round-robin-server.js';
 import { warmUpRoundRobin } from './round-robin-warm-up.js';
 
-/** The requests that were rejected because of overload, by method. */
+/** The number of requests rejected because of overload, by method. */
 const shed = new Map<string, number>();
 
 function metricsOf(names: ProcessNames): string {

@@ -38,7 +38,7 @@ const MEMBERS = ['a', 'b', 'c'].map((zone, index) => ({ zone, host: HOST, port: 
  * Never rejects: a node that cannot warm up logs a warning and starts cold.
  * @param dataDirectory the data directory of the real node, which must hold its lock. The path is used only to name the temporary
  * directory, so that the next start removes whatever a killed process left behind.
- * @param signal skips the remaining rounds
+ * @param signal when aborted, the remaining rounds are skipped
  */
 export async function warmUp(
   dataDirectory: string,

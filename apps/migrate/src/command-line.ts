@@ -1,4 +1,4 @@
-/** The command line of `migrate`. Arguments and options of other commands are rejected, except for the pace options. */
+/** The command line of `migrate`. Arguments and options of other commands are rejected, except for the throttling options. */
 import { parseArgs } from 'node:util';
 import { commandTo } from '@app/config';
 import { MigrateRefused } from './migrate-refused.js';

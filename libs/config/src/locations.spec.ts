@@ -20,7 +20,7 @@ describe('the location of a backup', () => {
   });
 
   it.each(['//nas/films', '/backup/$HOSTNAME', '/backup-$(POD)', 's3://films/${ENV}', 's3://films/x?region=eu', '/backup ', 's3://films/x '])(
-    'is not %j, which would put it in an unintended place',
+    'cannot be %j, which would put the backup in an unintended location',
     (text) => expect(() => backupLocation(text)).toThrow('expected a local path or s3://BUCKET/PREFIX, '),
   );
 

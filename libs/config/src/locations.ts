@@ -45,12 +45,12 @@ function homeDirectory(): string | null {
 
 const readLocalPath = (text: string): Reading => readPath(text, 'a local path');
 
-/** Valid names that would put a backup where nobody looks for it. Other paths may have them, because existing nodes must still start. */
+/** Valid names that would put a backup in an unintended location. They are allowed in other paths, so that existing nodes still start. */
 const NOT_A_BACKUP: readonly (readonly [pattern: RegExp, kind: string])[] = [
   [/^\/\/[^/]/, 'not a network share (mount it first)'],
-  [/^(?!\.\/).*(?:\/\$[A-Za-z_]|\$[{(])/, 'without a variable that was not expanded'],
-  [/^s3:.*\?/, 'without a query'],
-  [/ $/, 'without a space at the end'],
+  [/^(?!\.\/).*(?:\/\$[A-Za-z_]|\$[{(])/, 'without an unexpanded variable'],
+  [/^s3:.*\?/, 'without a query string'],
+  [/ $/, 'without a trailing space'],
 ];
 
 function readBackupLocation(text: string): Reading {

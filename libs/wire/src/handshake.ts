@@ -144,8 +144,8 @@ const REFUSALS: Record<RefusalReason, string> = {
 };
 
 /**
- * The refusal as the peer gets it: without our own values, which would tell a stranger what to send. Restore points are compared
- * only with peers that belong to the cluster, and an operator needs both.
+ * The refusal as the peer gets it: without our own values, which would tell a stranger what to send. Restore points are not
+ * redacted: they are compared only with peers that belong to the cluster, and an operator needs both values.
  */
 export function redacted(error: TriptychError): TriptychError {
   const { code, message, details } = error;
@@ -153,7 +153,7 @@ export function redacted(error: TriptychError): TriptychError {
   return new TriptychError(code, message, Object.fromEntries(Object.entries(details).filter(([name]) => name !== 'ours')));
 }
 
-/** Converts a refusal that the peer sent to this process's point of view, by swapping `ours` and `theirs`. */
+/** Swaps `ours` and `theirs` in a handshake rejection from the peer, so that they reflect this process's point of view. */
 export function received(error: TriptychError): TriptychError {
   if (error.code !== 'WIRE_HANDSHAKE_REFUSED') return error;
   const { ours, theirs, ...rest } = error.details;

@@ -219,7 +219,7 @@ it('a handler sees which release calls it', () => {
   expect(peers).toEqual([{ name: 'a1', role: 'gateway', remote, release: '1.4.0' }, { name: 'a1', role: 'gateway', remote }]);
 });
 
-it('both ends of a connection name both restore points, each from its own view', () => {
+it('each end of a connection reports both restore points from its own point of view', () => {
   const wire = new SimWire({ handlers: {} });
   const address = { host: 'sim', port: 9_999 };
   wire.serverNamed('c1', { restorePoint: '10:00' }).listen(address).subscribe();

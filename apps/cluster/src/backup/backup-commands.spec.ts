@@ -99,7 +99,7 @@ it('--dry-run lists what --user and --table would put back, and changes nothing'
   expect(await restore('--user', 'ann', '--dry-run')).toEqual(listed);
   expect(await restore('--table', 'favorites', '--with-removed', '--dry-run')).toEqual(listed);
   expect(await restore('--table', 'favorites', '--dry-run')).toEqual([NOTHING_LOST, '0 items would be put back, in 0 lists']);
-  expect(await restore('--user', 'nobody')).toContainEqual(expect.stringMatching(/^the backup has no items of nobody as of 20/));
+  expect(await restore('--user', 'nobody')).toContainEqual(expect.stringMatching(/^the backup has no items for nobody as of 20/));
   expect(await cluster.list()).toEqual(['brazil']);
   await expect(restore('--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
 });

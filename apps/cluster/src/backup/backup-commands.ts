@@ -90,7 +90,7 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
   await withBackup({ backup, keyFile, atMs }, (rows, chosen) => {
     const asOf = `as of ${timeOf(chosen.atMs)}`;
     if (user !== undefined) {
-      if (rowsOfUser(rows, user).next().done === true) print(`the backup has no items of ${user} ${asOf}`);
+      if (rowsOfUser(rows, user).next().done === true) print(`the backup has no items for ${user} ${asOf}`);
       return change(target, rowsOfUser(rows, user), putBack);
     }
     if (withRemoved) return change(target, rowsOfTable(rows, table!), putBack);

@@ -17,7 +17,7 @@ it('a membership change becomes a problem when its new node has been away for a 
   expect(problems()).toEqual([]);
 });
 
-it('a node that runs in another zone than its membership record says has a problem', () => {
+it('a node reports a problem if its zone differs from the zone in its membership record', () => {
   const problems = storeProblems({ node: 'c1', zone: 'zone-a' }, testCluster().node('c1').stats(), null);
   expect(problems).toEqual([{ kind: 'zone', detail: expect.stringMatching(/^this node runs in zone-a, but is a member of zone-c/) }]);
 });

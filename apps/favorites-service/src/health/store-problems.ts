@@ -23,7 +23,7 @@ export function storeProblems(self: Self, stats: StoreNodeStats, certificateProb
 function wrongZone(self: Self, { membership: { members } }: StoreNodeStats): string | null {
   const { zone } = members.find(({ node }) => node === self.node) ?? self;
   if (zone === self.zone) return null;
-  const effect = `The loss of ${self.zone} may take two replicas of a list`;
+  const effect = `The loss of ${self.zone} may affect two replicas of a list`;
   return `this node runs in ${self.zone}, but is a member of ${zone}. ${effect}. Correct TRIPTYCH_ZONE, or replace the node`;
 }
 

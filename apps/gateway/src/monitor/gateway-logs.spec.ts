@@ -24,7 +24,7 @@ it('rejected requests are logged by cause, without ids from their path; successe
   expect(JSON.stringify(lines)).not.toContain('heat-1995');
 });
 
-it('the query of an unknown path is not logged, because it may contain a token', async () => {
+it('the query string of an unknown path is not logged, because it may contain a token', async () => {
   const { log, lines } = recordedLog();
   const gateway = await testGateway({ errorLog: new RejectionLog(log, new SimClock()) });
   onTestFinished(() => gateway.close());

@@ -27,7 +27,7 @@ export class RejectionLog implements ErrorLog {
     const route = routeOptions.url;
     // Changes of readiness have their own lines.
     if (NOT_LOGGED.has(code) || route === '/health/ready') return;
-    // The message for an unknown route quotes the URL, whose query may contain a token.
+    // The message for an unknown route quotes the URL, whose query string may contain a token.
     const reason = (route === undefined ? message.replace(/\?.*/s, '') : message).slice(0, REASON_MAX_CHARACTERS);
     const fields = { code, status, method, route, reason, traceId };
     this.#summaries.record(`${method} ${code}`, { level: status >= 500 ? 'warn' : 'info', message: 'request rejected', fields });

@@ -14,7 +14,7 @@ export interface CsvRecord {
   readonly cells: readonly string[];
   /** The line on which the record begins, starting at 1. */
   readonly line: number;
-  /** False only for a last record that no line break follows. */
+  /** False only for the final record of a file that does not end with a line break. */
   readonly hasLineEnd: boolean;
 }
 
@@ -58,7 +58,7 @@ const ESCAPED: Readonly<Record<string, string>> = { '"': '"', '\\': '\\', n: '\n
 class RecordScanner {
   /** Of the last record, inside its quoted values. */
   innerLineEnds = 0;
-  /** Of the last record. */
+  /** Whether the most recently scanned record ended with a line break. */
   hasLineEnd = true;
   #start = 0;
   #at = 0;

@@ -11,7 +11,7 @@ export interface OrderOptions {
 
 const THREE_NUMBERS = /(?<!\d)\d{1,2}([-/.])\d{1,2}\1\d/;
 const MONTH_BETWEEN = /(?<!\d)\d\d([-/])\p{L}{3,}\1\d\d(?!\d)/u;
-/** Dates that are recognizable even if they cannot be read, for example because they name a time zone. */
+/** Matches dates even if they cannot be parsed, for example because they include a time zone name. */
 const DATE_SHAPE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
 const DAY_MS = 86_400_000;
 

@@ -15,7 +15,7 @@ export interface WrittenDate {
 const ISO = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? ?(?:(Z|UTC)|([+-])(\d\d):?(\d\d)?)?$/i;
 const COMPACT = /^(\d{4})(\d\d)(\d\d)(?:T?(\d\d)(\d\d)(\d\d)(Z)?)?$/i;
 const TIME = /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
-/** Pacific, Central and Atlantic Time. Before the time, these are weekdays or the word "at". */
+/** Pacific, Central and Atlantic Time. Before the time of day, the same letters mean a weekday or the word "at". */
 const ZONES_LIKE_IGNORED_WORDS = /\b[pca]t\b/;
 const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;

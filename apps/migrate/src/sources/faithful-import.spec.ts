@@ -154,8 +154,8 @@ describe('a value', () => {
 describe('a file is rejected with the cause:', () => {
   const [CSV, JSON_LINE] = ['user,film\nu,a\n', '{"user":"u","film":"a"}\n'];
   it.each<[string, string, RegExp, string?]>([
-    ['a last row that is cut off', 'user,film,device\nu,a,TV\nu,heat-19', /line 3: the file seems to be truncated/],
-    ['joined files with different column orders', `${CSV}film,user\nb,v\n`, /line 3: this looks like a header/],
+    ['a truncated last row', 'user,film,device\nu,a,TV\nu,heat-19', /line 3: the file seems to be truncated/],
+    ['concatenated files with different column orders', `${CSV}film,user\nb,v\n`, /line 3: this looks like a header/],
     ['a JSON key that no record has', JSON_LINE, /no record of FILE has the key "nope" of --column date/, '--column date=nope'],
     ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta.since" has dates/],
     ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a duplicate key/],

@@ -40,7 +40,7 @@ export class ObjectShapes {
   /** The names in `named` that an object has had. */
   readonly matched = new Set<string>();
   readonly #known = new Map<string, Columns>();
-  /** The names that may refer to nested keys. */
+  /** The column names that may be paths to nested keys. */
   readonly #paths: readonly string[];
 
   /** @param rejectsUnknownDates whether to reject dates under an unknown key, in an object that has no date key */
@@ -96,7 +96,7 @@ function withNestedKey(object: JsonObject, path: string): JsonObject {
   return value === undefined ? object : { [path]: value, ...object };
 }
 
-/** The first key that holds a date, as `--column` would name it. */
+/** Returns the first key that holds a date, in the form that `--column` accepts. */
 function dateKey(entries: readonly (readonly [string, unknown])[]): string | undefined {
   for (const [key, value] of entries) {
     if ((typeof value === 'string' || typeof value === 'number') && looksLikeDate(String(value))) return key;
@@ -108,8 +108,8 @@ function dateKey(entries: readonly (readonly [string, unknown])[]): string | und
 
 const ignoredDate = (key: string, named: string): SourceRefused =>
   new SourceRefused(
-    `the key ${quoted(key)} has a date, but this record lacks ${quoted(named)} of --column date: use one key for all dates, ` +
-      'or say which date such films get: --undated 2024-12-31',
+    `the key ${quoted(key)} has a date, but this record lacks ${quoted(named)} (from --column date): use one key for all dates, ` +
+      'or specify a default date for such records: --undated 2024-12-31',
   );
 
 /** The wrappers in which MongoDB exports a single value. */

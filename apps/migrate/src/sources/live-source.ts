@@ -144,7 +144,7 @@ class ReadInRounds implements LiveSource {
   }
 }
 
-/** The index of the first user after `after`, or the length of the sorted array. */
+/** Returns the index of the first user greater than `after` in the sorted array, or the array length if there is none. */
 function firstAfter(users: readonly string[], after: string): number {
   let [low, high] = [0, users.length];
   while (low < high) {

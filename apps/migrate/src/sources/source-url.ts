@@ -51,7 +51,7 @@ export function readUrl(text: string, form: UrlForm): SourceUrl {
   const parameters = new Map<string, string>();
   for (const [name, value] of url.searchParams) {
     if (!known.includes(name)) {
-      // An & in a password would make its rest look like a parameter.
+      // An unescaped & would make the rest of the password look like a parameter.
       if (url.searchParams.has('password') && known.includes('password')) throw malformedUrl(form);
       throw new SourceRefused(
         `the URL has the unknown parameter ${quoted(name)}: expected ${known.join(', ')}. For TLS, use ${form.tlsSwitch}`,

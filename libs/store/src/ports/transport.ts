@@ -84,7 +84,7 @@ export type MemberReply =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest; readonly membership: Uint8Array | null }
   | { readonly kind: 'learnt'; readonly epoch: number }
   | { readonly kind: 'vote'; readonly epoch: number; readonly vote: VoteAnswer; readonly membership: Uint8Array | null }
-  /** `zone` is where the receiver runs. Older releases omit it. */
+  /** `zone` is the zone of the responding node. Older releases omit it. */
   | ({ readonly kind: 'progress'; readonly epoch: number; readonly isSynced: boolean; readonly zone?: string } & SyncProgress);
 
 export interface SyncProgress {

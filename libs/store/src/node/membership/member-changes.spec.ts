@@ -13,7 +13,7 @@ function filledCluster(): TestCluster {
   return cluster;
 }
 
-it('[M30] a node cannot join another zone than the one that it runs in', () => {
+it('[M30] a node cannot join a zone other than the one it runs in', () => {
   const cluster = testCluster();
   const member = { ...cluster.memberOf(cluster.newNode('a')), zone: zoneId('zone-b') };
   expect(() => cluster.changeMembers({ kind: 'join', member })).toThrow(/^a2 runs in zone-a, not in zone-b/);

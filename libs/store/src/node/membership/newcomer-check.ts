@@ -45,7 +45,7 @@ export function checkNewcomer(ports: NewcomerCheckPorts, known: KnownEpoch, memb
 function causeOf(error: Error | undefined): string {
   if (error === undefined) return '';
   const { reason, theirs } = error instanceof TriptychError ? error.details : ({} as ErrorDetails);
-  return ` (${reason === 'name' && typeof theirs === 'string' ? `${theirs} listens there` : error.message})`;
+  return ` (${reason === 'name' && typeof theirs === 'string' ? `${theirs} is listening at that address` : error.message})`;
 }
 
 /** Finds a node that responds but does not enter the current epoch, because its release lacks features that are in use. */
