@@ -163,7 +163,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     breaks: 'an add is acknowledged only if a quorum has the film, not just its coordinator',
     file: PREPARATION,
     find: 'return { delta: null, item: found };',
-    replace: 'return { delta: null, item: found };\n      if (shown !== null && operation.placement === undefined && pending.length === 0) return { delta: null, item: asItem(shown) };',
+    replace: 'return { delta: null, item: found };\n      if (shown !== null && operation.placement === undefined && !isPending) return { delta: null, item: asItem(shown) };',
     foundBy: COORDINATOR_SPEC,
   },
   {
