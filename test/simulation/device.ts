@@ -75,8 +75,9 @@ export class Device {
   moveTo(world: DeviceWorld, lastWriter: Map<string, Gateway>): void {
     this.world = world;
     this.lastWriter = lastWriter;
-    for (const [key, { operation }] of this.#tokens.unfinished) {
+    for (const [key, { write, operation }] of this.#tokens.unfinished) {
       if (operation.outcome !== 'unknown' || !operation.session.startsWith(`${this.name}.`)) this.#tokens.unfinished.delete(key);
+      else this.#tokens.unfinished.set(key, { write, operation: resumed(operation, world.history) });
     }
     this.scheduleNext();
   }
@@ -210,7 +211,7 @@ export class Device {
   #retry({ write, operation }: UnfinishedWrite): void {
     this.world.count('uncertain write retried');
     const isLast = this.#tokens.unfinished.get(keyOf(operation.user, operation.film))?.operation === operation;
-    this.#send(resumed(operation, this.world.history), write.operation, write, isLast);
+    this.#send(operation, write.operation, write, isLast);
   }
 
   /** @param isLast false for an old write, whose result must not replace the retry token of a later one */

@@ -26,4 +26,6 @@ export const PAST_SEEDS: readonly { readonly seed: number; readonly found: strin
   { seed: 104, isErratic: true, found: 'a write overrode a pending add, but not what that add superseded: see uncertain-writes.spec.ts' },
   { seed: 1001767, isErratic: true, found: 'the simulated network reported a request as never sent, although its duplicate had been applied' },
   { seed: 1002494, isErratic: true, found: 'after a restore, the simulator recorded a repeated old write as a second operation' },
+  { seed: 3005512, isErratic: true, found: 'after a restore, the simulator recorded each retry of a write as a new operation' },
+  { seed: 3005601, isErratic: true, found: 'after a restore, the simulator recorded an unfinished write as beginning at its retry' },
 ];

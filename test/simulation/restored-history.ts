@@ -11,7 +11,7 @@ export function historyUntil(operations: readonly Operation[], { fromMs, toMs }:
   });
 }
 
-/** A write that a device repeats. If it began after the moment, the backup has no trace of it, so it begins only now. */
+/** An unfinished write in the restored history. If it began after the restore point, it is recorded as beginning at the restore. */
 export function resumed(write: WriteOperation, history: HistoryRecorder): WriteOperation {
   const { kind, session, user, film, level, value } = write;
   return history.operations.includes(write) ? write : history.beginWrite({ kind, session, user, film, level, ...(value !== undefined && { value }) });
