@@ -18,6 +18,7 @@ const zoned = {
   host: '127.0.0.1',
   clusterId: 'c-1',
   logLevel: 'info',
+  warmsUp: true,
   secretFile: identity.secretFile,
   adminTokenFile: identity.adminTokenFile,
   members: ringMembersOf(plan),
