@@ -178,7 +178,7 @@ export class SlotSync {
   }
 
   /**
-   * A node whose directory is not confirmed yet is no source. It cannot tell whether it has lost data, and it may hold rows that its
+   * A node cannot be a sync source until its directory is confirmed. It may have lost data, or hold rows that its
    * peers reject, such as those of another restore point.
    * @throws TriptychError STORE_NOT_SYNCED until then
    */
