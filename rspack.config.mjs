@@ -78,7 +78,7 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
     resolve: {
       extensions: ['.ts', '.js'],
       extensionAlias: { '.js': ['.ts', '.js'] },
-      tsConfig: path.join(root, 'tsconfig.base.json'),
+      tsConfig: path.join(root, 'tsconfig.json'),
       conditionNames: ['import', 'require', 'node'],
       alias: {
         // The ES2015 modules of rxjs, with real classes. Its package.json would choose ES5 for Node.
@@ -184,7 +184,7 @@ export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
     devtool: false,
     entry: { tv: path.join(page, 'src/main.ts') },
     output: { path: path.join(outputPath, 'apps/tv'), filename: '[name].js' },
-    resolve: { extensions: ['.ts', '.js'], extensionAlias: { '.js': ['.ts', '.js'] }, tsConfig: path.join(root, 'tsconfig.base.json') },
+    resolve: { extensions: ['.ts', '.js'], extensionAlias: { '.js': ['.ts', '.js'] }, tsConfig: path.join(root, 'tsconfig.json') },
     module: {
       rules: [
         { test: /\.ts$/, loader: 'builtin:swc-loader', options: { jsc: { ...jsc, parser: { syntax: 'typescript' } } } },

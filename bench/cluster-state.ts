@@ -1,8 +1,8 @@
 /** Asks the processes of a cluster at their admin ports, and waits for what they answer. */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { adminCall } from '../apps/cluster/src/admin-call.js';
-import type { ClusterHandle } from '../apps/cluster/src/supervisor.js';
+import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
+import type { ClusterHandle } from '../libs/local-cluster/src/supervisor/supervisor.js';
 
 /** Reading a process's state blocks it: shorter intervals would affect the figures. */
 const LOOK_EVERY_MS = 500;

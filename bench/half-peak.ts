@@ -2,7 +2,7 @@
  * Measures latency at half of the peak load, where a cluster is meant to run. A closed loop finds the peak; open loops send half as many
  * requests. The same load also goes to processes that only exchange messages, to show what the machine itself causes.
  */
-import type { LoopDelay } from '@app/admin';
+import type { LoopDelay } from '@app/admin-api';
 import type { Bench } from './bench.js';
 import { ask } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';

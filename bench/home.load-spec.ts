@@ -3,12 +3,12 @@
  * then with that zone dead. To see the figures: `TRIPTYCH_PRINT=1 npm run test:load -- bench/home`.
  */
 import path from 'node:path';
-import { adminToken } from '@app/admin';
+import { adminToken } from '@app/admin-api';
 import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fillCatalog } from '../apps/cluster/src/catalog-loader.js';
+import { fillCatalog } from '../libs/cluster-admin/src/catalog-loader.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../test/support/local-cluster.js';
 import { runOpenLoop } from './open-loop.js';
 

@@ -4,7 +4,7 @@ import { mkdirSync } from 'node:fs';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { Redis } from 'ioredis';
-import { freePortBlock } from '../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
 import { ended, endWithBench } from './end-with-bench.js';
 
 const HOST = '127.0.0.1';

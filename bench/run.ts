@@ -16,7 +16,7 @@ import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'no
 import { availableParallelism, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { answerHelp } from '@app/config';
+import { answerHelp } from '@app/terminal';
 import { backupCost } from './backup-cost.js';
 import { Bench } from './bench.js';
 import { type BenchOptions, benchOptions, SIZE_OPTIONS } from './bench-size.js';

@@ -9,7 +9,7 @@
  */
 import 'reflect-metadata';
 import { readFileSync } from 'node:fs';
-import { answerHelp } from '@app/config';
+import { answerHelp } from '@app/terminal';
 import { TriptychError } from '@app/contracts';
 import { rowsDeclaration, serveService, type RowsService } from '@app/services';
 import { processIdentity } from '@app/store';

@@ -5,8 +5,8 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { answerHelp } from '@app/config';
-import { startNode } from '@app/store/nest';
+import { answerHelp } from '@app/terminal';
+import { startNode } from '@app/store/server';
 import { firstValueFrom } from 'rxjs';
 
 answerHelp('Usage: npm run example\nStarts a store node in a temporary directory, writes and reads.');

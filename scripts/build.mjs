@@ -20,7 +20,7 @@ const buildFile = path.join(dist, 'build.json');
 
 const SOURCE = /\.(ts|css|html|woff2)$/;
 const DOCS_PAGES = /^(swagger-ui-(bundle|standalone-preset)\.js(\.LICENSE\.txt)?|swagger-ui\.css|favicon.*|LICENSE|NOTICE)$/;
-const SOURCE_FILES = ['package-lock.json', 'tsconfig.base.json', 'rspack.config.mjs'];
+const SOURCE_FILES = ['package-lock.json', 'tsconfig.json', 'rspack.config.mjs'];
 const SOURCE_FOLDERS = ['apps', 'libs', 'bench', 'examples', 'test/simulation', 'test/support', 'test/costs'];
 
 function sourceFiles() {
@@ -50,13 +50,14 @@ function buildRecord(hash) {
 
 /** The programs that exist: output name and source file, both relative. */
 function programs() {
-  const sources = { 'apps/tracing/tracing': 'apps/tracing/src/tracing.ts', 'apps/cassandra/driver': 'apps/cassandra/src/driver.ts', 'apps/sim/run': 'test/simulation/run.ts', 'apps/bench/run': 'bench/run.ts', 'apps/bench/hello': 'bench/hello.ts', 'apps/bench/messages-alone': 'bench/messages-alone.ts', 'apps/bench/noisy-load': 'bench/noisy-load.ts', 'apps/bench/redis-app': 'bench/redis-app.ts', 'apps/bench/cassandra-app': 'bench/cassandra-app.ts', 'apps/bench/fill-store': 'bench/fill-store.ts' };
-  sources['apps/cluster/sdk-bucket'] = 'apps/cluster/src/backup/s3/sdk-bucket.ts';
+  const sources = { 'apps/tracing/tracing': 'libs/opentelemetry/src/tracing.ts', 'apps/cassandra/driver': 'libs/cassandra-driver/src/driver.ts', 'apps/sim/run': 'test/simulation/run.ts', 'apps/bench/run': 'bench/run.ts', 'apps/bench/hello': 'bench/hello.ts', 'apps/bench/messages-alone': 'bench/messages-alone.ts', 'apps/bench/noisy-load': 'bench/noisy-load.ts', 'apps/bench/redis-app': 'bench/redis-app.ts', 'apps/bench/cassandra-app': 'bench/cassandra-app.ts', 'apps/bench/fill-store': 'bench/fill-store.ts' };
+  sources['apps/cluster/sdk-bucket'] = 'libs/backup/src/storage/s3/sdk-bucket.ts';
+  sources['apps/cluster/round-robin'] = 'apps/round-robin/src/main.ts';
   for (const file of sourceFiles()) if (/^examples\/[^/]+\.ts$/.test(file)) sources[`apps/${file.slice(0, -'.ts'.length)}`] = file;
   for (const app of readdirSync(path.join(root, 'apps'))) {
     // These run in a browser and are built separately.
-    if (app === 'console' || app === 'tv') continue;
-    for (const name of ['main', 'cli', 'machines', 'round-robin', 'generator', 'undo-guard']) sources[`apps/${app}/${name}`] = `apps/${app}/src/${name}.ts`;
+    if (app === 'console' || app === 'tv' || app === 'round-robin') continue;
+    for (const name of ['main', 'cli', 'machines', 'generator', 'undo-guard']) sources[`apps/${app}/${name}`] = `apps/${app}/src/${name}.ts`;
   }
   return Object.entries(sources).filter(([, source]) => existsSync(path.join(root, source)));
 }

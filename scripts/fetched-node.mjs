@@ -40,7 +40,7 @@ const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 
 /** `TRIPTYCH_CACHE`, or `triptych` in the user's cache directory. @param {NodeJS.ProcessEnv} environment */
 export function cacheDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }) {
-  // A short form of libs/config/src/locations.ts, which cannot be imported before the pinned Node is there.
+  // A short form of libs/environment/src/locations.ts, which cannot be imported before the pinned Node is there.
   if (TRIPTYCH_CACHE && /^([^/]*:|~[^/]|[$\s])/.test(TRIPTYCH_CACHE)) {
     throw new SetupRefused(`TRIPTYCH_CACHE is ${JSON.stringify(TRIPTYCH_CACHE)}: expected a local path.`);
   }

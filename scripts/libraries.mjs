@@ -30,7 +30,7 @@ async function writePrograms() {
     cwd: root,
     input: libraries,
     platform: 'node',
-    tsconfig: path.join(root, 'tsconfig.base.json'),
+    tsconfig: path.join(root, 'tsconfig.json'),
     external: OUTSIDE,
     // Else every library would load Fastify, which does not say that it may be left out. Nest needs reflect-metadata, for its effect.
     treeshake: { moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id) },
@@ -57,13 +57,13 @@ function writeTypes() {
   const types = path.join(folder, 'types');
   const configuration = path.join(folder, 'tsconfig.json');
   mkdirSync(folder, { recursive: true });
-  const compilerOptions = { composite: false, incremental: false, emitDeclarationOnly: true, sourceMap: false, rootDir: root, outDir: types, types: ['node'] };
-  writeFileSync(configuration, JSON.stringify({ extends: path.join(root, 'tsconfig.base.json'), compilerOptions, files: Object.values(libraries) }));
+  const compilerOptions = { incremental: false, tsBuildInfoFile: null, noEmit: false, declaration: true, emitDeclarationOnly: true, sourceMap: false, rootDir: root, outDir: types, types: ['node'] };
+  writeFileSync(configuration, JSON.stringify({ extends: path.join(root, 'tsconfig.json'), compilerOptions, include: [], files: Object.values(libraries) }));
   const { status, stdout } = spawnSync(process.execPath, [path.join(root, 'node_modules/typescript-7/bin/tsc'), '-p', configuration], { encoding: 'utf8' });
   rmSync(configuration);
   if (status !== 0) throw new Error(`the types of the libraries cannot be written:\n${stdout}`);
 
-  const { paths } = JSON.parse(readFileSync(path.join(root, 'tsconfig.base.json'), 'utf8')).compilerOptions;
+  const { paths } = JSON.parse(readFileSync(path.join(root, 'tsconfig.json'), 'utf8')).compilerOptions;
   const places = Object.fromEntries(Object.entries(paths).map(([name, [file]]) => [name, path.join(types, file.replace(/\.ts$/, '.js'))]));
   for (const [name, exported] of Object.entries(BUNDLED_TYPES)) {
     places[name] = path.join(types, `${name.replace(/\W+/g, '-').replace(/^-/, '')}.js`);

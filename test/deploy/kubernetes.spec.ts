@@ -1,6 +1,6 @@
 /** The manifests in deploy/kubernetes fit together, and their settings are those of a cluster that starts. */
 import { readFileSync } from 'node:fs';
-import { backupConfiguration, gatewayConfiguration, storeConfiguration } from '@app/config';
+import { backupConfiguration, gatewayConfiguration, storeConfiguration } from '@app/environment';
 import { checkLayout } from '@app/store';
 import { loadAll } from 'js-yaml';
 import { beforeAll, describe, expect, it } from 'vitest';

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { parseEnv } from 'node:util';
-import { backupConfiguration, gatewayConfiguration, storeConfiguration } from '@app/config';
+import { backupConfiguration, gatewayConfiguration, storeConfiguration } from '@app/environment';
 import { checkLayout } from '@app/store';
 import { describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';

@@ -8,7 +8,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 import { OwnCluster, runMachinesProgram, type Variables } from '../support/own-cluster.js';
 

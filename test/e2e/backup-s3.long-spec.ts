@@ -7,10 +7,10 @@ import { createServer, type AddressInfo } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { BucketStorage } from '../../apps/cluster/src/backup/bucket-storage.js';
-import { SdkBucket } from '../../apps/cluster/src/backup/s3/sdk-bucket.js';
-import { OneNodeCluster } from '../../apps/cluster/src/backup/testing/one-node-cluster.js';
-import { isolatedAwsEnvironment } from '../../apps/cluster/src/backup/testing/s3-server.js';
+import { BucketStorage } from '../../libs/backup/src/storage/bucket-storage.js';
+import { SdkBucket } from '../../libs/backup/src/storage/s3/sdk-bucket.js';
+import { OneNodeCluster } from '../../libs/backup/src/testing/one-node-cluster.js';
+import { isolatedAwsEnvironment } from '../../libs/backup/src/testing/s3-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually } from '../support/local-cluster.js';
 

@@ -3,8 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
-import { adminCall } from '../../apps/cluster/src/admin-call.js';
-import { restoreCluster } from '../../apps/cluster/src/backup/restore.js';
+import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
+import { restoreCluster } from '../../libs/local-cluster/src/data/restore-cluster.js';
 import { runCommand } from '../../apps/cluster/src/cluster-command.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

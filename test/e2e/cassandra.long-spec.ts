@@ -7,8 +7,8 @@ import { contractOverCells, CqlCells, createSchema, RowsApart } from '@app/cassa
 import { FILM_TABLES } from '@app/contracts';
 import { defer, firstValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openCqlSession } from '../../apps/cassandra/src/driver.js';
-import { cassandraSource } from '../../apps/migrate/src/sources/cassandra-source.js';
+import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
+import { cassandraSource } from '../../libs/import/src/sources/cassandra-source.js';
 import { type BlockingSession, blockingSession } from '../support/blocking-session.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra, type RunningCassandra } from '../support/cassandra.js';

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { createClient, type Client } from '@app/client';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ZoneFaults } from '../../apps/cluster/src/console/zone-faults.js';
+import { ZoneFaults } from '../../libs/local-cluster/src/console/zone-faults.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

@@ -1,9 +1,9 @@
 /** A device that subscribes to a list receives each change once and soon, through any gateway and despite failures. */
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { adminToken } from '@app/admin';
-import { ZoneFaults } from '../../apps/cluster/src/console/zone-faults.js';
-import { obstacleAmong } from '../../apps/cluster/src/process-health.js';
+import { adminToken } from '@app/admin-api';
+import { ZoneFaults } from '../../libs/local-cluster/src/console/zone-faults.js';
+import { obstacleAmong } from '../../libs/cluster-admin/src/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

@@ -6,7 +6,7 @@ import { ITEMS_AT_ONCE_MAX, zoneId, type CallContext, type Item } from '@app/con
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fillCatalog, loadCatalog, type CatalogTarget } from '../../apps/cluster/src/catalog-loader.js';
+import { fillCatalog, loadCatalog, type CatalogTarget } from '../../libs/cluster-admin/src/catalog-loader.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const FILMS: readonly Film[] = readFilms();

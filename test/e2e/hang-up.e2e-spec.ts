@@ -6,7 +6,7 @@
  */
 import path from 'node:path';
 import { connect, type Socket } from 'node:net';
-import { adminToken } from '@app/admin';
+import { adminToken } from '@app/admin-api';
 import { PATTERNS } from '@app/contracts';
 import type { CallAccount, CallInFlight } from '@app/wire';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';

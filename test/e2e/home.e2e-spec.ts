@@ -3,12 +3,12 @@
  * gateway cannot reach any store node. The page must always arrive in time with status 200, and name what each cell lacks.
  */
 import path from 'node:path';
-import { adminToken } from '@app/admin';
+import { adminToken } from '@app/admin-api';
 import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fillCatalog } from '../../apps/cluster/src/catalog-loader.js';
+import { fillCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const DEADLINE_MS = 300;

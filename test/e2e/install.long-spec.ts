@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import type { ClusterRecord } from '../../apps/cluster/src/cluster-file.js';
+import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
 import { isTurn } from '../support/by-turns.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
-import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
 
 const INSTALL_MS = 60_000;

@@ -7,7 +7,7 @@
  * durable only at a1. (Cutting off a1 with its gateway would not work: a1 would notice the silence, and refuse to prepare.)
  */
 import path from 'node:path';
-import { adminToken, clusterSecrets } from '@app/admin';
+import { adminToken, clusterSecrets } from '@app/admin-api';
 import { PATTERNS, type CallContext, type GetReply, type NodeId, type Operation, type PrepareReply } from '@app/contracts';
 import { sealRetryToken } from '@app/list-store';
 import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';

@@ -5,7 +5,7 @@ import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { NO_REDIS, startRedis } from '../../apps/migrate/src/testing/redis-server.js';
+import { NO_REDIS, startRedis } from '../../libs/import/src/testing/redis-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { adminCall } from '../../apps/cluster/src/admin-call.js';
+import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runCommand } from '../../apps/cluster/src/cluster-command.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 

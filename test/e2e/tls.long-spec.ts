@@ -5,7 +5,7 @@ import { SeededRandom, systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminCall } from '../../apps/cluster/src/admin-call.js';
+import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runCommand } from '../../apps/cluster/src/cluster-command.js';
 import { isTurn } from '../support/by-turns.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';

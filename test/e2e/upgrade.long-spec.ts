@@ -5,7 +5,7 @@ import path from 'node:path';
 import { checkHistory } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminCall } from '../../apps/cluster/src/admin-call.js';
+import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runCommand } from '../../apps/cluster/src/cluster-command.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';

@@ -1,6 +1,6 @@
 import { DATACENTER } from '@app/cassandra-store/local';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { openCqlSession } from '../../apps/cassandra/src/driver.js';
+import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
 import { isTurn } from '../support/by-turns.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { RETRY_TOKEN_MAX_LENGTH, SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { createRoundRobin } from '../../apps/cluster/src/round-robin-server.js';
+import { createRoundRobin } from '../../apps/round-robin/src/round-robin-server.js';
 import { testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
 import { until } from '../../apps/gateway/src/testing/until.js';
 

@@ -8,7 +8,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { ROOT } from '../repository/source-tree.js';
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';

@@ -11,7 +11,7 @@ import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { adminToken } from '@app/admin';
+import { adminToken } from '@app/admin-api';
 import type { GatewayAdmissionState } from '../../apps/gateway/src/http/admission.js';
 import { sumOfCpu } from '../../bench/system-counters.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';

@@ -6,7 +6,7 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { filmLoading } from '../../apps/cluster/src/film-loading.js';
+import { filmLoading } from '../../libs/local-cluster/src/film-loading.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import type { Orders, PhaseReport } from './generator.js';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { adminToken } from '@app/admin';
+import { adminToken } from '@app/admin-api';
 import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';

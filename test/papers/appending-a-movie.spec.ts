@@ -3,7 +3,7 @@
  * for Cassandra). Each user has a row and each movie is a column, so an add needs no read. Also tests the limits of rows and columns.
  */
 import { describe, expect, it } from 'vitest';
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 import { ERRORS, FILM_TABLES, type ErrorCode, type ListReply } from '@app/contracts';
 import { VALUE_MAX_BYTES } from '@app/store';
 import { addOf, codeOf, testCluster, type TestCluster } from '@app/store/testing';

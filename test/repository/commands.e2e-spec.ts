@@ -59,7 +59,7 @@ beforeAll(() => {
     (file) => JSON.parse(readFileSync(path.join(ROOT, file), 'utf8')) as object,
   );
   assert(isInstalled(lock, installed), 'node_modules differs from package-lock.json: run npm ci');
-  for (const entry of ['scripts', 'package.json', 'package-lock.json', 'tsconfig.base.json', 'rspack.config.mjs']) {
+  for (const entry of ['scripts', 'package.json', 'package-lock.json', 'tsconfig.json', 'rspack.config.mjs']) {
     cpSync(path.join(ROOT, entry), inProject(entry), { recursive: true });
   }
   symlinkSync(path.join(ROOT, 'node_modules'), inProject('node_modules'));

@@ -1,4 +1,4 @@
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { disagreements, readErrorTable, type ErrorRow } from './error-table.js';

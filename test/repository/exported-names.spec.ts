@@ -4,12 +4,15 @@ import { ENTRY_POINTS } from './import-rules.js';
 import { filesBelow, readSource, type SourceFile } from './source-tree.js';
 
 /** May use `export *`: a library that only defines types and constants, and the former name of another. */
-const WHOLESALE_ALLOWED = ['libs/contracts/src/index.ts', 'libs/favorites-client/src/index.ts'];
+const WHOLESALE_ALLOWED = ['libs/contracts/src/index.ts', 'libs/compat/src/favorites-client/index.ts'];
 
 const entryPoints = Object.values(ENTRY_POINTS)
   .filter((at) => !at.includes('/testing/'))
   .sort()
   .map((at) => ({ at, ...readEntryPoint(readSource(at), readSource) }));
+
+/** A released library may have moved since; its import specifier has not. */
+const entryPointOf = (releasedIndex: string) => ENTRY_POINTS[releasedIndex.replace(/^libs(\/[^/]+)\/src(.*)\/index\.ts$/, '@app$1$2')]!;
 
 describe('the entry point of a library', () => {
   it('lists its exports by name', () => {
@@ -25,7 +28,7 @@ describe('the entry point of a library', () => {
   it.each(filesBelow('test/releases').filter((at) => at.endsWith('/exported-names.txt')))('still has every name of %s', (release) => {
     const today = new Map(entryPoints.map(({ at, names }) => [at, names]));
     const missing = [...readListing(readSource(release).text)].flatMap(([at, names]) =>
-      names.filter((name) => !today.get(at)?.includes(name)).map((name) => `${at}: ${name}`),
+      names.filter((name) => !today.get(entryPointOf(at))?.includes(name)).map((name) => `${at}: ${name}`),
     );
     expect(missing).toEqual([]);
   });

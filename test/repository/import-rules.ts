@@ -15,26 +15,41 @@ interface Import {
 
 /** Which libraries each library may use. Apps may use all of them, and nothing may use an app. */
 const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
-  time: [],
-  contracts: [],
-  config: ['contracts'],
-  admin: ['time', 'contracts', 'wire'],
-  certificates: ['contracts'],
-  films: ['contracts'],
-  history: ['contracts'],
-  circuit: ['time', 'contracts'],
-  wire: ['time', 'contracts'],
-  store: ['time', 'contracts', 'wire'],
-  'list-store': ['time', 'contracts'],
-  'store-client': ['time', 'contracts', 'circuit', 'wire', 'store', 'list-store'],
-  settings: ['time', 'contracts', 'circuit', 'list-store'],
-  'cassandra-store': ['time', 'contracts', 'list-store'],
-  engines: ['time', 'contracts', 'config', 'list-store', 'store-client', 'cassandra-store', 'settings', 'migration'],
-  'favorites-client': ['store-client', 'list-store'],
-  migration: ['time', 'contracts', 'circuit', 'list-store', 'settings'],
-  services: ['time', 'contracts', 'circuit', 'wire', 'films', 'list-store'],
-  client: [],
-  published: ['time', 'contracts', 'circuit', 'wire', 'store', 'store-client', 'list-store', 'services'],
+  'admin-api': ['contracts', 'http', 'time', 'wire'],
+  'backup': ['admin-api', 'cluster-admin', 'contracts', 'environment', 'files', 'list-store', 'metrics', 'runtime', 'store', 'store-client', 'terminal', 'time', 'wire'],
+  'cassandra-driver': ['cassandra-store'],
+  'cassandra-store': ['contracts', 'list-store', 'terminal', 'time'],
+  'certificates': ['contracts', 'terminal'],
+  'circuit': ['contracts', 'time'],
+  'client': [],
+  'cluster-admin': ['certificates', 'contracts', 'environment', 'films', 'list-store', 'metrics', 'settings', 'store', 'store-client', 'terminal', 'time', 'wire'],
+  'compat': ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client'],
+  'contracts': [],
+  'engines': ['cassandra-store', 'contracts', 'environment', 'list-store', 'migration', 'settings', 'store-client', 'time'],
+  'environment': ['contracts', 'terminal'],
+  'favorites-client': [],
+  'files': [],
+  'films': ['contracts'],
+  'history': ['contracts'],
+  'http': ['contracts', 'time'],
+  'import': ['cassandra-store', 'contracts', 'environment', 'films', 'list-store', 'migration-control', 'runtime', 'services', 'settings', 'terminal', 'time'],
+  'list-store': ['contracts'],
+  'local-cluster': ['admin-api', 'backup', 'cassandra-store', 'certificates', 'cluster-admin', 'contracts', 'environment', 'files', 'films', 'http', 'metrics', 'runtime', 'store', 'terminal', 'time', 'wire'],
+  'logging': ['contracts', 'environment', 'time', 'wire'],
+  'metrics': ['logging', 'time', 'wire'],
+  'migration': ['circuit', 'contracts', 'list-store', 'settings', 'time'],
+  'migration-control': ['circuit', 'contracts', 'engines', 'environment', 'list-store', 'migration', 'runtime', 'settings', 'store-client', 'terminal', 'time', 'wire'],
+  'opentelemetry': ['contracts', 'tracing'],
+  'published': ['circuit', 'contracts', 'list-store', 'services', 'store', 'store-client', 'time', 'wire'],
+  'runtime': ['terminal'],
+  'services': ['circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
+  'settings': ['circuit', 'contracts', 'list-store', 'time'],
+  'store': ['contracts', 'time', 'wire'],
+  'store-client': ['circuit', 'contracts', 'list-store', 'store', 'time', 'wire'],
+  'terminal': [],
+  'time': [],
+  'tracing': ['contracts', 'environment'],
+  'wire': ['contracts', 'time'],
 };
 
 /**
@@ -54,7 +69,8 @@ const LAYERS: Readonly<Record<string, Layer>> = {
 };
 /** The other layers may import everything except the layers named here. */
 const ABOVE: Readonly<Record<string, readonly string[]>> = {
-  adapters: ['nest', 'testing'],
+  adapters: ['server', 'nest', 'testing'],
+  server: ['nest', 'testing'],
   testing: ['nest'],
   nest: ['testing'],
 };
@@ -63,10 +79,10 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
  */
 const VOCABULARY = /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|PATTERNS|FILM_TABLES|[A-Z_]+_(?:MAX|MS))$/;
 
-/** `@app/store` and the like, each with its index.ts: the aliases of tsconfig.base.json. */
+/** `@app/store` and the like, each with its index.ts: the aliases of tsconfig.json. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(
-    (JSON.parse(readSource('tsconfig.base.json').text) as { compilerOptions: { paths: Record<string, string[]> } })
+    (JSON.parse(readSource('tsconfig.json').text) as { compilerOptions: { paths: Record<string, string[]> } })
       .compilerOptions.paths,
   ).map(([face, [index = '']]) => [face, index.replace('./', '')]),
 );
@@ -78,12 +94,12 @@ const TEST_FILE = /[.-](spec|bench)\.ts$|-contract\.ts$|\/testing\/|^(test|bench
 const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^(vitest|fast-check|supertest|@nestjs\/testing)$/, TEST_FILE],
   [/^@nestjs\//, /^(apps|examples)\/|\/nest\/|^libs\/circuit\/src\/circuit\.module\.ts$/],
-  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/admin\//],
+  [/^(fastify|@fastify\/.*)$/, /^apps\/|^libs\/(http|admin-api|local-cluster)\//],
   [/^opossum$/, /^libs\/circuit\/src\/opossum-circuit\.ts$/],
-  [/^@opentelemetry\//, /^apps\/tracing\//],
-  [/^@(aws-sdk|smithy)\//, /^apps\/cluster\/src\/backup\/s3\//],
-  [/^jose$/, /^apps\/gateway\/src\/access\/|^apps\/cluster\/src\/local-issuer\.ts$/],
-  [/^cassandra-driver$/, /^apps\/cassandra\//],
+  [/^@opentelemetry\//, /^libs\/opentelemetry\//],
+  [/^@(aws-sdk|smithy)\//, /^libs\/backup\/src\/storage\/s3\//],
+  [/^jose$/, /^apps\/gateway\/src\/access\/|^libs\/local-cluster\/src\/access\/local-issuer\.ts$/],
+  [/^cassandra-driver$/, /^libs\/cassandra-driver\//],
   [/^lmdb$/, /^libs\/store\/src\/adapters\//],
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],
 ];
@@ -115,6 +131,8 @@ function faultOf(from: string, imported: Import): string | null {
   if (target !== null && packageOf(target) !== home) {
     // Tests of the whole may look into any part of it, since nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
+    // The tests of a library may drive it through the command line.
+    if (isTest(from) && /^apps\/(cli|cluster)\//.test(target)) return null;
     if (packageOf(target).startsWith('apps/')) return 'an app must not be imported';
     const isSupport = packageOf(target) === 'test' || target.includes('/testing/');
     return isTest(from) && isSupport ? null : 'import another package by name, not by path';
@@ -129,6 +147,7 @@ function faultOf(from: string, imported: Import): string | null {
   if (specifier.startsWith('@app/')) {
     const library = libraryOf(specifier);
     if (!(specifier in ENTRY_POINTS)) return 'import a library through one of its entry points';
+    if (ENTRY_POINTS[specifier]!.startsWith('libs/compat/') && !isTest(from)) return 'this alias exists only for released code';
     if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
     const allowed = LIBRARIES[home.slice('libs/'.length)];
     if (home.startsWith('libs/') && !isTest(from) && !allowed?.includes(library)) return `${home} must not use this library`;

@@ -8,7 +8,7 @@ import type { SourceFile } from './source-tree.js';
 
 /** Which command a file's flags belong to, by its folder. */
 const PROGRAMS: Readonly<Record<string, string>> = {
-  'libs/config/': 'npm start',
+  'libs/environment/': 'npm start',
   'apps/cluster/': 'npm run cluster',
   'apps/drill/': 'npm run drill',
   'bench/': 'npm run bench',

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Client, policies, types } from 'cassandra-driver';
 import { addressOf, DATACENTER, fetchedJars, findJava, type LocalNode, prepareNode } from '@app/cassandra-store/local';
-import { OrphanGuard } from '../../apps/cluster/src/orphan-guard.js';
+import { OrphanGuard } from '../../libs/local-cluster/src/supervisor/orphan-guard.js';
 import { eventually } from './local-cluster.js';
 
 const found = findJava(process.env);

@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import supertest from 'supertest';
-import { entriesIn } from '../../apps/cluster/src/entries.js';
-import type { ClusterOptions } from '../../apps/cluster/src/cluster-options.js';
-import { startCluster, type ClusterHandle } from '../../apps/cluster/src/supervisor.js';
+import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
+import type { ClusterOptions } from '../../libs/local-cluster/src/supervisor/cluster-options.js';
+import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/supervisor/supervisor.js';
 
 export { concurrently } from '../../apps/drill/src/concurrently.js';
 

@@ -9,7 +9,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from './local-cluster.js';
 
 const HOST = '127.0.0.1';

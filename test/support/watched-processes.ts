@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { freePortBlock } from '../../apps/cluster/src/free-ports.js';
+import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import type { OwnCluster, Variables } from './own-cluster.js';
 
 const HOST = '127.0.0.1';

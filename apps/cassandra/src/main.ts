@@ -3,17 +3,18 @@
  * stop Cassandra by the pid that it knows.
  */
 import { execve } from 'node:process';
-import { CassandraRefused, findJava, type LocalNode, prepareNode } from '@app/cassandra-store/local';
+import { findJava, type LocalNode, prepareNode } from '@app/cassandra-store/local';
+import { CommandError } from '@app/terminal';
 
 /** JSON of a LocalNode, and the directory of the jars. */
 const SETTING = 'TRIPTYCH_CASSANDRA_NODE';
 
 function main(): void {
   const { env } = process;
-  if (!env[SETTING]) throw new CassandraRefused(`this program is started by the cluster, which sets ${SETTING}`);
+  if (!env[SETTING]) throw new CommandError(`this program is started by the cluster, which sets ${SETTING}`);
   const { node, jars } = JSON.parse(env[SETTING]) as { readonly node: LocalNode; readonly jars: string };
   const found = findJava(env);
-  if (found.java === null) throw new CassandraRefused(found.why);
+  if (found.java === null) throw new CommandError(found.why);
   // With the usual number of arenas, glibc keeps hundreds of MB more.
   execve!(found.java, [found.java, ...prepareNode(node, jars)], { ...env, MALLOC_ARENA_MAX: '4' });
 }
@@ -21,7 +22,7 @@ function main(): void {
 try {
   main();
 } catch (error) {
-  if (!(error instanceof CassandraRefused)) throw error;
+  if (!(error instanceof CommandError)) throw error;
   process.stderr.write(`${error.message}\n`);
   process.exit(1);
 }

@@ -59,7 +59,7 @@ it.each([
   ['--cluster prod', /usage:/],
   ['--clusters prod store/a1', /Unknown option '--clusters'/],
 ])('refuses `%s` and leaves no certificate', (words, message) => {
-  expect(() => run(words)).toThrow(expect.objectContaining({ name: 'CertificatesRefused', message: expect.stringMatching(message) }));
+  expect(() => run(words)).toThrow(expect.objectContaining({ name: 'CommandError', message: expect.stringMatching(message) }));
   expect(existsSync(at('store'))).toBe(false);
 });
 

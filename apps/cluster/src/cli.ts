@@ -1,9 +1,9 @@
 /** `npm run cluster -- COMMAND` */
 import { constants, setPriority } from 'node:os';
 import path from 'node:path';
-import { ConfigurationRefused } from '@app/config';
+import { ConfigurationError } from '@app/environment';
+import { CommandError } from '@app/terminal';
 import { runCommand } from './cluster-command.js';
-import { ClusterRefused } from './cluster-refused.js';
 
 /** This file is apps/cluster/cli.js of a build. */
 const build = path.join(import.meta.dirname, '../..');
@@ -22,7 +22,7 @@ if (process.argv.includes('export')) {
 try {
   process.exitCode = await runCommand(process.argv.slice(2), process.env, (line) => console.log(line), build);
 } catch (error) {
-  if (!(error instanceof ClusterRefused || error instanceof ConfigurationRefused)) throw error;
+  if (!(error instanceof CommandError)) throw error;
   console.error(`triptych: ${error.message}`);
   process.exitCode = 1;
 }

@@ -2,9 +2,9 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, it, vi } from 'vitest';
-import { sendAction } from './admin-socket.js';
+import { sendAction } from '@app/cluster-admin';
 import { runCommand } from './cluster-command.js';
-import { ALL, pidOf, states, stubClusters } from './testing/stub-clusters.js';
+import { ALL, pidOf, states, stubClusters } from '../../../libs/local-cluster/src/testing/stub-clusters.js';
 
 vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();

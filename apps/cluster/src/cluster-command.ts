@@ -1,22 +1,11 @@
 /** `npm run cluster -- COMMAND`: sends commands to the supervisor of a running cluster, which carries them out. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { clusterConfiguration, commandTo, TLS_MODES, type Environment } from '@app/config';
+import { clusterConfiguration, TLS_MODES, type Environment } from '@app/environment';
+import { CommandError, commandTo, tableOf } from '@app/terminal';
 import type { HistoryEntry } from '@app/store';
-import { ACTIONS, readClusterFeatures, readClusterMembers, readStatus, readToken, sendAction, sendMemberCommand, sendTls, sendUpgrade } from './admin-socket.js';
-import { BACKUP_USAGE, runBackupCommand } from './backup/backup-commands.js';
-import { readReport, reportLines } from './backup/backup-report.js';
-import { runBackup } from './backup/run-backup.js';
-import { changeLines } from './change-lines.js';
-import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
-import { ClusterRefused } from './cluster-refused.js';
-import { adminSocketIn, secretFilesIn } from './data-directory.js';
-import type { MemberCommand } from './member-commands.js';
-import { problemLines, readProblems } from './process-problems.js';
-import { behind, readVersions } from './settings/gateway-versions.js';
-import { runSettingsCommand, SETTINGS_USAGE } from './settings/settings-command.js';
-import { cellsOf, tableOf } from './table.js';
-import { TOKEN_ROLES } from './token-request.js';
+import { ACTIONS, readClusterFeatures, readClusterMembers, readStatus, readToken, sendAction, sendMemberCommand, sendTls, sendUpgrade, changeLines, cellsOf, type ClusterRecord, type ProcessRecord, adminSocketIn, secretFilesIn, type MemberCommand, problemLines, readProblems, behind, readVersions, runSettingsCommand, SETTINGS_USAGE, TOKEN_ROLES } from '@app/cluster-admin';
+import { BACKUP_USAGE, runBackupCommand, readReport, reportLines, runBackup } from '@app/backup';
 
 const USAGE = `usage: ${commandTo('cluster', 'COMMAND', '[--data DIR]')}
   status [--json]                              what runs where
@@ -59,7 +48,7 @@ const OWNERS: Readonly<Record<string, readonly string[]>> = {
 /**
  * @param build the directory of the build that `upgrade` takes the cluster to
  * @returns the exit code: 0 if everything is as requested
- * @throws ClusterRefused, ConfigurationRefused
+ * @throws CommandError, ConfigurationError
  */
 export async function runCommand(
   words: readonly string[],
@@ -74,7 +63,7 @@ export async function runCommand(
   const { positionals, values } = parse(words);
   const [command, target, ...more] = positionals;
   const misplaced = Object.entries(OWNERS).find(([option, owners]) => option in values && !owners.includes(command ?? ''));
-  if (misplaced !== undefined) throw new ClusterRefused(USAGE);
+  if (misplaced !== undefined) throw new CommandError(USAGE);
   const flags = (['data', 'key'] as const).flatMap((name) => (values[name] === undefined ? [] : [`--${name}`, values[name]]));
   const { dataDirectory, backupKey: keyFile = null } = clusterConfiguration(flags, environment);
   const socket = adminSocketIn(dataDirectory);
@@ -95,12 +84,12 @@ export async function runCommand(
   }
   if (command === 'settings') {
     const isKnown = await runSettingsCommand({ ...values, rest: positionals.slice(1) }, { ...secretFilesIn(dataDirectory), readCluster: () => readStatus(socket), print });
-    if (!isKnown) throw new ClusterRefused(USAGE);
+    if (!isKnown) throw new CommandError(USAGE);
     return 0;
   }
   if (command === 'token' && target !== undefined && more.length === 0) {
     const role = TOKEN_ROLES.find((one) => one === values.role);
-    if (role === undefined && values.role !== undefined) throw new ClusterRefused(`--role is ${JSON.stringify(values.role)}: expected ${TOKEN_ROLES.join(' or ')}`);
+    if (role === undefined && values.role !== undefined) throw new CommandError(`--role is ${JSON.stringify(values.role)}: expected ${TOKEN_ROLES.join(' or ')}`);
     print(await readToken(socket, { user: target, role }));
     return 0;
   }
@@ -109,7 +98,7 @@ export async function runCommand(
   }
   if (command === 'export' || command === 'restore') {
     const isKnown = await runBackupCommand({ ...values, command, rest: positionals.slice(1) }, { dataDirectory, keyFile, readCluster: () => readStatus(socket), print });
-    if (!isKnown) throw new ClusterRefused(USAGE);
+    if (!isKnown) throw new CommandError(USAGE);
     return 0;
   }
   if (command === 'upgrade' && more.length === 0) {
@@ -118,7 +107,7 @@ export async function runCommand(
   }
   const mode = TLS_MODES.find((candidate) => candidate === target);
   if (command === 'tls' && target !== undefined && more.length === 0) {
-    if (mode === undefined) throw new ClusterRefused(`tls ${target}: expected tls required or tls off`);
+    if (mode === undefined) throw new CommandError(`tls ${target}: expected tls required or tls off`);
     await sendTls(socket, { mode }, print);
     return 0;
   }
@@ -128,7 +117,7 @@ export async function runCommand(
     return 0;
   }
   const action = ACTIONS.find((candidate) => candidate === command);
-  if (action === undefined || target === undefined || more.length > 0) throw new ClusterRefused(USAGE);
+  if (action === undefined || target === undefined || more.length > 0) throw new CommandError(USAGE);
   const outcomes = await sendAction(socket, action, target);
   tableOf(outcomes.map(({ name, text }) => [name, text])).forEach(print);
   return outcomes.every(({ done }) => done) ? 0 : 1;
@@ -162,11 +151,11 @@ function parse(words: readonly string[]) {
       },
     });
   } catch {
-    throw new ClusterRefused(USAGE);
+    throw new CommandError(USAGE);
   }
 }
 
-/** Null if it is not a command about members. @throws ClusterRefused if it is incomplete */
+/** Null if it is not a command about members. @throws CommandError if it is incomplete */
 function memberCommandOf(command: string | undefined, target: string | undefined, more: readonly string[]): MemberCommand | null {
   switch (command) {
     case 'cancel':
@@ -188,7 +177,7 @@ function memberCommandOf(command: string | undefined, target: string | undefined
     default:
       return null;
   }
-  throw new ClusterRefused(USAGE);
+  throw new CommandError(USAGE);
 }
 
 async function memberLines(socket: string): Promise<string[]> {

@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readClusterFile, type ProcessRecord } from './cluster-file.js';
-import { nodeVersionProblem } from './node-version.js';
-import { buildPrograms, runProgram, type BuiltPrograms, type RunningProgram } from './testing/built-programs.js';
-import { eventually, isAlive, processState } from './testing/condition.js';
+import { readClusterFile, type ProcessRecord } from '@app/cluster-admin';
+import { nodeVersionProblem } from '@app/runtime';
+import { buildPrograms, runProgram, type BuiltPrograms, type RunningProgram } from '../../../libs/local-cluster/src/testing/built-programs.js';
+import { eventually, isAlive, processState } from '../../../libs/local-cluster/src/testing/condition.js';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 

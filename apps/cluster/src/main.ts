@@ -1,18 +1,11 @@
 /** `npm start`: runs a local cluster until Ctrl-C. */
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { CassandraRefused } from '@app/cassandra-store/local';
-import { clusterConfiguration, commandTo, ConfigurationRefused, onStopSignals } from '@app/config';
-import { announcementOf } from './announcement.js';
-import { restoreCluster } from './backup/restore.js';
-import { readClusterFile } from './cluster-file.js';
-import { ClusterRefused } from './cluster-refused.js';
-import { cassandraOptionsOf } from './cassandra-options.js';
-import { layoutFor } from './data-directory.js';
-import { entriesIn } from './entries.js';
-import { filmLoading } from './film-loading.js';
-import { nodeVersionProblem } from './node-version.js';
-import { Supervisor } from './supervisor.js';
+import { clusterConfiguration, ConfigurationError } from '@app/environment';
+import { CommandError, commandTo } from '@app/terminal';
+import { onStopSignals, nodeVersionProblem } from '@app/runtime';
+import { announcementOf, restoreCluster, cassandraOptionsOf, layoutFor, entriesIn, filmLoading, Supervisor } from '@app/local-cluster';
+import { readClusterFile } from '@app/cluster-admin';
 
 /** This file is dist/apps/cluster/main.js. */
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -43,7 +36,7 @@ async function main(): Promise<number> {
     return 0;
   }
   const problem = nodeVersionProblem(process.versions.node);
-  if (problem !== null) throw new ClusterRefused(problem);
+  if (problem !== null) throw new CommandError(problem);
   const configuration = clusterConfiguration(process.argv.slice(2), process.env);
   const { port, dataDirectory, fresh, restore, backupKey: keyFile = null, survive, faults, tls, auth, console: withConsole, cors, logLevel } = configuration;
   if (restore !== undefined) {
@@ -108,7 +101,7 @@ function stoppedBySignal(supervisor: Supervisor): { asked: boolean; readonly don
 try {
   process.exitCode = await main();
 } catch (error) {
-  if (!(error instanceof ClusterRefused || error instanceof ConfigurationRefused || error instanceof CassandraRefused)) throw error;
+  if (!(error instanceof CommandError)) throw error;
   console.error(`triptych: ${error.message}`);
   process.exitCode = 1;
 }

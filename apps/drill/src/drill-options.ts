@@ -1,9 +1,9 @@
 /** The drill's command line. Each invalid value is reported on a line of its own, with what was expected. */
 import path from 'node:path';
 import { parseArgs } from 'node:util';
-import { commandTo, localPathSetting } from '@app/config';
+import { CommandError, commandTo } from '@app/terminal';
+import { localPathSetting } from '@app/environment';
 import { z } from 'zod';
-import { DrillRefused } from './drill-refused.js';
 import { DEFAULT_MIX, type Mix } from './load/load-plan.js';
 import { DRILL_NAMES, isDrillName, type DrillName } from './script/named-drills.js';
 
@@ -67,16 +67,16 @@ export type DrillOptions = z.output<typeof Options> & {
   readonly drills: readonly DrillName[];
 };
 
-/** @throws DrillRefused */
+/** @throws CommandError */
 export function readOptions(args: readonly string[]): DrillOptions {
   const { values, positionals } = parsed(args);
   const [name, ...more] = positionals;
   const isAll = (values as { all?: boolean }).all === true;
-  if ((more.length > 0 && !isAll) || !positionals.every(isDrillName)) throw new DrillRefused(`no drill ${JSON.stringify(positionals.join(' '))}\n${USAGE}`);
+  if ((more.length > 0 && !isAll) || !positionals.every(isDrillName)) throw new CommandError(`no drill ${JSON.stringify(positionals.join(' '))}\n${USAGE}`);
   const read = Options.safeParse(values);
-  if (!read.success) throw new DrillRefused(read.error.issues.map(({ path: [option], message }) => `--${String(option)} is ${JSON.stringify((values as Record<string, unknown>)[String(option)])}: expected ${message}`).join('\n'));
+  if (!read.success) throw new CommandError(read.error.issues.map(({ path: [option], message }) => `--${String(option)} is ${JSON.stringify((values as Record<string, unknown>)[String(option)])}: expected ${message}`).join('\n'));
   const chosen = [name !== undefined && !isAll, read.data.all, read.data.script !== undefined, read.data.peak].filter(Boolean).length;
-  if (chosen > 1) throw new DrillRefused('choose only one: a drill, --all, --script or --peak');
+  if (chosen > 1) throw new CommandError('choose only one: a drill, --all, --script or --peak');
   if (isAll) return { ...read.data, drill: null, drills: positionals };
   return { ...read.data, drill: name === undefined ? null : (name as DrillName), drills: [] };
 }
@@ -87,11 +87,11 @@ const PLACES: ReadonlySet<string> = new Set(['report', 'data', 'push']);
 const FILES: ReadonlySet<string> = new Set(['script', 'slo']);
 const LAYOUT: ReadonlySet<string> = new Set(['zones', 'nodes-per-zone']);
 
-/** The words after `compare` or `results`: files, and the directory of the reports. @param counts how many files there may be   @throws DrillRefused */
+/** The words after `compare` or `results`: files, and the directory of the reports. @param counts how many files there may be   @throws CommandError */
 export function readReportWords(command: string, args: readonly string[], counts: readonly number[]): { readonly files: readonly string[]; readonly directory: string } {
   const { values, positionals: files } = parsed(args);
   const others = Object.keys(values).filter((option) => option !== 'report');
-  if (others.length > 0 || !counts.includes(files.length)) throw new DrillRefused(`${command} takes ${counts.join(' or ')} files, and --report DIR\n${USAGE}`);
+  if (others.length > 0 || !counts.includes(files.length)) throw new CommandError(`${command} takes ${counts.join(' or ')} files, and --report DIR\n${USAGE}`);
   const { report } = values as { report?: string };
   return { files, directory: report === undefined ? DEFAULT_REPORT : readOptions([`--report=${report}`]).report };
 }
@@ -137,7 +137,7 @@ function parsed(args: readonly string[]) {
       },
     });
   } catch (error) {
-    throw new DrillRefused(`${(error as Error).message.split(/[.\n]/)[0]}\n${USAGE}`);
+    throw new CommandError(`${(error as Error).message.split(/[.\n]/)[0]}\n${USAGE}`);
   }
 }
 

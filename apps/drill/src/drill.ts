@@ -1,5 +1,5 @@
 /** Runs one drill: load and faults side by side, then recovery and reading every list back. Returns the evidence for the judge. */
-import { unlessAborted } from '@app/config';
+import { unlessAborted } from '@app/runtime';
 import { FaultInjector } from './faults/fault-injector.js';
 import type { UndoList } from './faults/undo-list.js';
 import type { GeneratorProcess } from './generator-process.js';

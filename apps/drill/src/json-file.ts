@@ -1,17 +1,17 @@
 import { parseJson } from '@app/contracts';
 import type { z } from 'zod';
-import { DrillRefused } from './drill-refused.js';
+import { CommandError } from '@app/terminal';
 
-/** Parses and checks a JSON file of the user. @throws DrillRefused with one line per mistake, each naming its place in the file */
+/** Parses and checks a JSON file of the user. @throws CommandError with one line per mistake, each naming its place in the file */
 export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.ZodType<T>): T {
   let json: unknown;
   try {
     json = parseJson(content, name);
   } catch (error) {
-    throw new DrillRefused((error as Error).message);
+    throw new CommandError((error as Error).message);
   }
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
   const lines = parsed.error.issues.map(({ path, message }) => `${name}: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`);
-  throw new DrillRefused(lines.join('\n'));
+  throw new CommandError(lines.join('\n'));
 }

@@ -10,8 +10,9 @@ import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg, release, totalmem, type as systemType } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { localPath, onStopSignals, unlessAborted } from '@app/config';
-import { DrillRefused } from './drill-refused.js';
+import { localPath } from '@app/environment';
+import { onStopSignals, unlessAborted } from '@app/runtime';
+import { CommandError } from '@app/terminal';
 import { commandAgain, readOptions, USAGE, type DrillOptions } from './drill-options.js';
 import { runDrill } from './drill.js';
 import { UndoList } from './faults/undo-list.js';
@@ -75,7 +76,7 @@ async function main(args: readonly string[]): Promise<number> {
     if (customScript !== null) requireTargets(customScript, tested.processes);
     const times = { ...(options.all || options.brief ? BRIEF_TIMES : DEFAULT_TIMES), ...(options.duration !== undefined && { faultS: options.duration }) };
     const namedScript = (name: (typeof DRILL_NAMES)[number]): DrillScript => {
-      if (targets === null) throw new DrillRefused('faults need the data directory of the cluster: pass --data DIR, or --peak to only measure its peak');
+      if (targets === null) throw new CommandError('faults need the data directory of the cluster: pass --data DIR, or --peak to only measure its peak');
       return namedDrill(name, targets, times);
     };
     const names = options.all ? DRILL_NAMES.filter((name) => options.drills.length === 0 || options.drills.includes(name)) : [options.drill ?? 'zone-kill'];
@@ -110,13 +111,13 @@ async function main(args: readonly string[]): Promise<number> {
 
 function requireGoals(goals: readonly Goal[], scripts: readonly DrillScript[], file: string): void {
   if (goals.some((goal) => scripts.some(({ name }) => appliesTo(goal, name)))) return;
-  throw new DrillRefused(`${file} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
+  throw new CommandError(`${file} has no goal for ${scripts.map(({ name }) => name).join(', ')}`);
 }
 
 function requireTargets({ steps }: DrillScript, processes: readonly ClusterProcess[]): void {
   for (const { fault } of steps) {
     if (fault.kind === 'load') continue;
-    if (processes.length === 0) throw new DrillRefused(`${fault.target} cannot be harmed without the cluster's data directory: pass --data DIR`);
+    if (processes.length === 0) throw new CommandError(`${fault.target} cannot be harmed without the cluster's data directory: pass --data DIR`);
     processesNamed(fault.target, processes);
   }
 }
@@ -242,7 +243,7 @@ function bytesOf(file: string): Buffer {
   try {
     return readFileSync(localPath(file, 'it'));
   } catch (error) {
-    throw new DrillRefused(`${file} cannot be read: ${(error as Error).message}`);
+    throw new CommandError(`${file} cannot be read: ${(error as Error).message}`);
   }
 }
 
@@ -252,6 +253,6 @@ const stamp = (): string => Date.now().toString(36);
 try {
   process.exitCode = await main(process.argv.slice(2));
 } catch (error) {
-  console.error(error instanceof DrillRefused ? `drill: ${error.message}` : error);
+  console.error(error instanceof CommandError ? `drill: ${error.message}` : error);
   process.exitCode = 2;
 }

@@ -1,7 +1,7 @@
 /** The commands that run no drill, but work on the reports of earlier ones: `compare` and `results`. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { DrillRefused } from './drill-refused.js';
+import { CommandError } from '@app/terminal';
 import { readReportWords } from './drill-options.js';
 import { readResults, type OtherRequest } from './others/load-results.js';
 import { timeOfRun, withOtherLoad } from './others/take-in.js';
@@ -18,7 +18,7 @@ export function compare(words: readonly string[], print: Print): void {
   const { files, directory } = readReportWords('compare', words, [0, 2]);
   const [a, b] = files.length === 0 ? lastRuns(directory, 2) : files;
   const comparisons = comparisonsOf(readReports(a!), readReports(b!));
-  if (comparisons.length === 0) throw new DrillRefused(`${a} and ${b} have no drill in common`);
+  if (comparisons.length === 0) throw new CommandError(`${a} and ${b} have no drill in common`);
   for (const comparison of comparisons) linesOfComparison(comparison).forEach(print);
   const name = (file: string): string => path.basename(file).replace(/\.(json|html)$/, '');
   const page = path.join(path.dirname(b!), `${name(a!)}-and-${name(b!)}.html`);
@@ -34,12 +34,12 @@ export async function addResults(words: readonly string[], print: Print): Promis
   const stored = readOwnReports(file);
   const reports = [stored].flat() as DrillReport[];
   const runs = reports.map(timeOfRun).filter((run) => run !== null);
-  if (runs.length === 0) throw new DrillRefused(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
+  if (runs.length === 0) throw new CommandError(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
   const isInRun = ({ startMs }: OtherRequest): boolean => runs.some(({ fromMs, toMs }) => startMs >= fromMs && startMs < toMs);
   const requests = await readResults(results!, isInRun);
   if (requests.length === 0) {
     const times = runs.map(({ fromMs, toMs }) => `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`).join(', ');
-    throw new DrillRefused(`${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`);
+    throw new CommandError(`${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`);
   }
   const name = path.basename(results!);
   const extended = reports.map((report) => withOtherLoad(report, name, requests));

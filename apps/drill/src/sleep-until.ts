@@ -1,4 +1,4 @@
-import { unlessAborted } from '@app/config';
+import { unlessAborted } from '@app/runtime';
 import { machineClock as clock } from './load/machine-clock.js';
 
 /** @param momentMs on the machine's clock   @throws the reason of `signal` as soon as it is aborted */

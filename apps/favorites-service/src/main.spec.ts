@@ -5,7 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { PATTERNS } from '@app/contracts';
-import { DRAIN_GRACE_MS } from '@app/store/nest';
+import { DRAIN_GRACE_MS } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { tlsNetwork } from '@app/wire';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';

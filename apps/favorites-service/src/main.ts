@@ -1,21 +1,15 @@
 /** A store node as a process: opens its data, serves, drains on a signal, and exits if it must not go on. */
 import 'reflect-metadata';
 import path from 'node:path';
-import { adminToken, saveMemoryWhenIdle, SummarizedLog, tuneV8 } from '@app/admin';
-import {
-  answerHelp,
-  ConfigurationRefused,
-  createLogger,
-  PROCESS_VARIABLES,
-  releaseIn,
-  storeConfiguration,
-  type StoreConfiguration,
-  tracingOf,
-  usageOfProcess,
-} from '@app/config';
+import { adminToken } from '@app/admin-api';
+import { saveMemoryWhenIdle, tuneV8, releaseIn } from '@app/runtime';
+import { SummarizedLog, createLogger } from '@app/logging';
+import { answerHelp, usageOfProcess } from '@app/terminal';
+import { ConfigurationError, PROCESS_VARIABLES, storeConfiguration, type StoreConfiguration } from '@app/environment';
+import { tracingOf } from '@app/tracing';
 import { checkLayout, initialMembership, imbalancesOf } from '@app/store';
 import { FullableDisk, openOrSetAside, type LmdbEngineOptions } from '@app/store/adapters';
-import { DRAIN_GRACE_MS } from '@app/store/nest';
+import { DRAIN_GRACE_MS } from '@app/store/server';
 import { SkewedClock, systemClock } from '@app/time';
 import { tlsNetwork } from '@app/wire';
 import { startFailure } from './start-failure.js';
@@ -38,7 +32,7 @@ async function main(): Promise<void> {
   const log = createLogger({ role: 'store', node: nodeId, zone }, configuration.logLevel);
   const { members, replicationFactor, survive } = configuration;
   const layout = checkLayout(members, replicationFactor, survive);
-  if (!layout.ok) throw new ConfigurationRefused(`this layout cannot hold the data: ${layout.reason}`);
+  if (!layout.ok) throw new ConfigurationError(`this layout cannot hold the data: ${layout.reason}`);
   const overZones = checkLayout(members, replicationFactor, 'zone');
   if (!overZones.ok) log.warn({ reason: overZones.reason }, 'this layout does not survive the loss of a zone');
   const unbalanced = imbalancesOf(initialMembership(members, replicationFactor, survive)).find(({ node }) => node === nodeId);

@@ -1,11 +1,11 @@
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { adminToken } from '@app/admin';
-import { ConfigurationRefused } from '@app/config';
+import { adminToken } from '@app/admin-api';
+import { ConfigurationError } from '@app/environment';
 import { nodeId, InvariantViolation } from '@app/contracts';
 import { openLmdbEngine } from '@app/store/adapters';
-import { startNode, type RunningNode } from '@app/store/nest';
+import { startNode, type RunningNode } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { startFailure } from './start-failure.js';
@@ -88,7 +88,7 @@ describe('a node that cannot start reports in one line', () => {
   });
 
   it('which setting is wrong', () => {
-    expect(startFailure(new ConfigurationRefused('TRIPTYCH_HOST is not set'), null)).toBe('TRIPTYCH_HOST is not set');
+    expect(startFailure(new ConfigurationError('TRIPTYCH_HOST is not set'), null)).toBe('TRIPTYCH_HOST is not set');
   });
 });
 

@@ -2,13 +2,13 @@
  * The message with which a failed start ends: one line if the cause is outside the program (a setting, a file, a port, the data
  * directory), a stack trace if it is a bug.
  */
-import { ConfigurationRefused, type StoreConfiguration } from '@app/config';
+import { ConfigurationError, type StoreConfiguration } from '@app/environment';
 import { TriptychError } from '@app/contracts';
 
 /** @param configuration null if reading it failed */
 export function startFailure(error: unknown, configuration: Pick<StoreConfiguration, 'nodeId' | 'dataDirectory'> | null): string {
   if (!(error instanceof Error)) return String(error);
-  if (error instanceof ConfigurationRefused) return error.message;
+  if (error instanceof ConfigurationError) return error.message;
   if (configuration === null) return error.stack ?? error.message;
   const { nodeId, dataDirectory } = configuration;
   const { code, syscall, address, port } = error as NodeJS.ErrnoException & { address?: string; port?: number };

@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { StoreConfiguration } from '@app/config';
+import type { StoreConfiguration } from '@app/environment';
 import { nodeId, PATTERNS, zoneId } from '@app/contracts';
 import { openLmdbEngine } from '@app/store/adapters';
 import { systemClock } from '@app/time';

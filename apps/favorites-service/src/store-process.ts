@@ -2,12 +2,14 @@
  * A store node with the tables of the films product, its admin port, and a watch on its storage. It reads no environment, catches
  * no signals and never ends the process, so tests can run all of it in their own.
  */
-import { ADMIN_HOST, adminServer, ConnectionLog, faultRoutes, loopDelayRoute, serveMetrics, type InjectableFaults } from '@app/admin';
-import type { StoreConfiguration } from '@app/config';
+import { ADMIN_HOST, adminServer, faultRoutes, loopDelayRoute, type InjectableFaults } from '@app/admin-api';
+import { ConnectionLog } from '@app/logging';
+import { serveMetrics } from '@app/metrics';
+import type { StoreConfiguration } from '@app/environment';
 import { assert, FILM_TABLES, InvariantViolation, type Tracing } from '@app/contracts';
 import type { Recovery, StorageEngine } from '@app/store';
 import { freeBytesIn } from '@app/store/adapters';
-import { startNode } from '@app/store/nest';
+import { startNode } from '@app/store/server';
 import { type Clock, systemClock, systemRandom } from '@app/time';
 import { LinkFaults, type TlsNetwork, type WireReport } from '@app/wire';
 import type { Logger } from 'pino';

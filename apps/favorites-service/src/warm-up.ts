@@ -14,7 +14,7 @@ import { concatMap, count, fromEvent, lastValueFrom, merge, mergeMap, type Obser
 import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
-import { type RunningNode, startNode } from '@app/store/nest';
+import { type RunningNode, startNode } from '@app/store/server';
 import { connectListStore } from '@app/store-client';
 import { systemClock } from '@app/time';
 import { tcpNetwork, type WireNetwork } from '@app/wire';

@@ -2,7 +2,7 @@
  * Everything a gateway depends on: its identity (zone, id), services, time, randomness and secrets. main.ts supplies the real ones, tests
  * supply fakes.
  */
-import type { ErrorLog } from '@app/admin';
+import type { ErrorLog } from '@app/http';
 import type { CircuitModuleOptions } from '@app/circuit';
 import type { AccessPolicy, Tracing, TriptychError, ZoneId } from '@app/contracts';
 import type { SealSecret, SessionMemory } from '@app/list-store';

@@ -2,8 +2,13 @@
 import 'reflect-metadata';
 import type { AddressInfo } from 'node:net';
 import path from 'node:path';
-import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, ConnectionLog, faultRoutes, loopDelayRoute, saveMemoryWhenIdle, serveMetrics, SummarizedLog, tuneV8 } from '@app/admin';
-import { answerHelp, ConfigurationRefused, createLogger, gatewayConfiguration, PROCESS_VARIABLES, releaseIn, tracingOf, usageOfProcess } from '@app/config';
+import { ADMIN_HOST, adminServer, adminToken, clusterSecrets, faultRoutes, loopDelayRoute } from '@app/admin-api';
+import { ConnectionLog, SummarizedLog, createLogger } from '@app/logging';
+import { saveMemoryWhenIdle, tuneV8, releaseIn } from '@app/runtime';
+import { serveMetrics } from '@app/metrics';
+import { answerHelp, usageOfProcess } from '@app/terminal';
+import { ConfigurationError, gatewayConfiguration, PROCESS_VARIABLES } from '@app/environment';
+import { tracingOf } from '@app/tracing';
 import { DEFAULT_SETTINGS, followSettings, LiveSettings } from '@app/settings';
 import { configuredEngine } from '@app/engines';
 import { genreLookup, type GenreOf, storedFilms } from '@app/services';
@@ -172,7 +177,7 @@ async function main(): Promise<void> {
 
 main().catch((error: unknown) => {
   // Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack.
-  const isFixable = error instanceof ConfigurationRefused || (error instanceof Error && ('syscall' in error || error.name === 'Error'));
+  const isFixable = error instanceof ConfigurationError || (error instanceof Error && ('syscall' in error || error.name === 'Error'));
   const text = error instanceof Error ? (isFixable ? error.message : error.stack) : String(error);
   process.stderr.write(`${text}\n`);
   process.exit(1);

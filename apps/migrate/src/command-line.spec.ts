@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { commandLineOf } from './command-line.js';
-import { paceOf } from './pace.js';
+import { paceOf } from '@app/migration-control';
 
 const read = (line: string) => commandLineOf(line.split(' ').filter(Boolean));
 

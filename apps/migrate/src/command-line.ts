@@ -1,9 +1,7 @@
 /** The command line of `migrate`. Arguments and options of other commands are rejected, except for the throttling options. */
 import { parseArgs } from 'node:util';
-import { commandTo } from '@app/config';
-import { MigrateRefused } from './migrate-refused.js';
-import { SOURCE_OPTIONS, SOURCE_USAGE } from './sources/open-source.js';
-import { quoted } from './sources/source-refused.js';
+import { CommandError, commandTo } from '@app/terminal';
+import { SOURCE_OPTIONS, SOURCE_USAGE, quoted } from '@app/import';
 
 export const USAGE: string = `usage: ${commandTo('migrate', 'COMMAND')} [--data DIR]
   status                            where the migration stands, and what is safe next
@@ -47,29 +45,29 @@ export interface CommandLine {
   readonly values: ReturnType<typeof parse>['values'];
 }
 
-/** @returns null if help is asked for   @throws MigrateRefused */
+/** @returns null if help is asked for   @throws CommandError */
 export function commandLineOf(args: readonly string[]): CommandLine | null {
   const { positionals, values, tokens } = parse(args);
   if (values.help) return null;
   const [name = 'status', argument, ...more] = positionals;
-  if (!Object.hasOwn(COMMANDS, name)) throw new MigrateRefused(USAGE);
+  if (!Object.hasOwn(COMMANDS, name)) throw new CommandError(USAGE);
   const verb = name as Verb;
   const expected = COMMANDS[verb].argument;
   if (more.length > 0 || !(expected === null ? argument === undefined : expected.test(argument ?? ''))) {
-    throw new MigrateRefused(USAGE);
+    throw new CommandError(USAGE);
   }
   for (const token of tokens) {
     if (token.kind !== 'option') continue;
     const owners = Object.entries(COMMANDS).flatMap(([owner, { options }]) => (token.name in options ? [owner] : []));
     if (!(token.name in COMMON) && !owners.includes(verb)) {
-      throw new MigrateRefused(`--${token.name} is not an option of ${verb}; it applies to ${owners.join(', ')}`);
+      throw new CommandError(`--${token.name} is not an option of ${verb}; it applies to ${owners.join(', ')}`);
     }
     const last = values[token.name];
     if (typeof last === 'string' && last !== token.value) {
-      throw new MigrateRefused(`--${token.name} is given twice: ${quoted(token.value ?? '')} and ${quoted(last)}`);
+      throw new CommandError(`--${token.name} is given twice: ${quoted(token.value ?? '')} and ${quoted(last)}`);
     }
   }
-  if (values.once && values.follow) throw new MigrateRefused('--once and --follow cannot be used together');
+  if (values.once && values.follow) throw new CommandError('--once and --follow cannot be used together');
   return { verb, argument: argument ?? '', values };
 }
 
@@ -77,6 +75,6 @@ function parse(args: readonly string[]) {
   try {
     return parseArgs({ args: [...args], allowPositionals: true, tokens: true, options: OPTIONS });
   } catch (error) {
-    throw new MigrateRefused(`${(error as Error).message}\n${USAGE}`);
+    throw new CommandError(`${(error as Error).message}\n${USAGE}`);
   }
 }

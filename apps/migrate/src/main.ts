@@ -1,27 +1,17 @@
 /** `migrate`: moves lists from one store to another while devices use them. docs/MIGRATION.md describes the steps. */
 import { hostname } from 'node:os';
 import path from 'node:path';
-import { commandTo, ConfigurationRefused, localPath, migrateConfiguration, unlessAborted, userName } from '@app/config';
+import { CommandError, commandTo, userName } from '@app/terminal';
+import { ConfigurationError, localPath, migrateConfiguration } from '@app/environment';
+import { unlessAborted } from '@app/runtime';
 import { TriptychError } from '@app/contracts';
 import { type CheckPorts, GatewaysBehind, otherSide, type Side } from '@app/migration';
 import type { MigrationSettings } from '@app/settings';
 import { systemClock } from '@app/time';
 import { firstValueFrom, lastValueFrom, type Observable } from 'rxjs';
-import { checkLists } from './check-lists.js';
-import { environmentOfCluster } from './cluster-environment.js';
+import { checkLists, environmentOfCluster, connect, type Connection, copyLists, guarded, isCopying, markCopying, paceOf, ProgressFiles, recordEngines, runUntilStopped, storeId, laggingLines, standingLines } from '@app/migration-control';
 import { commandLineOf, USAGE } from './command-line.js';
-import { connect, type Connection } from './connection.js';
-import { copyLists } from './copy-lists.js';
-import { guarded, isCopying, markCopying } from './copy-mark.js';
-import { importLists } from './import-lists.js';
-import { MigrateRefused } from './migrate-refused.js';
-import { paceOf } from './pace.js';
-import { ProgressFiles } from './progress-files.js';
-import { recordEngines } from './record-engines.js';
-import { runUntilStopped } from './run-until-stopped.js';
-import { SourceRefused } from './sources/source-refused.js';
-import { storeId } from './store-id.js';
-import { laggingLines, standingLines } from './where-it-stands.js';
+import { importLists, SourceError } from '@app/import';
 
 const command = (...words: string[]): string => commandTo('migrate', ...words);
 
@@ -38,7 +28,7 @@ async function main(ending: AbortSignal): Promise<number> {
   const environment = process.env['TRIPTYCH_SEEDS'] === undefined || values.data !== undefined ? environmentOfCluster(directory, process.env) : process.env;
   const workers = Number(values.workers ?? 8);
   if (!Number.isInteger(workers) || workers < 1 || workers > 256) {
-    throw new MigrateRefused('--workers: expected a whole number from 1 to 256');
+    throw new CommandError('--workers: expected a whole number from 1 to 256');
   }
   const pace = paceOf(values.rate, values.between);
   const configuration = migrateConfiguration(environment);
@@ -53,10 +43,10 @@ async function main(ending: AbortSignal): Promise<number> {
     return new ProgressFiles(path.join(directory, 'migration', `${from}-to-${to}`));
   };
   /** With the stores that lists are copied from and to. The second takes no more writes once the plan has changed. */
-  const whileMarked = async <T>(run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>, onRefusal: (refusal: MigrateRefused) => void = () => {}): Promise<T> => {
+  const whileMarked = async <T>(run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>, onRefusal: (refusal: CommandError) => void = () => {}): Promise<T> => {
     const sides = connection.sides();
     if (await unlessAborted(isCopying(connection.reports, systemClock), ending)) {
-      throw new MigrateRefused('another command is already copying lists: stop that command first');
+      throw new CommandError('another command is already copying lists: stop that command first');
     }
     const mark = await markCopying({ store: connection.engine.migration!.unheld, plan: connection.plan, clock: systemClock });
     const { serving } = connection.plan();
@@ -82,7 +72,7 @@ async function main(ending: AbortSignal): Promise<number> {
         }),
       (refusal) => refused.abort(refusal),
     );
-    if (refused.signal.aborted) throw refused.signal.reason as MigrateRefused;
+    if (refused.signal.aborted) throw refused.signal.reason as CommandError;
     return isComplete;
   };
   try {
@@ -141,7 +131,7 @@ async function main(ending: AbortSignal): Promise<number> {
         const { store } = connection.sides()[other];
         if (writesBoth) {
           await storeId(store).catch((error: Error) => {
-            throw new MigrateRefused(`${names[other]} cannot be reached, so no write would be acknowledged: ${error.message}`);
+            throw new CommandError(`${names[other]} cannot be reached, so no write would be acknowledged: ${error.message}`);
           });
         }
         // Whenever this command is killed, the record must not name an engine that misses writes.
@@ -186,7 +176,7 @@ async function serve(
     say(`the ${side} store serves already`);
     return 0;
   }
-  if (!plan.writesBoth) throw new MigrateRefused(`devices could miss writes: first ${command('copy', '--once')}, then ${command('both', 'on')}`);
+  if (!plan.writesBoth) throw new CommandError(`devices could miss writes: first ${command('copy', '--once')}, then ${command('both', 'on')}`);
   // Some gateways may not have followed it yet, if that command was ended.
   await follow(connection.steps.follow({ writesBoth: true }), ending);
   const version = connection.version();
@@ -208,7 +198,7 @@ async function follow(step$: Observable<never>, ending: AbortSignal): Promise<vo
 
 function shareIn(option: string, text: string): number {
   const share = /^\d{1,3}(\.\d{1,2})?%$/.test(text) ? Number(text.slice(0, -1)) / 100 : NaN;
-  if (!(share >= 0 && share <= 1)) throw new MigrateRefused(`${option} is ${JSON.stringify(text)}: expected a percentage such as 5%`);
+  if (!(share >= 0 && share <= 1)) throw new CommandError(`${option} is ${JSON.stringify(text)}: expected a percentage such as 5%`);
   return share;
 }
 
@@ -217,7 +207,7 @@ const namesOf = ({ engine }: { readonly engine: string }): Readonly<Record<Side,
 try {
   await runUntilStopped(main);
 } catch (error) {
-  const isKnown = [MigrateRefused, SourceRefused, ConfigurationRefused, GatewaysBehind, TriptychError].some((kind) => error instanceof kind);
+  const isKnown = [CommandError, SourceError, ConfigurationError, GatewaysBehind, TriptychError].some((kind) => error instanceof kind);
   if (!isKnown) throw error;
   console.error(`triptych: ${(error as Error).message}`);
   process.exitCode = 1;

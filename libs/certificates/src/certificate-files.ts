@@ -12,11 +12,8 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { certificateUri, ID_PATTERN, isSystemFile, type CertifiedName } from '@app/contracts';
+import { CommandError } from '@app/terminal';
 import { certify, newAuthority, redatedAuthority, type CertifiedKey } from './authority.js';
-
-export class CertificatesRefused extends Error {
-  override readonly name = 'CertificatesRefused';
-}
 
 export type ProcessName = Pick<CertifiedName, 'role' | 'name'>;
 
@@ -51,7 +48,7 @@ export const certificateDirectory = (directory: string, { role, name }: ProcessN
 
 /**
  * Renews certificates of which a third of the time or less is left, and those that are not valid yet.
- * @throws CertificatesRefused if a name is malformed, or the directory belongs to another cluster or has no authority to sign with
+ * @throws CommandError if a name is malformed, or the directory belongs to another cluster or has no authority to sign with
  */
 export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] {
   const { directory, nowMs, days = DAYS, renewAll = false } = wanted;
@@ -77,18 +74,18 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
 function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { authority: CertifiedKey; clusterId: string } {
   const [certificateFile, keyFile] = [path.join(directory, 'ca.crt'), path.join(directory, 'ca.key')];
   if (!existsSync(certificateFile)) {
-    if (clusterId === undefined) throw new CertificatesRefused(`there is no authority in ${directory} yet: name the cluster that it is for`);
-    if (!ID_PATTERN.test(clusterId)) throw new CertificatesRefused(`${JSON.stringify(clusterId)} is not the id of a cluster: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+    if (clusterId === undefined) throw new CommandError(`there is no authority in ${directory} yet: name the cluster that it is for`);
+    if (!ID_PATTERN.test(clusterId)) throw new CommandError(`${JSON.stringify(clusterId)} is not the id of a cluster: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
     const authority = newAuthority(clusterId, nowMs);
     writeIfOther(keyFile, authority.key);
     writeIfOther(certificateFile, authority.certificate);
     return { authority, clusterId };
   }
-  if (!existsSync(keyFile)) throw new CertificatesRefused(`${keyFile} is missing: certificates are made where the authority's key is`);
+  if (!existsSync(keyFile)) throw new CommandError(`${keyFile} is missing: certificates are made where the authority's key is`);
   const authority = { certificate: readFileSync(certificateFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
   const prefix = `URI:${certificateUri({ clusterId: '' })}`;
   const own = new X509Certificate(authority.certificate).subjectAltName?.slice(prefix.length) ?? '';
-  if (clusterId !== undefined && clusterId !== own) throw new CertificatesRefused(`${directory} has the certificates of cluster ${own}, not of ${clusterId}: choose another directory`);
+  if (clusterId !== undefined && clusterId !== own) throw new CommandError(`${directory} has the certificates of cluster ${own}, not of ${clusterId}: choose another directory`);
   if (!isFromFuture(new X509Certificate(authority.certificate), nowMs)) return { authority, clusterId: own };
   const redated = redatedAuthority(authority, own, nowMs);
   writeIfOther(certificateFile, redated.certificate);
@@ -98,7 +95,7 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
 /** Those in the directory, then new ones. */
 function allProcesses({ directory, processes }: CertificatesWanted): ProcessName[] {
   const wrong = processes.find(({ role, name }) => !ROLE.test(role) || !ID_PATTERN.test(name) || /^\.+$/.test(name));
-  if (wrong !== undefined) throw new CertificatesRefused(`${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`);
+  if (wrong !== undefined) throw new CommandError(`${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`);
   const foldersIn = (at: string): string[] =>
     readdirSync(at, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() && !isSystemFile(entry.name) ? [entry.name] : []));
   const known = foldersIn(directory).flatMap((role) => foldersIn(path.join(directory, role)).map((name) => ({ role, name })));

@@ -1,1 +1,1 @@
-export { certificateDirectory, CertificatesRefused, makeCertificates, type CertificatesWanted, type MadeCertificate } from './certificate-files.js';
+export { certificateDirectory, makeCertificates, type CertificatesWanted, type MadeCertificate } from './certificate-files.js';

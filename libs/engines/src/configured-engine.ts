@@ -1,5 +1,5 @@
 /** The engine, or the two between which lists move, that the settings of a gateway name. */
-import type { Address, GatewayConfiguration } from '@app/config';
+import type { Address, GatewayConfiguration } from '@app/environment';
 import type { ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
 import type { LiveSettings } from '@app/settings';

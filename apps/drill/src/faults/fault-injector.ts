@@ -3,7 +3,7 @@
  * through the supervisor. Faults of network, clock and disk go to the admin port of each process, under a lease that is renewed here.
  */
 import type { Absence } from '@app/history';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
 import { type ClusterProcess, type ClusterStatus, type ClusterTarget, isNode, nodeNameOf, processesNamed, urlOf } from '../target/cluster-target.js';
@@ -152,7 +152,7 @@ export class FaultInjector {
     const answers = await Promise.all(
       processes.map(async (process): Promise<Injected | null> => {
         const answer = await this.cluster.admin('POST', process, 'faults', { ...bodyOf(process), leaseMs: LEASE_MS }).catch((error: Error) => {
-          if (error instanceof DrillRefused) throw error;
+          if (error instanceof CommandError) throw error;
           this.log(`${process.name} is unreachable: ${error.message}`);
           return null;
         });
@@ -166,7 +166,7 @@ export class FaultInjector {
       }),
     );
     const injected = answers.filter((one) => one !== null);
-    if (injected.length === 0) throw new DrillRefused('the fault could not be injected: no process is reachable');
+    if (injected.length === 0) throw new CommandError('the fault could not be injected: no process is reachable');
     return { undos: injected.map(({ undo }) => undo), injected };
   }
 

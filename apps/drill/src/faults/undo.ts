@@ -1,5 +1,5 @@
 /** How to undo a fault, as data, so that the drill or its guard can do it. An undo may run twice, and may find nothing to undo. */
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 import { ClusterTarget, type ClusterProcess, type SupervisorAction } from '../target/cluster-target.js';
 
 export type Undo =
@@ -16,7 +16,7 @@ export async function carryOut(undo: Undo): Promise<void> {
     await cluster.admin('DELETE', undo.process, `faults/${undo.id}`);
   } catch (error) {
     // An unreachable process needs nothing: a restarted one has no faults, and a hanging one drops them when it resumes, by their leases.
-    if (error instanceof DrillRefused && !error.message.includes('no such fault')) throw error;
+    if (error instanceof CommandError && !error.message.includes('no such fault')) throw error;
   }
 }
 

@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { parse } from 'csv-parse';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 
 /** A request of another tool. Times in ms since 1970. */
 export interface OtherRequest {
@@ -18,7 +18,7 @@ export interface OtherRequest {
 
 const EXPECTED = 'expected what k6 writes with --out json=FILE or --out csv=FILE, or the results of JMeter in CSV with column names';
 
-/** @throws DrillRefused with the line, if the file cannot be read or is something else */
+/** @throws CommandError with the line, if the file cannot be read or is something else */
 export async function readResults(file: string, isWanted: (request: OtherRequest) => boolean): Promise<OtherRequest[]> {
   const requests: OtherRequest[] = [];
   const source = createReadStream(file);
@@ -32,8 +32,8 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
     for await (const request of requestsIn(file, head, lines)) if (isWanted(request)) requests.push(request);
     return requests;
   } catch (error) {
-    if (error instanceof DrillRefused) throw error;
-    throw new DrillRefused(`${file} cannot be read: ${(error as Error).message}`);
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(`${file} cannot be read: ${(error as Error).message}`);
   } finally {
     source.destroy();
   }
@@ -41,11 +41,11 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
 
 function requestsIn(file: string, head: string, lines: AsyncIterator<string>): AsyncGenerator<OtherRequest> {
   if (head.startsWith('{')) return fromJson(file, head, lines);
-  if (head.startsWith('<')) throw new DrillRefused(`${file} is XML: let JMeter save CSV (jmeter.save.saveservice.output_format=csv)`);
+  if (head.startsWith('<')) throw new CommandError(`${file} is XML: let JMeter save CSV (jmeter.save.saveservice.output_format=csv)`);
   const delimiter = [',', ';', '\t', '|'].toSorted((a, b) => head.split(b).length - head.split(a).length)[0]!;
   const columns = head.split(delimiter).map((name) => name.trim().replace(/^"|"$/g, ''));
   const rowOf = columns.includes('metric_name') ? fromK6Row : columns.includes('timeStamp') && columns.includes('elapsed') ? fromJMeterRow : null;
-  if (rowOf === null) throw new DrillRefused(`${file} begins with ${JSON.stringify(head.slice(0, 80))}: ${EXPECTED}`);
+  if (rowOf === null) throw new CommandError(`${file} begins with ${JSON.stringify(head.slice(0, 80))}: ${EXPECTED}`);
   return fromCsv(file, { delimiter, columns, rowOf }, lines);
 }
 
@@ -63,7 +63,7 @@ async function* fromJson(file: string, head: string, lines: AsyncIterator<string
     if (line.includes('"http_req_duration"') && line.includes('"Point"')) {
       const { data } = parsedPoint(file, line, number);
       const endMs = Date.parse(data?.time ?? '');
-      if (Number.isNaN(endMs) || typeof data?.value !== 'number') throw new DrillRefused(`${file}, line ${number}: a request without time and value`);
+      if (Number.isNaN(endMs) || typeof data?.value !== 'number') throw new CommandError(`${file}, line ${number}: a request without time and value`);
       yield { startMs: endMs - data.value, endMs, ok: data.tags?.['expected_response'] !== 'false' };
     }
     const next = await lines.next();
@@ -76,7 +76,7 @@ function parsedPoint(file: string, line: string, number: number): K6Point {
   try {
     return JSON.parse(line) as K6Point;
   } catch {
-    throw new DrillRefused(`${file}, line ${number} is not valid JSON: ${EXPECTED}`);
+    throw new CommandError(`${file}, line ${number} is not valid JSON: ${EXPECTED}`);
   }
 }
 
@@ -96,7 +96,7 @@ async function* fromCsv(file: string, { delimiter, columns, rowOf }: Table, line
   for await (const { record, info } of rows as AsyncIterable<{ record: Row; info: { lines: number } }>) {
     const request = rowOf(record);
     if (request === null) continue;
-    if (Number.isNaN(request.startMs + request.endMs)) throw new DrillRefused(`${file}, line ${info.lines + 1}: a request without time and duration`);
+    if (Number.isNaN(request.startMs + request.endMs)) throw new CommandError(`${file}, line ${info.lines + 1}: a request without time and duration`);
     yield request;
   }
 }

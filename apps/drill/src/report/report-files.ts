@@ -8,7 +8,7 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSyn
 import path from 'node:path';
 import { isSystemFile, parseJson } from '@app/contracts';
 import { z } from 'zod';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 import type { DrillReport } from './drill-report.js';
 
 const OWN_FILE = /-\d{8}-\d{6}\.json$/;
@@ -51,11 +51,11 @@ const Stored = z.object({
 });
 export type StoredReport = z.output<typeof Stored>;
 
-/** @param file the JSON or the page of a run   @throws DrillRefused if it has no report */
+/** @param file the JSON or the page of a run   @throws CommandError if it has no report */
 export function readReports(file: string): readonly StoredReport[] {
   const [json, content] = readJson(file);
   const read = z.array(Stored).min(1).safeParse(Array.isArray(content) ? content : [content]);
-  if (!read.success) throw new DrillRefused(`${json} is no report of a drill`);
+  if (!read.success) throw new CommandError(`${json} is no report of a drill`);
   return read.data;
 }
 
@@ -70,11 +70,11 @@ function readJson(file: string): [json: string, content: unknown] {
   try {
     return [json, parseJson(readFileSync(json), json)];
   } catch (error) {
-    throw new DrillRefused(`${json} cannot be read: ${(error as Error).message}`);
+    throw new CommandError(`${json} cannot be read: ${(error as Error).message}`);
   }
 }
 
-/** The last runs in a directory, the oldest first. @throws DrillRefused if there are fewer */
+/** The last runs in a directory, the oldest first. @throws CommandError if there are fewer */
 export function lastRuns(directory: string, count: number): string[] {
   let names: string[] = [];
   try {
@@ -83,6 +83,6 @@ export function lastRuns(directory: string, count: number): string[] {
     // Nothing has run yet.
   }
   const files = names.map((name) => path.join(directory, name)).sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs);
-  if (files.length < count) throw new DrillRefused(`${directory} has reports of ${files.length} runs, and this needs ${count}: name the files, or the directory with --report`);
+  if (files.length < count) throw new CommandError(`${directory} has reports of ${files.length} runs, and this needs ${count}: name the files, or the directory with --report`);
   return files.slice(-count);
 }

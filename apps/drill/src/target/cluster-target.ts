@@ -6,7 +6,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { request } from 'node:http';
 import path from 'node:path';
 import { z } from 'zod';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 
 const Process = z.object({
   name: z.string(),
@@ -30,10 +30,10 @@ const ADMIN_TIMEOUT_MS = 5_000;
 export class ClusterTarget {
   /** @param directory absolute path */
   constructor(readonly directory: string) {
-    if (!existsSync(path.join(directory, 'cluster.json'))) throw new DrillRefused(`${directory} is not the data directory of a running cluster: it has no cluster.json`);
+    if (!existsSync(path.join(directory, 'cluster.json'))) throw new CommandError(`${directory} is not the data directory of a running cluster: it has no cluster.json`);
   }
 
-  /** @throws DrillRefused when the supervisor does not answer */
+  /** @throws CommandError when the supervisor does not answer */
   async status(): Promise<ClusterStatus> {
     return Status.parse(await this.#supervisor('GET', '/status'));
   }
@@ -43,14 +43,14 @@ export class ClusterTarget {
     return z.object({ token: z.string() }).parse(await this.#supervisor('POST', '/token', { user: 'drill', role: 'service' })).token;
   }
 
-  /** @throws DrillRefused when the supervisor refuses or fails */
+  /** @throws CommandError when the supervisor refuses or fails */
   async act(action: SupervisorAction, target: string): Promise<void> {
     const outcomes = Outcomes.parse(await this.#supervisor('POST', `/${action}`, { target }));
     const failed = outcomes.filter(({ done }) => !done);
-    if (failed.length > 0) throw new DrillRefused(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
+    if (failed.length > 0) throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
   }
 
-  /** Calls the admin port of a process. @throws Error when it does not answer, DrillRefused when it refuses */
+  /** Calls the admin port of a process. @throws Error when it does not answer, CommandError when it refuses */
   async admin(method: string, { name, adminPort }: Pick<ClusterProcess, 'name' | 'adminPort'>, call: string, body?: object): Promise<unknown> {
     const token = readFileSync(path.join(this.directory, 'admin.token'), 'utf8').trim();
     const response = await fetch(`http://127.0.0.1:${adminPort}/admin/${call}`, {
@@ -60,7 +60,7 @@ export class ClusterTarget {
       signal: AbortSignal.timeout(ADMIN_TIMEOUT_MS),
     });
     const answer = (await response.json()) as { readonly detail?: string };
-    if (!response.ok) throw new DrillRefused(`${name}: ${method} ${call}: ${answer.detail ?? response.status}`);
+    if (!response.ok) throw new CommandError(`${name}: ${method} ${call}: ${answer.detail ?? response.status}`);
     return answer;
   }
 
@@ -76,10 +76,10 @@ export class ClusterTarget {
         answer.on('end', () => {
           const read = JSON.parse(text) as { readonly error?: string };
           if (answer.statusCode === 200) resolve(read);
-          else reject(new DrillRefused(read.error ?? `the supervisor answered ${answer.statusCode}`));
+          else reject(new CommandError(read.error ?? `the supervisor answered ${answer.statusCode}`));
         });
       });
-      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(new DrillRefused(`no supervisor answers in ${this.directory}: ${error.code}`)));
+      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(new CommandError(`no supervisor answers in ${this.directory}: ${error.code}`)));
       outgoing.end(body && JSON.stringify(body));
     });
   }
@@ -92,7 +92,7 @@ export function processesNamed(target: string, processes: readonly ClusterProces
   const found = candidates.filter((process) => target === 'all' || namesOf(process).includes(target));
   if (found.length > 0) return found;
   const known = new Set(candidates.flatMap(namesOf));
-  throw new DrillRefused(`there is no ${JSON.stringify(target)} here; expected one of ${[...known].join(', ')}`);
+  throw new CommandError(`there is no ${JSON.stringify(target)} here; expected one of ${[...known].join(', ')}`);
 }
 
 /** The name by which gateways know a node that keeps lists: a node of Cassandra by its address. */

@@ -1,9 +1,8 @@
 /** A drill begins with a healthy cluster: whatever was broken before would count against the cluster. */
-import { commandTo } from '@app/config';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError, commandTo } from '@app/terminal';
 import type { ClusterProcess, ClusterTarget } from './cluster-target.js';
 
-/** @throws DrillRefused with the processes that do not run, or that have faults injected */
+/** @throws CommandError with the processes that do not run, or that have faults injected */
 export async function requireHealthy(cluster: Pick<ClusterTarget, 'admin'>, processes: readonly ClusterProcess[]): Promise<void> {
   const harms = await Promise.all(
     processes.filter(({ role }) => role !== 'round-robin').map(async (process) => {
@@ -16,5 +15,5 @@ export async function requireHealthy(cluster: Pick<ClusterTarget, 'admin'>, proc
   );
   const found = harms.filter((harm) => harm !== null);
   if (found.length === 0) return;
-  throw new DrillRefused(`a drill needs a healthy cluster, and here ${found.join(', ')}. Heal the zone in the console, or start or resume these processes with ${commandTo('cluster')}`);
+  throw new CommandError(`a drill needs a healthy cluster, and here ${found.join(', ')}. Heal the zone in the console, or start or resume these processes with ${commandTo('cluster')}`);
 }

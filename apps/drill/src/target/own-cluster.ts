@@ -5,7 +5,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
-import { DrillRefused } from '../drill-refused.js';
+import { CommandError } from '@app/terminal';
 
 export interface OwnCluster {
   readonly directory: string;
@@ -23,7 +23,7 @@ export interface OwnClusterOptions {
   readonly onSpawn: (pid: number, directory: string) => void;
 }
 
-/** @throws DrillRefused when the cluster does not start; everything is cleaned up then */
+/** @throws CommandError when the cluster does not start; everything is cleaned up then */
 export async function startOwnCluster({ entry, zones, nodesPerZone, engine, log, onSpawn }: OwnClusterOptions): Promise<OwnCluster> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-drill-'));
   const layout = ['--zones', String(zones), '--nodes-per-zone', String(nodesPerZone), '--engine', engine, '--port', '0', '--data', directory, '--fresh', '--faults'];
@@ -51,7 +51,7 @@ export async function startOwnCluster({ entry, zones, nodesPerZone, engine, log,
   });
   if (!(await ready)) {
     await end();
-    throw new DrillRefused(`the cluster did not start:\n${output.slice(-5).join('\n')}`);
+    throw new CommandError(`the cluster did not start:\n${output.slice(-5).join('\n')}`);
   }
   return { directory, end };
 }

@@ -1,7 +1,7 @@
 /** The cluster that a drill loads and harms: one of its own, a running one, or just gateways whose URLs are known. */
 import path from 'node:path';
-import { unlessAborted } from '@app/config';
-import { DrillRefused } from '../drill-refused.js';
+import { unlessAborted } from '@app/runtime';
+import { CommandError } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
 import type { UndoList } from '../faults/undo-list.js';
 import type { DrillTargets } from '../script/named-drills.js';
@@ -36,7 +36,7 @@ export interface ConnectPorts {
   readonly log: (line: string) => void;
 }
 
-/** @throws DrillRefused if there is no such cluster, or it does not start; the reason of `signal` */
+/** @throws CommandError if there is no such cluster, or it does not start; the reason of `signal` */
 export async function connect(options: DrillOptions, { programs, undoList, signal, log }: ConnectPorts): Promise<TestedCluster> {
   const { data, target, zones, 'nodes-per-zone': nodesPerZone, engine, peak } = options;
   const token = process.env['TRIPTYCH_TOKEN'] || undefined;
@@ -79,12 +79,12 @@ export async function connect(options: DrillOptions, { programs, undoList, signa
   };
 }
 
-/** The paths in a gateway's API description. @throws DrillRefused when it does not answer */
+/** The paths in a gateway's API description. @throws CommandError when it does not answer */
 export async function pathsOf(gateway: string): Promise<string[]> {
   try {
     return Object.keys(((await (await fetch(`${gateway}/docs/json`)).json()) as { paths?: object }).paths ?? {});
   } catch (error) {
     const { message, cause } = error as Error;
-    throw new DrillRefused(`cannot read the API description at ${gateway}/docs/json: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`);
+    throw new CommandError(`cannot read the API description at ${gateway}/docs/json: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`);
   }
 }

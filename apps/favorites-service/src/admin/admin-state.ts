@@ -1,7 +1,8 @@
 /** GET /admin/state: what a store node is, how it started, what it holds, what it is doing, and the state of its peers. */
-import type { AdminRoute, ProcessMonitor } from '@app/admin';
-import type { StoreConfiguration } from '@app/config';
-import type { RunningNode } from '@app/store/nest';
+import type { AdminRoute } from '@app/admin-api';
+import type { ProcessMonitor } from '@app/metrics';
+import type { StoreConfiguration } from '@app/environment';
+import type { RunningNode } from '@app/store/server';
 import type { TlsNetwork } from '@app/wire';
 
 export function adminState(

@@ -1,6 +1,6 @@
-import type { MetricsText } from '@app/admin';
+import type { MetricsText } from '@app/metrics';
 import { lastBackupMs } from '@app/store';
-import type { RunningNode } from '@app/store/nest';
+import type { RunningNode } from '@app/store/server';
 
 /** The alerts TriptychBackupOld and TriptychNoBackup use this metric. */
 export function lastBackupMetrics(text: MetricsText, engine: Pick<RunningNode['engine'], 'get'>): void {

@@ -8,7 +8,7 @@
  *
  * Both POSTs respond once their record is on disk. A mark is in a segment that never changes again.
  */
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
 import { backupStanding, type Mark } from '@app/store';
 import { answerCompleted, answerMark, type MarkedNode } from '@app/store/adapters';
 import { systemClock } from '@app/time';

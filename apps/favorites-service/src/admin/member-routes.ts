@@ -12,7 +12,7 @@
  * then: GET shows when it is complete.
  */
 import { z } from 'zod';
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 

@@ -3,7 +3,7 @@
  *
  *     DELETE /admin/possible-loss   ->  {"dismissed": the report, or null if there was none}
  */
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
 import type { StoreNode } from '@app/store';
 
 export function possibleLossRoute(node: Pick<StoreNode, 'stats' | 'dismissPossibleLoss'>): AdminRoute {

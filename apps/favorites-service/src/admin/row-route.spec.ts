@@ -1,4 +1,4 @@
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
 import type { HeldRow, RowKey } from '@app/contracts';
 import { expect, it } from 'vitest';
 import { rowRoutes } from './row-route.js';

@@ -7,7 +7,7 @@
  * A node that is not a replica of the row returns an empty one. Accept a damaged row only if the replicas that it waits for are gone for
  * good: writes that only they had acknowledged are lost.
  */
-import type { AdminRoute } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
 import { FILM_TABLES, ID_PATTERN, TriptychError, type HeldRow, type RowKey } from '@app/contracts';
 import type { StoreNode } from '@app/store';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { FILM_TABLES } from '@app/contracts';
-import { startNode, type RunningNode } from '@app/store/nest';
+import { startNode, type RunningNode } from '@app/store/server';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { lacks } from '../../../../test/support/capability.js';
 import { NO_PROMETHEUS, promtool } from '../../../../test/support/prometheus.js';

@@ -1,7 +1,7 @@
 /** The metrics of a store node. docs/MONITORING.md explains those that matter. */
-import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessStatus, type Sample, tlsMetrics } from '@app/admin';
+import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessStatus, type Sample, tlsMetrics } from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
-import type { RunningNode } from '@app/store/nest';
+import type { RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
 import { lastBackupMetrics } from './last-backup-metrics.js';
 

@@ -1,8 +1,9 @@
 /** Connects the readiness, problems and observations of a store node to the running node. */
-import { type ConnectionLog, type HandshakeFailure, type LineLog, ProcessMonitor } from '@app/admin';
+import type { ConnectionLog, HandshakeFailure, LineLog } from '@app/logging';
+import { ProcessMonitor } from '@app/metrics';
 import type { NodeId } from '@app/contracts';
 import type { StoreNodeStats } from '@app/store';
-import type { RunningNode } from '@app/store/nest';
+import type { RunningNode } from '@app/store/server';
 import type { Clock } from '@app/time';
 import { certificateProblem, type Peer, type TlsNetwork } from '@app/wire';
 import { storeObservations } from './store-observations.js';

@@ -1,5 +1,7 @@
 /** Derives a store node's log events from its statistics, with one function per subject. */
-import { type ConnectionLog, type Observation, PROBLEMS } from '@app/admin';
+import type { ConnectionLog } from '@app/logging';
+import type { Observation } from '@app/metrics';
+import { PROBLEMS } from '@app/http';
 import type { HistoryEntry, StoreNodeStats } from '@app/store';
 import type { PatternCalls } from '@app/wire';
 

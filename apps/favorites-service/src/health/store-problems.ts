@@ -1,5 +1,5 @@
 /** The conditions of a store node that need an operator. Each is logged, and shown in /admin/state, `status` and the metrics. */
-import type { ProcessProblem } from '@app/admin';
+import type { ProcessProblem } from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
 
 /** The name and the zone with which the process was started. */

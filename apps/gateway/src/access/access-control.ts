@@ -1,6 +1,6 @@
 /** Puts access control together from its settings. */
 import { type AccessPolicy, TriptychError } from '@app/contracts';
-import { type GatewayConfiguration, isLoopback } from '@app/config';
+import { type GatewayConfiguration, isLoopback } from '@app/environment';
 import type { Clock } from '@app/time';
 import type { Logger } from 'pino';
 import type { Authenticator } from './caller.js';

@@ -3,7 +3,7 @@
  * token. Any caller can trigger these lines, so repeats are summarized and values are truncated.
  */
 import type { FastifyRequest } from 'fastify';
-import { type LineLog, SummarizedLog } from '@app/admin';
+import { type LineLog, SummarizedLog } from '@app/logging';
 import { type ErrorDetails, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { pino } from 'pino';
-import { gatewayConfiguration } from '@app/config';
+import { gatewayConfiguration } from '@app/environment';
 import { SimClock } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { EventListener } from '../testing/event-listener.js';

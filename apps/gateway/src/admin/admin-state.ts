@@ -1,5 +1,6 @@
 /** The state of a gateway for the admin API: identity, readiness, requests served, and the store connection. */
-import type { AdminRoute, ProcessMonitor } from '@app/admin';
+import type { AdminRoute } from '@app/admin-api';
+import type { ProcessMonitor } from '@app/metrics';
 import type { GatewayPorts } from '../gateway-ports.js';
 import type { Admission } from '../http/admission.js';
 import type { Drain } from '../http/drain.js';

@@ -1,5 +1,5 @@
 /** The metrics of a gateway. docs/MONITORING.md explains those that matter. */
-import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessProblem, type Sample, tlsMetrics } from '@app/admin';
+import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessProblem, type Sample, tlsMetrics } from '@app/metrics';
 import type { CircuitStatistics } from '@app/circuit';
 import type { LiveSettings } from '@app/settings';
 import type { ListStoreState } from '@app/store-client';

@@ -1,5 +1,5 @@
 /** How the store that does not serve does under the calls that are repeated there. */
-import type { MetricsText, Sample } from '@app/admin';
+import type { MetricsText, Sample } from '@app/metrics';
 import type { MigratingStore, ShadowCounts } from '@app/migration';
 
 export type MigrationFigures = Pick<MigratingStore, 'plan'> & { readonly shadow: Readonly<Record<'reads' | 'writes', ShadowCounts>> };

@@ -10,8 +10,8 @@
  */
 import { lastValueFrom } from 'rxjs';
 import { z } from 'zod';
-import type { AdminRoute } from '@app/admin';
-import { readTime, TIME_EXPECTED } from '@app/config';
+import type { AdminRoute } from '@app/admin-api';
+import { readTime, TIME_EXPECTED } from '@app/environment';
 import { TriptychError } from '@app/contracts';
 import { type ChangeRequest, changeSettings, type ChangeSettingsPorts, describeHistory, describeSettings, type LiveSettings } from '@app/settings';
 

@@ -6,15 +6,15 @@ import { readdirSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { ConfigurationRefused } from '@app/config';
+import { ConfigurationError } from '@app/environment';
 import type { Endpoint } from './endpoint.js';
 
 /** Of a directory, all programs but tests and type declarations are loaded; not the JavaScript that a compiler wrote beside its source. */
 const PROGRAM = /^[^.].*(?<!\.(?:test|spec|d))\.[cm]?[jt]s$/;
 
-/** @param from a file, or a directory of them; absolute   @throws ConfigurationRefused if one cannot be loaded, or none exports an endpoint */
+/** @param from a file, or a directory of them; absolute   @throws ConfigurationError if one cannot be loaded, or none exports an endpoint */
 export function endpointsIn(from: string): readonly Endpoint[] {
-  const refused = (why: string, cause?: unknown) => new ConfigurationRefused(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
+  const refused = (why: string, cause?: unknown) => new ConfigurationError(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
   const exported: unknown[] = [];
   for (const file of filesOf(from)) {
     try {

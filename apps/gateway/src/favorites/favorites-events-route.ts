@@ -4,7 +4,7 @@ import type { ParameterObject } from '@nestjs/swagger';
 import type { FastifyRequest } from 'fastify';
 import { concatMap, defer, EMPTY, ignoreElements, map, type Observable, of, throwError } from 'rxjs';
 import { z } from 'zod';
-import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/admin';
+import { acceptsEvents, EVENT_STREAM_HEADERS } from '@app/http';
 import type { SealSecret } from '@app/list-store';
 import { favoritesRow } from '@app/services';
 import { Include } from '../films/include-films.js';

@@ -9,7 +9,7 @@
 import type { AddressInfo } from 'node:net';
 import { pino } from 'pino';
 import { Observable } from 'rxjs';
-import { sendWarmUpRequests } from '@app/admin';
+import { sendWarmUpRequests } from '@app/http';
 import type { ListStore, SessionMemory } from '@app/list-store';
 import { LiveSettings } from '@app/settings';
 import { allowEverything } from '../access/policy.js';

@@ -1,5 +1,5 @@
 import { connect, type Socket } from 'node:net';
-import { PROBLEM_JSON } from '@app/admin';
+import { PROBLEM_JSON } from '@app/http';
 import { gatewayAdmission, gatewayLimit } from '@app/circuit';
 import { NEVER } from 'rxjs';
 import { afterEach, describe, expect, it } from 'vitest';

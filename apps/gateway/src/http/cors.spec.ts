@@ -1,6 +1,6 @@
 /** What a browser gets that shows a page of another origin. */
 import { request } from 'node:http';
-import { EXPOSED_HEADERS } from '@app/admin';
+import { EXPOSED_HEADERS } from '@app/http';
 import { TriptychError } from '@app/contracts';
 import { afterEach, describe, expect, it } from 'vitest';
 import { EventListener } from '../testing/event-listener.js';

@@ -6,7 +6,7 @@
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Cors, TraceIdOf } from '@app/admin';
+import type { Cors, TraceIdOf } from '@app/http';
 import type { Authenticator } from '../access/caller.js';
 import type { FairUse } from '../access/fair-use.js';
 import type { RequestCounters } from '../admin/request-counters.js';

@@ -10,7 +10,7 @@
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Observable, Subscription } from 'rxjs';
-import { EVENT_STREAM_HEADERS } from '@app/admin';
+import { EVENT_STREAM_HEADERS } from '@app/http';
 import type { Cancel, Clock, Random } from '@app/time';
 import type { Drain } from './drain.js';
 

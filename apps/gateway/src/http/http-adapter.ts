@@ -3,7 +3,7 @@ import type { Server } from 'node:http';
 import { MethodNotAllowedException } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
 import type { FastifyHttpOptions, FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
-import { acceptJsonOnly, Cors, keepRequestOrder, ProtocolErrors, traceIds } from '@app/admin';
+import { acceptJsonOnly, Cors, keepRequestOrder, ProtocolErrors, traceIds } from '@app/http';
 import { lock } from '../access/authenticate.js';
 import { ANYONE } from '../access/caller.js';
 import { FairUse } from '../access/fair-use.js';

@@ -2,7 +2,7 @@
 import type { Server as HttpServer } from 'node:http';
 import type { Server } from 'node:net';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { listenOnSharedPort } from '@app/admin';
+import { listenOnSharedPort } from '@app/http';
 
 /**
  * @param address with port 0 for any free port

@@ -1,6 +1,6 @@
 /** Describes the errors of a route in OpenAPI: statuses, codes and headers. All routes share one schema. */
 import type { ResponseObject, SchemaObject } from '@nestjs/swagger';
-import { PROBLEM_JSON, PROBLEMS } from '@app/admin';
+import { PROBLEM_JSON, PROBLEMS } from '@app/http';
 import { needsToken } from '../access/authenticate.js';
 import { ANSWER_HEADERS, GATEWAY_HEADERS, RETRY_TOKEN_HEADER, text } from './documented-headers.js';
 import type { Route } from './route.js';

@@ -1,7 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ENDPOINTS } from '../endpoints/endpoints.js';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 
 let gateway: TestGateway;
 let document: any;

@@ -6,7 +6,7 @@ import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { type OpenAPIObject, type OperationObject, type ParameterObject, type ResponseObject, type SchemaObject, SwaggerModule } from '@nestjs/swagger';
 import type { ZodType } from 'zod';
-import { EVENT_STREAM } from '@app/admin';
+import { EVENT_STREAM } from '@app/http';
 import { needsToken } from '../access/authenticate.js';
 import { GATEWAY_HEADERS, PRIORITY_HEADER, TRACE_HEADERS } from './documented-headers.js';
 import { errorResponsesOf, PROBLEM_REFERENCE, PROBLEM_SCHEMA } from './openapi-errors.js';

@@ -1,4 +1,4 @@
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 import { ERRORS, type ErrorCode, TriptychError } from '@app/contracts';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';

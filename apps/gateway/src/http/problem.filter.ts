@@ -1,7 +1,7 @@
 /** Answers every failed request, including Nest's own exceptions, with a problem from @app/admin. */
 import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/admin';
+import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/http';
 import { TriptychError } from '@app/contracts';
 import type { AccessFailureLog } from '../access/access-failures.js';
 import { echoRetryToken } from './retry-token-header.js';

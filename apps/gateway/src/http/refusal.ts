@@ -4,7 +4,7 @@
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { acceptsEvents, EVENT_STREAM_HEADERS, PROBLEM_JSON, problemOf, PROBLEMS, unavailableStream } from '@app/admin';
+import { acceptsEvents, EVENT_STREAM_HEADERS, PROBLEM_JSON, problemOf, PROBLEMS, unavailableStream } from '@app/http';
 import type { TriptychError } from '@app/contracts';
 import { echoRetryToken } from './retry-token-header.js';
 import { routedPath } from './routed-path.js';

@@ -1,6 +1,6 @@
 /** Records a request as the first span of its trace, or as a child of the caller's span, if it sent a W3C `traceparent`. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { type TraceIdOf, traceParentOf } from '@app/admin';
+import { type TraceIdOf, traceParentOf } from '@app/http';
 import type { Tracing } from '@app/contracts';
 
 const TRACE_ID = /^(?!0{32})[0-9a-f]{32}$/;

@@ -8,7 +8,7 @@ import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
 import { EmptyError, Subscriber } from 'rxjs';
 import { z, type ZodType } from 'zod';
-import { requestInvalid } from '@app/admin';
+import { requestInvalid } from '@app/http';
 import { assert } from '@app/contracts';
 import { type InFlightEntry, InFlightList } from '@app/time';
 import type { ProblemFilter } from './problem.filter.js';

@@ -2,7 +2,7 @@ import type { CircuitState, CircuitStatistics } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { SimClock } from '@app/time';
 import { expect, it, onTestFinished } from 'vitest';
-import { recordedLog } from '../../../../libs/admin/src/testing/recorded-log.js';
+import { recordedLog } from '../../../../libs/logging/src/testing/recorded-log.js';
 import { RouteCounter } from '../admin/request-counters.js';
 import { testGateway } from '../testing/test-gateway.js';
 import { gatewayObservations, type GatewaySnapshot } from './gateway-observations.js';

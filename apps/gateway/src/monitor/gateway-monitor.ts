@@ -1,5 +1,6 @@
 /** Connects the readiness, problems and observations of a gateway to its running parts. */
-import { type ConnectionLog, ProcessMonitor, type ProcessProblem } from '@app/admin';
+import type { ConnectionLog } from '@app/logging';
+import { ProcessMonitor, type ProcessProblem } from '@app/metrics';
 import type { ConfiguredEngine } from '@app/engines';
 import { certificateProblem, type WireIdentity } from '@app/wire';
 import type { RequestCounters } from '../admin/request-counters.js';

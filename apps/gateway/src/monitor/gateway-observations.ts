@@ -1,5 +1,6 @@
 /** Derives a gateway's log events from the state of its components, with one function per subject. */
-import type { ConnectionLog, Observation } from '@app/admin';
+import type { ConnectionLog } from '@app/logging';
+import type { Observation } from '@app/metrics';
 import type { CircuitStatistics } from '@app/circuit';
 import type { ListStoreState } from '@app/store-client';
 import type { RouteCounter } from '../admin/request-counters.js';

@@ -1,5 +1,6 @@
 /** Logs the requests that end with an error, summarized by method and error code. Successful requests never get here. */
-import { type ErrorLog, type LineLog, SummarizedLog } from '@app/admin';
+import type { ErrorLog } from '@app/http';
+import { type LineLog, SummarizedLog } from '@app/logging';
 import type { ErrorCode, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { FastifyRequest } from 'fastify';

@@ -9,7 +9,7 @@
  * its own record, and reports only the records that it sees change. A record that does not change is removed. Compatible gateways
  * write nothing after their first start, and no clocks are compared.
  */
-import type { ProcessProblem } from '@app/admin';
+import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
 import { type CallContext, type Item, type Operation, parseJson } from '@app/contracts';
 import type { ListStore } from '@app/list-store';

@@ -1,6 +1,6 @@
 import type { Served } from '@app/circuit';
 import { ERRORS, type ErrorCode, InvariantViolation, TriptychError } from '@app/contracts';
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 import { lastValueFrom, of, throwError } from 'rxjs';
 import { expect, it } from 'vitest';
 import { causeOf, orMissing } from './or-missing.js';

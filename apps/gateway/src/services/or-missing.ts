@@ -4,7 +4,7 @@
  * (service-layer.ts).
  */
 import { catchError, of, type OperatorFunction } from 'rxjs';
-import { PROBLEMS } from '@app/admin';
+import { PROBLEMS } from '@app/http';
 import type { Served } from '@app/circuit';
 import { type ErrorCode, TriptychError } from '@app/contracts';
 

@@ -6,7 +6,7 @@
  * Order, from the caller inwards: last answers, request cache, collapser, `protect`. docs/CIRCUITS.md explains it.
  */
 import { catchError, defer, mergeMap, type Observable } from 'rxjs';
-import { type ErrorLog, refusalOf } from '@app/admin';
+import { type ErrorLog, refusalOf } from '@app/http';
 import { type CircuitRegistry, Collapser, LastAnswers, protect } from '@app/circuit';
 import { type AccessPolicy, type CallContext, InvariantViolation, type ZoneId } from '@app/contracts';
 import type { Film } from '@app/films';

@@ -1,5 +1,5 @@
 /** The services that an endpoint gets, over the fakes of @app/services/testing, with the gateway's own circuits, collapsers and caches. */
-import type { ErrorLog } from '@app/admin';
+import type { ErrorLog } from '@app/http';
 import { CircuitRegistry, ownCircuit } from '@app/circuit';
 import { type AccessPolicy, type ConsistencyLevel, zoneId } from '@app/contracts';
 import { SessionToken } from '@app/list-store';

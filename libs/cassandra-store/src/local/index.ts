@@ -3,4 +3,3 @@ export { findJava, hasMaven } from './java.js';
 export { CASSANDRA_VERSION, fetchedJars, jarsDirectory } from './jars.js';
 export { addressOf, DATACENTER, type LocalNode } from './node-settings.js';
 export { prepareNode } from './prepare-node.js';
-export { CassandraRefused } from './refused.js';

@@ -3,9 +3,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
+import { CommandError } from '@app/terminal';
 import type { Environment } from './environment.js';
 import { hasMaven } from './java.js';
-import { CassandraRefused } from './refused.js';
 
 export const CASSANDRA_VERSION = '5.0.9';
 /** About as many as there are, for the progress. */
@@ -22,7 +22,7 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 </project>
 `;
 
-/** @throws CassandraRefused for a user without a home directory, unless a variable names the cache */
+/** @throws CommandError for a user without a home directory, unless a variable names the cache */
 export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment): string {
   const caches = (): string =>
     XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache');
@@ -37,15 +37,15 @@ function homeDirectory(): string {
   try {
     return homedir();
   } catch {
-    throw new CassandraRefused('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE');
+    throw new CommandError('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE');
   }
 }
 
-/** The directory with the jars: 83 MB, fetched if they are not there. @throws CassandraRefused without Maven, or if it fails */
+/** The directory with the jars: 83 MB, fetched if they are not there. @throws CommandError without Maven, or if it fails */
 export async function fetchedJars(environment: Environment, say: (line: string) => void): Promise<string> {
   const directory = jarsDirectory(environment);
   if (existsSync(directory)) return directory;
-  if (!hasMaven()) throw new CassandraRefused('Maven fetches Cassandra, and mvn cannot be run: install Maven 3');
+  if (!hasMaven()) throw new CommandError('Maven fetches Cassandra, and mvn cannot be run: install Maven 3');
   mkdirSync(path.dirname(directory), { recursive: true });
   const work = mkdtempSync(`${directory}.`);
   const jars = path.join(work, 'jars');
@@ -74,7 +74,7 @@ function runMaven(words: readonly string[]): Promise<void> {
     child.on('close', (code) => {
       if (code === 0) return resolve();
       const said = output.split('\n').filter((line) => line.includes('ERROR')).slice(0, LAST_LINES).join('\n');
-      reject(new CassandraRefused(`Maven could not fetch Cassandra (exit code ${code}):\n${said}`));
+      reject(new CommandError(`Maven could not fetch Cassandra (exit code ${code}):\n${said}`));
     });
   });
 }

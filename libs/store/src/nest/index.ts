@@ -1,2 +1,1 @@
-export { DRAIN_GRACE_MS, startNode, type ClusterMember, type RunningNode, type StartNodeOptions } from './start-node.js';
 export { StoreModule } from './store.module.js';

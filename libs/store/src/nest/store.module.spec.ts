@@ -9,7 +9,7 @@ import { firstValueFrom } from 'rxjs';
 import { expect, it } from 'vitest';
 import { processIdentity } from '../adapters/process-identity.js';
 import { StoreNode } from '../node/store-node.js';
-import { startNode } from './start-node.js';
+import { startNode } from '../server/start-node.js';
 import { StoreModule } from './store.module.js';
 
 const HOST = '127.0.0.1';

@@ -8,7 +8,7 @@ import { Controller, Inject, Module, type DynamicModule } from '@nestjs/common';
 import { Ctx, MessagePattern, Payload } from '@nestjs/microservices';
 import type { Observable } from 'rxjs';
 import { StoreNode } from '../node/store-node.js';
-import { handlePlainMessages } from './node-messages.js';
+import { handlePlainMessages } from '../server/node-messages.js';
 
 @Controller()
 class StoreController {

@@ -1,0 +1,151 @@
+/** Backups of a cluster whose store nodes can only be reached over the network. */
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { certificateDirectory, makeCertificates } from '@app/certificates';
+import { PATTERNS } from '@app/contracts';
+import { lastBackupMs, processIdentity } from '@app/store';
+import { systemClock, systemRandom } from '@app/time';
+import { tcpNetwork, tlsNetwork, WireClient, WireServer } from '@app/wire';
+import { firstValueFrom, lastValueFrom } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { readClusterFile } from '@app/cluster-admin';
+import { DirectoryStorage } from '../storage/directory-storage.js';
+import { restoreCluster } from '@app/local-cluster';
+import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
+
+describe('a backup over the network', () => {
+  let cluster: WireCluster;
+  beforeEach(async () => {
+    cluster = await WireCluster.start();
+    await cluster.add('alien', 'brazil');
+  });
+  afterEach(() => cluster.end());
+  const filesOf = (node: string): Map<string, number> => {
+    const folder = cluster.in('backup', `${node}-000001`);
+    return new Map((fs.existsSync(folder) ? fs.readdirSync(folder) : []).map((name) => [name, fs.statSync(path.join(folder, name)).ino]));
+  };
+
+  it('has every list, and later runs copy only what was written since', async () => {
+    await cluster.backUp();
+    expect(await cluster.films()).toEqual(['alien', 'brazil']);
+    await cluster.add('contact');
+    cluster.said.length = 0;
+    await cluster.backUp();
+    expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
+    expect(cluster.said).toEqual(expect.arrayContaining(['a1', 'b1', 'c1'].map((node) => expect.stringMatching(`^${node}: 1 new file, `) as unknown)));
+    expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('a1'))).toEqual(['a1-000001']);
+  });
+
+  it('is remembered by the nodes, also after a restart, but only if it was complete', async () => {
+    const remembered = (): (number | null)[] => [...cluster.nodes.values()].map(({ engine }) => lastBackupMs(engine));
+    expect(remembered()).toEqual([null, null, null]);
+    const atMs = await cluster.backUp();
+    const write = vi.spyOn(DirectoryStorage.prototype, 'write').mockRejectedValue(new Error('the disk is gone'));
+    await expect(cluster.backUp().finally(() => write.mockRestore())).rejects.toThrow('the disk is gone');
+    await cluster.stopNode('a1');
+    await cluster.startNode('a1');
+    expect(remembered()).toEqual([atMs, atMs, atMs]);
+  });
+
+  it('can do without one zone, which may go while it is copied, but not without two', async () => {
+    await cluster.stopNode('c1');
+    await cluster.backUp();
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
+    await cluster.startNode('c1');
+    await cluster.allVote();
+    await cluster.add('contact');
+    const restarts: Promise<void>[] = [];
+    const print = (line: string): void => {
+      cluster.said.push(line);
+      if (line.startsWith('a1: ')) restarts.push(cluster.stopNode('b1').then(() => cluster.startNode('b1')));
+    };
+    await cluster.backUp({ print });
+    await Promise.all(restarts);
+    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 could not be copied \(.*\); skipping this node$/));
+    expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
+
+    await cluster.stopNode('b1');
+    await cluster.stopNode('c1');
+    await expect(cluster.backUp()).rejects.toThrow('would lack acknowledged writes, because b1 and c1 are down or not up to date');
+  });
+
+  it('that was interrupted goes on with the files that are missing or damaged', async () => {
+    const interrupted = async (): Promise<[name: string, inode: number][]> => {
+      await expect(cluster.backUp({ ending: AbortSignal.abort() })).rejects.toThrow('aborted');
+      expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);
+      return [...filesOf('a1')];
+    };
+    const copied = await interrupted();
+    expect(copied).toHaveLength(1);
+    expect(await interrupted()).toEqual(copied);
+    const [[name, inode]] = copied as [[string, number]];
+    const file = cluster.in('backup', 'a1-000001', name);
+    fs.writeFileSync(file, fs.readFileSync(file).map((byte, at) => (at === 100 ? byte ^ 1 : byte)));
+    await cluster.backUp();
+    expect(filesOf('a1').get(name)).not.toBe(inode);
+    expect(await cluster.films()).toEqual(['alien', 'brazil']);
+  });
+
+  it('names nodes of older releases, which do not know its messages', async () => {
+    await cluster.stopNode('c1');
+    const { host, port } = cluster.members[2]!;
+    const identity = processIdentity({ clusterId: CLUSTER_ID, name: 'c1', role: 'store' });
+    const old = new WireServer({ identity, network: tcpNetwork(), clock: systemClock, report: () => {} });
+    await firstValueFrom(old.listen({ host, port }));
+    try {
+      await cluster.backUp();
+      expect(cluster.said).toContain('c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it); skipping this node');
+    } finally {
+      await lastValueFrom(old.drain(0), { defaultValue: null });
+    }
+  });
+
+  it('can be restored by npm start, with new keys if it has none', async () => {
+    await cluster.backUp();
+    expect(cluster.said[0]).toContain('does not get the keys that sign the tokens of devices');
+    const said: string[] = [];
+    const restore = (name: string): Promise<void> => restoreCluster({ backup: cluster.in('backup'), atMs: null, dataDirectory: cluster.in(name), layout: {}, say: (line) => said.push(line) });
+    await restore('without');
+    expect(readClusterFile(cluster.in('without'))).toMatchObject({ zones: 3, nodesPerZone: 1 });
+    expect(said).toContainEqual(expect.stringContaining('has no keys'));
+    fs.writeFileSync(cluster.in('keys'), 'the keys\n');
+    await cluster.backUp({}, { secretFile: cluster.in('keys') });
+    await restore('with');
+    expect(fs.readFileSync(cluster.in('with', 'cluster.secret'), 'utf8')).toBe('the keys\n');
+  });
+
+  it('says why nobody answers', async () => {
+    await expect(cluster.backUp({}, { clusterId: 'other' })).rejects.toThrow(/no store node answers:\n127.0.0.1:\d+: The peer belongs to another cluster/);
+  });
+});
+
+it('with TLS, a backup has a certificate of its own, which reads everything and changes nothing', async () => {
+  const certificates = fs.mkdtempSync(path.join(tmpdir(), 'wire-certificates-'));
+  const processes = ['store/a1', 'store/b1', 'store/c1', 'gateway/app', 'backup/backup'].map((text) => ({ role: text.split('/')[0]!, name: text.split('/')[1]! }));
+  makeCertificates({ directory: certificates, clusterId: CLUSTER_ID, processes, nowMs: Date.now() });
+  const directoryOf = (role: string, name: string): string => certificateDirectory(certificates, { role, name });
+  const networkOf = (role: string, name: string) => tlsNetwork({ mode: 'required', directory: directoryOf(role, name), clock: systemClock });
+  const cluster = await WireCluster.start({ networkOf: (node) => networkOf('store', node) });
+  try {
+    await cluster.add('alien');
+    await cluster.backUp({}, { tls: { mode: 'required', directory: directoryOf('backup', 'backup') } });
+    expect(await cluster.films()).toEqual(['alien']);
+    await expect(cluster.backUp({}, { nodeId: 'app', tls: { mode: 'required', directory: directoryOf('gateway', 'app') } })).rejects.toThrow(/claims another name.*needs a certificate of that name: npm run certificates -- backup\/app/);
+
+    const { address, context } = cluster.nodes.get('a1')!;
+    const ask = async (role: string, name: string, pattern: string): Promise<unknown> => {
+      const identity = processIdentity({ clusterId: CLUSTER_ID, name, role });
+      const client = new WireClient({ address, identity, network: networkOf(role, name), clock: systemClock, random: systemRandom });
+      return firstValueFrom(client.call(pattern, { kind: 'begin', run: 'x' }, context())).finally(() => client.close());
+    };
+    await expect(ask('gateway', 'app', PATTERNS.backup)).rejects.toMatchObject({ code: 'ACCESS_DENIED' });
+    for (const pattern of Object.values(PATTERNS).filter((one) => one !== PATTERNS.backup && one !== PATTERNS.ring)) {
+      await expect(ask('backup', 'backup', pattern)).rejects.toMatchObject({ code: 'ACCESS_DENIED' });
+    }
+    await expect(ask('backup', 'backup', PATTERNS.backup)).resolves.toMatchObject({ checkpoints: expect.any(Array) as unknown });
+  } finally {
+    await cluster.end();
+    fs.rmSync(certificates, { recursive: true });
+  }
+});

@@ -1,0 +1,42 @@
+/**
+ * The key of an encrypted backup: a file with 64 hexadecimal digits, which the operator keeps away from the backup. Everything in such a
+ * backup is encrypted with it. The first run of `backup` creates the file if there is none.
+ */
+import { randomBytes } from 'node:crypto';
+import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
+import path from 'node:path';
+import { clusterSecrets } from '@app/admin-api';
+import { ArchiveCipher } from '@app/store/adapters';
+import { CommandError } from '@app/terminal';
+
+/** @throws CommandError if the file is missing, has something else in it, or may be read by others than its owner */
+export function readKey(file: string): ArchiveCipher {
+  if (!existsSync(file)) throw new CommandError(`the key file ${file} does not exist: name the one that the backup was made with`);
+  const [secret, ...more] = read(file);
+  if (secret === undefined || more.length > 0) throw new CommandError(`${file} must contain exactly one key`);
+  return new ArchiveCipher(secret.key, secret.id);
+}
+
+/** For a new backup: creates the key if the file does not exist. @throws CommandError */
+export function readOrCreateKey(file: string, print: (line: string) => void): ArchiveCipher {
+  if (existsSync(file)) return readKey(file);
+  try {
+    mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
+    const descriptor = openSync(file, 'wx', 0o600);
+    writeSync(descriptor, `${randomBytes(32).toString('hex')}\n`);
+    fsyncSync(descriptor);
+    closeSync(descriptor);
+  } catch (error) {
+    throw new CommandError(`the key file ${file} cannot be created: ${(error as Error).message}`, { cause: error });
+  }
+  print(`created ${file}, the key of this backup: keep a copy on another machine, because without it nothing can be restored`);
+  return readKey(file);
+}
+
+function read(file: string): ReturnType<typeof clusterSecrets> {
+  try {
+    return clusterSecrets(file);
+  } catch (error) {
+    throw new CommandError(`the key cannot be used: ${(error as Error).message}`, { cause: error });
+  }
+}

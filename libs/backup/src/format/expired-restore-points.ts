@@ -1,0 +1,76 @@
+/** Determines what pruning removes (pruning.ts), reading only as many of the oldest restore points as necessary. */
+import path from 'node:path';
+import type { ArchiveCipher } from '@app/store/adapters';
+import type { BackupReader } from '../storage/backup-storage.js';
+import type { Moment } from './restore-point.js';
+import { planPruning } from './retention.js';
+import { oldestIn, READS_AT_ONCE, readNumbered, withLostFiles, type DamagedMoment, type NumberedMoment } from './read-restore-points.js';
+
+export interface Expiry {
+  /** The restore points to remove, oldest first, including any left by an interrupted pruning. */
+  readonly pruned: readonly NumberedMoment[];
+  /** The oldest retained restore points, at least one. They name every folder of `pruned` that is still in use. */
+  readonly kept: readonly NumberedMoment[];
+  /** Whether the first of `kept` has taken over files of `pruned`, and must be written. */
+  readonly isRewritten: boolean;
+  /** Whether `pruned` and `kept` together include every restore point, and none is damaged. */
+  readonly isWholeBackup: boolean;
+}
+
+export interface ExpiryRequest {
+  readonly storage: BackupReader;
+  readonly cipher: ArchiveCipher | null;
+  /** The numbers of all restore points, ascending. */
+  readonly numbers: readonly number[];
+  /** The start of the retention period, ms since 1970. Every time since then must remain restorable. */
+  readonly sinceMs: number;
+}
+
+/** @returns null if the backup has no restore point   @throws CommandError if it cannot be read */
+export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryRequest): Promise<Expiry | null> {
+  const read: NumberedMoment[] = [];
+  const damaged: DamagedMoment[] = [];
+  let readCount = 0;
+  /** Continues reading until a restore point matches or none is left. */
+  const readUntil = async (isWanted: (moment: Moment) => boolean): Promise<void> => {
+    while (readCount < numbers.length) {
+      const some = await readNumbered(storage, cipher, numbers.slice(readCount, (readCount += READS_AT_ONCE)));
+      for (const one of some.all) read.push(one);
+      for (const one of some.damaged) damaged.push(one);
+      if (some.all.some(({ moment }) => isWanted(moment))) return;
+    }
+  };
+  await readUntil(({ mark }) => mark.sentAtMs > sinceMs);
+  while (read.length > 0) {
+    const expiry = expiryOf(await withLostFiles(storage, cipher, read, damaged), sinceMs);
+    const absent = readCount >= numbers.length ? [] : await nodesThatMayContinue(storage, expiry);
+    if (absent.length === 0) return { ...expiry, isWholeBackup: readCount >= numbers.length && damaged.length === 0 };
+    await readUntil(({ nodes }) => nodes.some(({ node }) => absent.includes(node)));
+  }
+  return null;
+}
+
+function expiryOf(all: readonly NumberedMoment[], sinceMs: number): Omit<Expiry, 'isWholeBackup'> {
+  const oldest = oldestIn(all);
+  const plan = planPruning(all.slice(oldest).map(({ moment }) => moment), sinceMs);
+  const first = oldest + (plan?.index ?? 0);
+  const kept = all.slice(first);
+  if (plan !== null) kept[0] = { number: kept[0]!.number, moment: plan.oldest };
+  return { pruned: all.slice(0, first), kept, isRewritten: plan !== null };
+}
+
+/**
+ * Returns the nodes that appear in none of the retained restore points read so far, but whose last chain has files that no pruned
+ * restore point lists.
+ */
+async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omit<Expiry, 'isWholeBackup'>): Promise<string[]> {
+  const lastParts = new Map(pruned.flatMap(({ moment }) => moment.nodes.map((part) => [part.node, part] as const)));
+  for (const { moment } of kept) for (const { node } of moment.nodes) lastParts.delete(node);
+  const nodes: string[] = [];
+  for (const { node, folder, files } of lastParts.values()) {
+    const stored = [...(await storage.list(`${folder}/`)).keys()];
+    // Segments sort in the order of the log, and after checkpoints.
+    if (stored.some((name) => path.posix.basename(name) > (files.at(-1)?.name ?? ''))) nodes.push(node);
+  }
+  return nodes;
+}

@@ -1,0 +1,127 @@
+/**
+ * Reads the moments of a backup. A damaged one is passed over. It also named the files that its run had copied, but later moments go on from them.
+ * The files are still in their folders, so the next moment takes them over.
+ */
+import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { ArchiveCipher } from '@app/store/adapters';
+import { orRefuse, type BackupReader } from '../storage/backup-storage.js';
+import { decodeMoment, MomentDamaged, type ChainPart, type Moment } from './restore-point.js';
+
+const MOMENT_FILE = /^moment-(\d{6,})\.json$/;
+/** Files of moments that are read at the same time. */
+export const READS_AT_ONCE = 16;
+
+/** With the number in its file name. */
+export interface NumberedMoment {
+  readonly number: number;
+  readonly moment: Moment;
+}
+
+export interface DamagedMoment {
+  readonly number: number;
+  readonly damage: MomentDamaged;
+}
+
+export interface FoundMoments {
+  /** Oldest first, as all of these. */
+  readonly all: readonly NumberedMoment[];
+  readonly damaged: readonly DamagedMoment[];
+}
+
+export const digitsOf = (number: number): string => String(number).padStart(6, '0');
+export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
+
+/** The index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
+export const oldestIn = (all: readonly NumberedMoment[]): number => Math.max(0, all.findLastIndex(({ moment }) => moment.isOldest));
+
+/** The numbers of all restore points, ascending. @throws CommandError if the backup cannot be listed */
+export async function momentNumbers(backup: BackupReader): Promise<number[]> {
+  const files = await orRefuse(backup.location, () => backup.list('moment-'));
+  return [...files.keys()].flatMap((name) => MOMENT_FILE.exec(name)?.[1] ?? []).map(Number).sort((a, b) => a - b);
+}
+
+/**
+ * Reads all valid restore points, oldest first.
+ * @param cipher null for a backup that is not encrypted
+ * @param onDamaged called for each unreadable restore point; `isLast` is true if no later one is readable
+ * @throws as readNumbered; CommandError if all are damaged
+ */
+export async function readMoments(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  onDamaged: (one: DamagedMoment, isLast: boolean) => void = () => {},
+): Promise<Moment[]> {
+  const { all, damaged } = await readNumbered(backup, cipher, await momentNumbers(backup));
+  if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
+  for (const one of damaged) onDamaged(one, one.number > all.at(-1)!.number);
+  return (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).map(({ moment }) => moment);
+}
+
+/**
+ * Reads some restore points as they were written.
+ * @throws CommandError if the backup cannot be read, needs another key or none, or has restore points of a newer format
+ */
+export async function readNumbered(backup: BackupReader, cipher: ArchiveCipher | null, numbers: readonly number[]): Promise<FoundMoments> {
+  const all: NumberedMoment[] = [];
+  const damaged: DamagedMoment[] = [];
+  for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
+    await nextTurn(); // for signals
+    const some = numbers.slice(i, i + READS_AT_ONCE).map(async (number) => {
+      const file = `${backup.location}/${fileOf(number)}`;
+      const bytes = await orRefuse(file, () => backup.read(fileOf(number)));
+      // A pruning that runs at the same time may have removed it.
+      return bytes === null ? null : { number, found: decodedOrDamage(file, Buffer.from(bytes).toString(), cipher) };
+    });
+    for (const read of await Promise.all(some)) {
+      if (read === null) continue;
+      const { number, found } = read;
+      if (found instanceof MomentDamaged) damaged.push({ number, damage: found });
+      else all.push({ number, moment: found });
+    }
+  }
+  return { all, damaged };
+}
+
+function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | null): Moment | MomentDamaged {
+  try {
+    return decodeMoment(file, text, cipher);
+  } catch (error) {
+    if (error instanceof MomentDamaged) return error;
+    throw error;
+  }
+}
+
+/** Gives each chain the files that damaged moments had added to it. */
+export async function withLostFiles(backup: BackupReader, cipher: ArchiveCipher | null, all: readonly NumberedMoment[], damaged: readonly DamagedMoment[]): Promise<readonly NumberedMoment[]> {
+  if (damaged.length === 0) return all;
+  /** By folder: the last moment with a part of it, and the last file. */
+  const latest = new Map<string, { readonly number: number; readonly name: string }>();
+  const mended: NumberedMoment[] = [];
+  for (const { number, moment } of all) {
+    const nodes: ChainPart[] = [];
+    for (const part of moment.nodes) {
+      const before = latest.get(part.folder) ?? { number: runOf(part.folder) - 1, name: '' };
+      // The oldest moment lists all that its chains have.
+      const isLacking = moment.isOldest !== true && damaged.some((one) => one.number > before.number && one.number < number);
+      const files = isLacking ? [...(await filesBetween(backup, cipher, part, before.name)), ...part.files] : part.files;
+      latest.set(part.folder, { number, name: files.at(-1)?.name ?? before.name });
+      nodes.push({ ...part, files });
+    }
+    mended.push({ number, moment: { ...moment, nodes } });
+  }
+  return mended;
+}
+
+/** The files of a chain before those of a part. @param after the name of the last one that is known; empty if the beginning is not */
+async function filesBetween(backup: BackupReader, cipher: ArchiveCipher | null, { folder, files: [next], sinceLsn }: ChainPart, after: string): Promise<ChainPart['files']> {
+  const stored = await orRefuse(`${backup.location}/${folder}`, () => backup.list(`${folder}/`));
+  const present = [...stored].map(([name, bytes]) => ({ name: path.posix.basename(name), sizeBytes: cipher?.plainBytes(bytes) ?? bytes })).sort((a, b) => (a.name < b.name ? -1 : 1));
+  const segments = present.filter(({ name }) => /^log-\d{16}$/.test(name) && name > after && (next === undefined || name < next.name));
+  if (after !== '') return segments;
+  const checkpoint = present.findLast(({ name }) => /^checkpoint-\d{16}$/.test(name) && Number(name.slice('checkpoint-'.length)) <= sinceLsn);
+  return checkpoint === undefined ? segments : [checkpoint, ...segments];
+}
+
+/** The number of the run that began a chain. */
+export const runOf = (folder: string): number => Number(/\d+$/.exec(folder)?.[0] ?? 0);

@@ -1,0 +1,95 @@
+/**
+ * Manages the restore point files of a backup that is being written. A run needs only the newest and oldest few, so its cost must
+ * not grow with the total number. To avoid listing every file, a large backup stores the first and last number in
+ * `index-000000/range.json`.
+ *
+ * The index is only a hint: earlier releases do not update it, and remove its folder when they prune. The index is therefore
+ * checked against the files at both ends of the range. If it is wrong or missing, the backup is listed instead.
+ */
+import { mkdirSync } from 'node:fs';
+import type { ArchiveCipher } from '@app/store/adapters';
+import { z } from 'zod';
+import { orRefuse, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
+import { encodeMoment } from './restore-point.js';
+import { fileOf, momentNumbers, type NumberedMoment } from './read-restore-points.js';
+
+export const INDEX_FOLDER = 'index-000000';
+const RANGE_FILE = `${INDEX_FOLDER}/range.json`;
+/** A backup with fewer restore points is simply listed. */
+const INDEXED_MIN = 50;
+
+const rangeSchema = z.object({ first: z.int().min(1), last: z.int().min(1) });
+
+export class MomentFiles {
+  private constructor(
+    private readonly storage: BackupStorage,
+    private numbersNow: readonly number[],
+    private isIndexed: boolean,
+  ) {}
+
+  /** @throws CommandError if the backup cannot be read */
+  static async find(storage: BackupStorage): Promise<MomentFiles> {
+    const indexed = await orRefuse(storage.location, () => indexedNumbers(storage));
+    return new MomentFiles(storage, indexed ?? (await momentNumbers(storage)), indexed !== null);
+  }
+
+  /** Ascending. The file of a number may be missing if somebody has deleted it. */
+  get numbers(): readonly number[] {
+    return this.numbersNow;
+  }
+
+  get nextNumber(): number {
+    return (this.numbers.at(-1) ?? 0) + 1;
+  }
+
+  /** Adds the next restore point, or replaces an earlier one. @throws as BackupStorage.write */
+  async write({ number, moment }: NumberedMoment, cipher: ArchiveCipher | null): Promise<void> {
+    const isNew = number === this.nextNumber;
+    await this.storage.write(fileOf(number), Buffer.from(encodeMoment(fileOf(number), moment, cipher)), { isNew });
+    if (isNew) await this.#change([...this.numbers, number]);
+  }
+
+  async removeBefore(first: number): Promise<void> {
+    const removed = this.numbers.filter((number) => number < first);
+    if (removed.length === 0) return;
+    await this.storage.remove(removed.map(fileOf));
+    await this.#change(this.numbers.slice(removed.length));
+  }
+
+  async #change(numbers: readonly number[]): Promise<void> {
+    this.numbersNow = numbers;
+    this.isIndexed ||= numbers.length >= INDEXED_MIN;
+    if (!this.isIndexed) return;
+    try {
+      mkdirSync(this.storage.directoryOf(INDEX_FOLDER), { recursive: true, mode: 0o700 });
+      await this.storage.write(RANGE_FILE, Buffer.from(JSON.stringify({ first: numbers[0], last: numbers.at(-1) })));
+    } catch {
+      // The next run lists the backup instead.
+    }
+  }
+}
+
+/**
+ * Like `MomentFiles.numbers`, for read-only access to a backup.
+ * @throws CommandError
+ */
+export async function momentNumbersOf(backup: BackupReader): Promise<readonly number[]> {
+  return (await orRefuse(backup.location, () => indexedNumbers(backup))) ?? momentNumbers(backup);
+}
+
+/** Null if there is no index, or if it is out of date. */
+async function indexedNumbers(storage: BackupReader): Promise<number[] | null> {
+  const range = rangeIn(await storage.read(RANGE_FILE));
+  if (range === null) return null;
+  const { first, last } = range;
+  const [hasFirst, hasLast, hasLater] = await Promise.all([first, last, last + 1].map(async (number) => (await storage.read(fileOf(number))) !== null));
+  return hasFirst && hasLast && !hasLater && first <= last ? Array.from({ length: last - first + 1 }, (_, index) => first + index) : null;
+}
+
+function rangeIn(bytes: Uint8Array | null): z.infer<typeof rangeSchema> | null {
+  try {
+    return bytes === null ? null : rangeSchema.parse(JSON.parse(Buffer.from(bytes).toString()));
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,132 @@
+/** What a run of `backup` adds to a backup: a mark that the cluster can be restored to, and the files copied for it. */
+import path from 'node:path';
+import { TLS_MODES } from '@app/environment';
+import { ID_PATTERN, nodeId, zoneId } from '@app/contracts';
+import type { ArchiveCipher } from '@app/store/adapters';
+import { z } from 'zod';
+import { CommandError } from '@app/terminal';
+
+const FORMAT = 1;
+/** A moment of format 1, encrypted. */
+const ENCRYPTED_FORMAT = 2;
+
+const name = z.string().regex(ID_PATTERN);
+const chainPart = z.object({
+  node: name,
+  /** The id of the node's data directory. */
+  directory: z.string(),
+  folder: name,
+  /** When the chain began, as `sentAtMs`. */
+  beganAtMs: z.int().optional(),
+  /** What this run added to the folder, in the order of a replay. In the oldest moment: all that it has. */
+  files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
+  /** Totals for the chain's files so far, so that the next run need not add them up. Earlier releases omit it. */
+  chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
+  throughLsn: z.int(),
+  markLsn: z.int(),
+  /** The chain shows the node as it was at any time after this batch. */
+  sinceLsn: z.int(),
+  /** Whether the node had everything that it had acknowledged: else others must have the mark too. */
+  isComplete: z.boolean(),
+});
+const member = z.object({
+  node: name.transform(nodeId),
+  zone: name.transform(zoneId),
+  region: name,
+  host: z.string(),
+  port: z.int(),
+  weight: z.number(),
+  place: name.transform(nodeId).optional(),
+});
+const momentSchema = z.object({
+  format: z.literal(FORMAT),
+  clusterId: name,
+  release: z.string().nullable(),
+  /** `sentAtMs` by the clock of the machine that made the backup. */
+  mark: z.object({ id: z.string(), sentAtMs: z.int() }),
+  zones: z.int().min(1),
+  nodesPerZone: z.int().min(1),
+  epoch: z.int(),
+  replicationFactor: z.int().min(1),
+  /** Of processes among themselves; absent if it was off. */
+  tls: z.enum(TLS_MODES).optional(),
+  /** The content of auth.key, of a cluster that served only requests with a token (local-issuer.ts). It must not be open after a restore. */
+  authKey: z.string().optional(),
+  /** The backup did not get the keys that sign the tokens of devices. An earlier run may have left some. */
+  withoutKeys: z.boolean().optional(),
+  /** The `--every` of the continuous backup that added it, ms. */
+  everyMs: z.int().optional(),
+  /** Earlier moments were pruned. If they are still there, they do not count. */
+  isOldest: z.boolean().optional(),
+  /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
+  members: z.array(member),
+  nodes: z.array(chainPart),
+});
+
+const encryptedSchema = z.object({
+  format: z.literal(ENCRYPTED_FORMAT),
+  /** The id of the key. */
+  key: z.string(),
+  /** Base64. */
+  moment: z.string(),
+});
+
+/** Its file cannot be read, as opposed to needing another key or release. */
+export class MomentDamaged extends CommandError {}
+
+export type ChainPart = Readonly<z.infer<typeof chainPart>>;
+export type Moment = Readonly<z.infer<typeof momentSchema>>;
+
+/**
+ * @param file its path, for messages, too   @param cipher null for a backup that is not encrypted
+ * @throws MomentDamaged; CommandError if it needs another key or none, or has a newer format
+ */
+export function decodeMoment(file: string, text: string, cipher: ArchiveCipher | null): Moment {
+  const content = jsonIn(file, text);
+  const { format } = (content ?? {}) as { format?: unknown };
+  if (typeof format === 'number' && format > ENCRYPTED_FORMAT) {
+    throw new CommandError(`${file} was written by a newer release (format ${format}; this one reads ${ENCRYPTED_FORMAT}): use that release`);
+  }
+  if (format === ENCRYPTED_FORMAT) return parsed(momentSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
+  // Or somebody without the key could exchange the lists.
+  if (cipher !== null) throw new CommandError(`${path.dirname(file)} is not encrypted: use it without --key (or TRIPTYCH_BACKUP_KEY), or choose another directory`);
+  return parsed(momentSchema, file, content);
+}
+
+function decrypted(file: string, { key, moment }: z.infer<typeof encryptedSchema>, cipher: ArchiveCipher | null): unknown {
+  const directory = path.dirname(file);
+  if (cipher === null) throw new CommandError(`${directory} is encrypted: name the file with its key, with --key FILE`);
+  if (cipher.id !== key) throw new CommandError(`${directory} is encrypted with another key (${key}, not ${cipher.id}): name the right file with --key`);
+  return jsonIn(file, decryptedText(file, cipher, Buffer.from(moment, 'base64')));
+}
+
+function decryptedText(file: string, cipher: ArchiveCipher, bytes: Uint8Array): string {
+  try {
+    return Buffer.from(cipher.decryptWhole(path.basename(file), bytes)).toString();
+  } catch (error) {
+    throw new MomentDamaged(`${file} is damaged: ${(error as Error).message}`, { cause: error });
+  }
+}
+
+function jsonIn(file: string, text: string): unknown {
+  try {
+    return JSON.parse(text) as unknown;
+  } catch {
+    throw new MomentDamaged(`${file} is damaged: it is not JSON`);
+  }
+}
+
+function parsed<T>(schema: z.ZodType<T>, file: string, content: unknown): T {
+  const { data, error } = schema.safeParse(content);
+  if (data !== undefined) return data;
+  throw new MomentDamaged(`${file} is damaged: ${error?.issues[0]?.path.join('.')}: ${error?.issues[0]?.message}`);
+}
+
+/** @param name of its file */
+export function encodeMoment(name: string, moment: Moment, cipher: ArchiveCipher | null): string {
+  if (cipher === null) return textOf(moment);
+  const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(moment)));
+  return textOf({ format: ENCRYPTED_FORMAT, key: cipher.id, moment: encrypted.toString('base64') });
+}
+
+const textOf = (content: object): string => `${JSON.stringify(content, null, 2)}\n`;

@@ -1,0 +1,132 @@
+/** A backup with a restore point for each minute of 90 days. Their files are computed when they are read, so that they need no disk. */
+import fs from 'node:fs';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { DirectoryStorage } from './storage/directory-storage.js';
+import type { Moment } from './format/restore-point.js';
+import { OneNodeCluster } from './testing/one-node-cluster.js';
+
+const MINUTE_MS = 60_000;
+const fileOf = (number: number): string => `moment-${String(number).padStart(6, '0')}.json`;
+const { list, read, write, remove } = Object.getOwnPropertyDescriptors(DirectoryStorage.prototype);
+
+let cluster: OneNodeCluster;
+let work: { calls: number; bytes: number };
+beforeEach(async () => {
+  cluster = await OneNodeCluster.start();
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  Object.defineProperties(DirectoryStorage.prototype, { list, read, write, remove });
+  return cluster.end();
+});
+
+/**
+ * Makes a backup with `count` restore points, a minute apart, of which the first has all files. From then on, `work` counts the
+ * calls to the storage, and the bytes of the names and contents that they move.
+ * @param change rewrites a restore point
+ */
+async function backupOf(count: number, to: string, change = (moment: Moment, _number: number): Moment => moment): Promise<void> {
+  Object.defineProperties(DirectoryStorage.prototype, { list, read, write, remove });
+  await cluster.backUp({ to });
+  const first = JSON.parse(fs.readFileSync(`${to}/${fileOf(1)}`, 'utf8')) as Moment;
+  fs.rmSync(`${to}/${fileOf(1)}`);
+  const computed = new Map(Array.from({ length: count }, (_, index) => [fileOf(index + 1), index + 1]));
+  const bytesOf = (number: number): Uint8Array => {
+    const mark = { ...first.mark, sentAtMs: first.mark.sentAtMs - (count - number) * MINUTE_MS };
+    const nodes = first.nodes.map((part) => ({ ...part, files: number === 1 ? part.files : [] }));
+    return Buffer.from(JSON.stringify(change({ ...first, mark, nodes }, number)));
+  };
+  const note = (bytes: number): void => void (work = { calls: work.calls + 1, bytes: work.bytes + bytes });
+  work = { calls: 0, bytes: 0 };
+  const overlay: Pick<DirectoryStorage, 'list' | 'read' | 'write' | 'remove'> = {
+    async list(prefix) {
+      const found = new Map(await list.value!.call(this, prefix));
+      for (const name of computed.keys()) if (name.startsWith(prefix)) found.set(name, 1);
+      note([...found.keys()].join('').length);
+      return found;
+    },
+    async read(name) {
+      const bytes = computed.has(name) ? bytesOf(computed.get(name)!) : await read.value!.call(this, name);
+      note(bytes?.length ?? 0);
+      return bytes;
+    },
+    write(...call) {
+      computed.delete(call[0]);
+      note(call[1].length);
+      return write.value!.apply(this, call);
+    },
+    remove(names) {
+      for (const name of names) computed.delete(name);
+      note(names.join('').length);
+      return remove.value!.call(this, names);
+    },
+  };
+  Object.assign(DirectoryStorage.prototype, overlay);
+}
+
+/** The work of one run, which adds a restore point and removes the oldest. */
+async function workOfRun(to: string, keepMinutes: number): Promise<typeof work> {
+  work = { calls: 0, bytes: 0 };
+  cluster.said.length = 0;
+  await cluster.backUp({ to, keepMs: keepMinutes * MINUTE_MS });
+  expect(cluster.said).toContainEqual(expect.stringMatching(/^removed 1 /));
+  return work;
+}
+
+it('a run does no more work with 129,600 restore points than with 100, and the backup can be restored', async () => {
+  const runs = new Map<number, (typeof work)[]>();
+  for (const count of [100, 129_600]) {
+    await cluster.end();
+    cluster = await OneNodeCluster.start();
+    await cluster.add('alien');
+    const to = cluster.in('backup');
+    await backupOf(count, to);
+    const first = await workOfRun(to, count - 2.5);
+    await cluster.add('brazil');
+    runs.set(count, [first, await workOfRun(to, count - 3.5)]);
+  }
+  const [few, many] = [runs.get(100)!, runs.get(129_600)!];
+  // The first run lists the files, since an earlier release may have written them.
+  expect(many[0]!.calls).toBeLessThanOrEqual(few[0]!.calls);
+  expect(many[1]!.calls).toBeLessThanOrEqual(few[1]!.calls);
+  // Numbers have more digits.
+  expect(many[1]!.bytes).toBeLessThan(1.01 * few[1]!.bytes);
+  expect(await cluster.films()).toEqual(['alien', 'brazil']);
+}, 120_000);
+
+it('finds restore points that an earlier release has added or removed since the last run', async () => {
+  const to = cluster.in('backup');
+  await backupOf(100, to);
+  await cluster.backUp();
+  const range = fs.readFileSync(`${to}/index-000000/range.json`);
+  await cluster.add('alien');
+  await cluster.backUp({ keepMs: 80 * MINUTE_MS });
+  const kept = fs.readFileSync(`${to}/${fileOf(102)}`);
+  for (const content of [range, 'damaged']) {
+    fs.writeFileSync(`${to}/index-000000/range.json`, content);
+    await cluster.backUp({ keepMs: 70 * MINUTE_MS });
+  }
+  expect(fs.readFileSync(`${to}/${fileOf(102)}`)).toEqual(kept);
+  expect(fs.existsSync(`${to}/${fileOf(104)}`)).toBe(true);
+  expect(await cluster.films()).toEqual(['alien']);
+});
+
+it('keeps the chain of a node that missed many runs and then continued it, and removes that of a node that never did', async () => {
+  const to = cluster.in('backup');
+  const fileAt = (lsn: number) => ({ name: `log-${String(lsn).padStart(16, '0')}`, sizeBytes: 1 });
+  const runsOf = { b1: [1, 250], c1: [1] };
+  await backupOf(300, to, (moment, number) => {
+    const others = Object.entries(runsOf).filter(([, runs]) => runs.includes(number));
+    const parts = others.map(([node]) => ({ ...moment.nodes[0]!, node, folder: `${node}-000001`, files: [fileAt(number)] }));
+    return { ...moment, nodes: [...moment.nodes, ...parts] };
+  });
+  for (const [node, runs] of Object.entries(runsOf)) {
+    fs.mkdirSync(`${to}/${node}-000001`);
+    for (const run of runs) fs.writeFileSync(`${to}/${node}-000001/${fileAt(run).name}`, 'x');
+  }
+  const folders = (): string[] => fs.readdirSync(to).filter((name) => /^[bc]1-/.test(name));
+  await cluster.backUp({ keepMs: 280 * MINUTE_MS });
+  expect(folders()).toEqual(['b1-000001', 'c1-000001']);
+  await cluster.backUp({ keepMs: 49.5 * MINUTE_MS });
+  expect(folders()).toEqual(['b1-000001']);
+});

@@ -1,0 +1,57 @@
+/**
+ * Backups that released versions wrote can be read and restored. A release that changes the format adds its own under
+ * test/releases/<commit>/; none is ever removed.
+ */
+import fs from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { FILM_TABLES } from '@app/contracts';
+import { startNode } from '@app/store/server';
+import { firstValueFrom } from 'rxjs';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { readClusterFile } from '@app/cluster-admin';
+import { eventually } from '../../local-cluster/src/testing/condition.js';
+import { exportTable } from './restore/export.js';
+import { restoreCluster } from '@app/local-cluster';
+
+/** By moment and table: `first favorites`, `last ratings`. */
+type Expected = Readonly<Record<string, readonly { readonly row: string; readonly item: string }[]>>;
+
+const RELEASES = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
+const releases = fs.readdirSync(RELEASES).filter((release) => fs.existsSync(path.join(RELEASES, release, 'backup')));
+
+let scratch: string;
+beforeEach(() => {
+  scratch = fs.mkdtempSync(path.join(tmpdir(), 'released-backup-'));
+});
+afterEach(() => fs.rmSync(scratch, { recursive: true }));
+
+describe('a backup of a release', () => {
+  it('is there', () => expect(releases).toContain('786b550'));
+
+  it.each(releases)('opens whole, at each of its moments, and can be restored: %s', async (release) => {
+    const backup = path.join(RELEASES, release, 'backup');
+    const expected = JSON.parse(fs.readFileSync(path.join(RELEASES, release, 'backup-expected.json'), 'utf8')) as Expected;
+    const { mark } = JSON.parse(fs.readFileSync(path.join(backup, 'moment-000001.json'), 'utf8')) as { mark: { sentAtMs: number } };
+    const times = { first: mark.sentAtMs, last: null };
+    const found: Record<string, unknown[]> = {};
+    for (const name of Object.keys(expected)) {
+      const [moment, table] = name.split(' ') as [keyof typeof times, string];
+      found[name] = [];
+      await exportTable(table, { backup, atMs: times[moment] }, (line) => found[name]!.push(JSON.parse(line)));
+    }
+    expect(found).toEqual(expected);
+
+    await restoreCluster({ backup, atMs: null, dataDirectory: path.join(scratch, 'new'), layout: {}, say: () => {} });
+    const { clusterId } = readClusterFile(path.join(scratch, 'new'))!;
+    const running = await startNode({ zone: 'zone-a', node: 'a1', clusterId, directory: path.join(scratch, 'new/a1/data'), tables: FILM_TABLES });
+    try {
+      await eventually('the node votes', () => running.node.standing !== 'unknown', 60_000);
+      const { items } = await firstValueFrom(running.node.list({ table: 'favorites', row: 'ann', limit: 100 }, running.context()));
+      expect(items.map(({ item }) => item)).toEqual(expected['last favorites']!.filter(({ row }) => row === 'ann').map(({ item }) => item));
+    } finally {
+      await running.stop(0);
+    }
+  });
+});

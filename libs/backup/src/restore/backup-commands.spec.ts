@@ -1,0 +1,148 @@
+/** `restore` into a running cluster, as a production deployment runs it. */
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { keepBackingUp } from '../create/continuous-backup.js';
+import { restoreCluster } from '@app/local-cluster';
+import { WireCluster } from '../testing/wire-cluster.js';
+
+const RATINGS = { table: 'ratings', row: 'ann' };
+const NOTHING_LOST = expect.stringMatching(/^found no lost writes in the backup as of 20.*: if .* choose an earlier time with --at$/);
+const WAIT = { timeout: 30_000, interval: 10 };
+
+let cluster: WireCluster;
+beforeEach(async () => {
+  cluster = await WireCluster.start();
+});
+afterEach(() => cluster.end());
+
+const textOf = (ms: number): string => new Date(ms).toISOString();
+const restore = (...words: string[]): Promise<string[]> => cluster.run('restore', '--from', cluster.in('backup'), ...words);
+const rate = (film: string, stars: string): Promise<void> => cluster.write(film, { kind: 'add', value: Buffer.from(stars) }, RATINGS);
+
+it('a time after the last restore point is rejected, with the last time that can be restored', async () => {
+  await cluster.add('alien');
+  const lastMs = await cluster.backUp();
+  const error = `can be restored up to ${textOf(lastMs)}`;
+  for (const atMs of [lastMs + 1, lastMs + 3_600_000]) {
+    await expect(cluster.films(atMs)).rejects.toThrow(error);
+    await expect(restore('--user', 'ann', '--at', textOf(atMs))).rejects.toThrow(error);
+    await expect(restore('--table', 'favorites', '--at', textOf(atMs))).rejects.toThrow(error);
+    await expect(restore('--undo-removals', textOf(lastMs), textOf(atMs))).rejects.toThrow(error);
+    const request = { backup: cluster.in('backup'), atMs, dataDirectory: cluster.in('new'), layout: {}, say: () => {} };
+    await expect(restoreCluster(request)).rejects.toThrow(error);
+  }
+  expect(await cluster.films(lastMs)).toEqual(['alien']);
+});
+
+describe('restore --undo-removals', () => {
+  it('also puts back what was both added and removed between the two times, with its last value', async () => {
+    await cluster.add('alien', 'removed-before', 'brazil');
+    await rate('alien', '3');
+    await cluster.remove('removed-before');
+    const fromMs = await cluster.backUp();
+    await cluster.add('contact', 'dune');
+    await cluster.remove('contact');
+    await cluster.backUp();
+    await cluster.add('eraserhead');
+    await rate('alien', '5');
+    for (const film of ['alien', 'eraserhead']) await cluster.remove(film);
+    await cluster.write('alien', { kind: 'remove' }, RATINGS);
+    const toMs = await cluster.backUp();
+    await cluster.add('removed-after', 'fargo');
+    await cluster.remove('removed-after');
+    await cluster.backUp();
+
+    const words = ['--undo-removals', textOf(fromMs), textOf(toMs)];
+    expect((await restore(...words, '--dry-run')).toSorted()).toEqual([
+      '4 items would be put back, in 2 lists',
+      'favorites of ann: would put back alien',
+      'favorites of ann: would put back contact',
+      'favorites of ann: would put back eraserhead',
+      'ratings of ann: would put back alien',
+    ]);
+    expect(await cluster.list()).toEqual(['brazil', 'dune', 'fargo']);
+    expect(await restore(...words)).toEqual(['4 items put back, in 2 lists']);
+    expect(await cluster.list()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead', 'fargo']);
+    expect(await cluster.list('ratings')).toEqual(['alien=5']);
+  });
+
+  it('works beside a continuous backup: it waits for the next run, and `backup` can be run too', async () => {
+    const ending = new AbortController();
+    const covered: number[] = [];
+    await cluster.add('alien', 'brazil');
+    const running = keepBackingUp({
+      to: cluster.in('backup'), keyFile: null, keepMs: null, everyMs: 2_000, ending: ending.signal, print: () => {},
+      readCluster: () => cluster.backedUp(),
+      report: ({ coveredMs }) => void (typeof coveredMs === 'number' && covered.push(coveredMs)),
+    });
+    try {
+      await vi.waitUntil(() => covered.length > 0, WAIT);
+      await cluster.remove('alien');
+      const removedMs = Date.now();
+      await vi.waitUntil(() => Date.now() > removedMs + 300, WAIT);
+      const said = await restore('--undo-removals', textOf(covered[0]!), textOf(Date.now()));
+      expect(said.at(-1)).toBe('1 item put back, in 1 list');
+      await cluster.add('contact');
+      await cluster.run('backup', '--to', cluster.in('backup'));
+      expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
+    } finally {
+      ending.abort();
+      await running;
+    }
+  });
+});
+
+it('--dry-run lists what --user and --table would put back, and changes nothing', async () => {
+  await cluster.add('alien', 'brazil');
+  await cluster.backUp();
+  await cluster.remove('alien');
+  const listed = ['favorites of ann: would put back alien', '1 item would be put back, in 1 list'];
+  expect(await restore('--user', 'ann', '--dry-run')).toEqual(listed);
+  expect(await restore('--table', 'favorites', '--with-removed', '--dry-run')).toEqual(listed);
+  expect(await restore('--table', 'favorites', '--dry-run')).toEqual([NOTHING_LOST, '0 items would be put back, in 0 lists']);
+  expect(await restore('--user', 'nobody')).toContainEqual(expect.stringMatching(/^the backup has no items for nobody as of 20/));
+  expect(await cluster.list()).toEqual(['brazil']);
+  await expect(restore('--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
+});
+
+it('[B9] restore --table repeats the adds and removals that the cluster has lost, and undoes nothing written since', async () => {
+  const bob = { table: 'favorites', row: 'bob' };
+  await cluster.add('alien', 'removed', 'moved-since', 'added-again-since', 'removed-since', 'removed-and-added');
+  await cluster.write('only', { kind: 'add', value: new Uint8Array(0) }, bob);
+  for (const film of ['alien', 'brazil', 'contact']) await rate(film, '1');
+  const staleMs = await cluster.backUp();
+  await cluster.add('lost');
+  for (const film of ['removed', 'moved-since', 'added-again-since', 'removed-and-added']) await cluster.remove(film);
+  await cluster.add('removed-and-added');
+  await cluster.write('only', { kind: 'remove' }, bob);
+  for (const film of ['alien', 'brazil', 'contact']) await rate(film, '2');
+  await cluster.backUp();
+
+  // All replicas fall back to the earlier state, as when the only surviving disk is a stale one.
+  for (const { node } of cluster.members) await cluster.stopNode(node);
+  await cluster.restoreNodes(staleMs);
+  await cluster.startAll();
+  await cluster.add('new');
+  await cluster.write('moved-since', { kind: 'move', placement: 'first' });
+  for (const film of ['added-again-since', 'removed-since']) await cluster.remove(film);
+  await cluster.add('added-again-since');
+  await rate('brazil', '3');
+  await cluster.write('contact', { kind: 'remove' }, RATINGS);
+
+  const before = await cluster.list();
+  const doubt = 'favorites of ann: lost may have been removed since the backup';
+  expect((await restore('--table', 'favorites', '--dry-run')).toSorted()).toEqual([
+    '2 items would be put back and 2 removed again, in 2 lists',
+    doubt,
+    'favorites of ann: would put back lost',
+    'favorites of ann: would put back removed-and-added',
+    'favorites of ann: would remove removed',
+    'favorites of bob: would remove only',
+  ]);
+  expect(await cluster.list()).toEqual(before);
+  expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed again, in 2 lists']);
+  expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
+  expect(await cluster.list('favorites', 'bob')).toEqual([]);
+  expect(await restore('--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);
+  expect(await restore('--table', 'ratings')).toContain('ratings of ann: skipped contact, which was probably removed since the backup');
+  expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
+});

@@ -1,0 +1,114 @@
+/** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Item, RowKey } from '@app/contracts';
+import { missingFor, replicaSets, ringOf } from '@app/store';
+import { RemovedItems, type RestoredRows } from '@app/store/adapters';
+import { readKey } from '../format/backup-key.js';
+import { goesBackTo, timeOf, type OpenedBackup } from './choose-restore-point.js';
+import { inTurns } from './in-turns.js';
+import type { ChainPart, Moment } from '../format/restore-point.js';
+import { momentNumbersOf } from '../format/restore-point-files.js';
+import { USER_TABLES, type RowToFill } from './put-back.js';
+import { withBackup, type BackupRead, type ReadBackup } from './read-backup.js';
+import { readNumbered } from '../format/read-restore-points.js';
+import { readerOf } from '../storage/storage-at.js';
+
+export interface RemovalWindow extends Pick<BackupRead, 'backup' | 'keyFile'> {
+  /** ms since 1970. */
+  readonly fromMs: number;
+  readonly toMs: number;
+  readonly print: (line: string) => void;
+}
+
+export interface Removals {
+  readonly rows: AsyncGenerator<RowToFill>;
+  /**
+   * Describes the first period for which the backup lacks logs; null if there is none. Items that were both added and removed in
+   * that period are not found.
+   */
+  readonly gap: string | null;
+}
+
+/** If the wait would be longer, running `backup` is quicker. */
+const WAIT_MAX_MS = 120_000;
+const POLL_MS = 500;
+
+/** @throws CommandError if the backup cannot be read at one of the times; whatever `use` throws */
+export async function withRemovals(window: RemovalWindow, use: (removals: Removals) => Promise<void>): Promise<void> {
+  await awaitContinuousBackup(window);
+  const read = { backup: window.backup, keyFile: window.keyFile ?? null, isExact: true };
+  await withBackup({ ...read, atMs: window.toMs }, (after, later) =>
+    withBackup({ ...read, atMs: window.fromMs }, async (before, earlier) => {
+      const written = new RemovedItems(before, after, USER_TABLES);
+      const gap = await searchLogs(written, earlier.moment, later, window.print);
+      await use({ rows: removedBetween(before, after, written), gap });
+    }),
+  );
+}
+
+/** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
+async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWindow): Promise<void> {
+  const [files, cipher] = [readerOf(backup), keyFile ? readKey(keyFile) : null];
+  const readLast = async (): Promise<Moment | undefined> => (await readNumbered(files, cipher, (await momentNumbersOf(files)).slice(-1))).all[0]?.moment;
+  const isLacking = (last: Moment | undefined): boolean => last !== undefined && last.mark.sentAtMs < toMs;
+  const last = await readLast();
+  if (last?.everyMs === undefined || !isLacking(last)) return;
+  const { everyMs, mark } = last;
+  // The next run may start too early to cover that time, and each run may take one more interval to finish.
+  const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
+  if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
+  print(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
+  const untilMs = performance.now() + leftMs;
+  do await delay(POLL_MS);
+  while (performance.now() < untilMs && isLacking(await readLast()));
+}
+
+/** Searches what the nodes wrote between the two times. @returns as Removals.gap */
+async function searchLogs(written: RemovedItems, first: Moment, later: ReadBackup, warn: (line: string) => void): Promise<string | null> {
+  const { moments, moment, atMs } = later;
+  const from = Math.max(0, moments.findIndex(({ mark }) => mark.id === first.mark.id));
+  const to = moments.indexOf(moment) + (atMs > moment.mark.sentAtMs ? 1 : 0);
+  // The segment that has a mark may also have later writes.
+  const parts = moments[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) }))
+    .concat(moments.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes));
+  const unreadable = new Set<string>();
+  for (const [folder, own] of Map.groupBy(parts, (part) => part.folder)) {
+    const names = own.flatMap(({ files }) => files.map(({ name }) => name));
+    await written.search(later.place({ folder, names }, later.scratch)).catch((error: unknown) => {
+      warn(`skipping the log in ${folder}: ${(error as Error).message}`);
+      unreadable.add(folder);
+    });
+  }
+  return firstGap(moments, from, to, unreadable);
+}
+
+/** The first period between two restore points in which too few nodes have their whole log in the backup. */
+function firstGap(moments: OpenedBackup['moments'], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
+  const lastParts = new Map<string, ChainPart>();
+  for (const [index, moment] of moments.slice(0, to + 1).entries()) {
+    if (index > from) {
+      const logged = moment.nodes.filter((part) => goesBackTo(part, lastParts.get(part.node)) && !unreadable.has(part.folder));
+      const previous = moments[index - 1]!;
+      const isLacking = ({ members, replicationFactor }: Moment): boolean =>
+        missingFor(replicaSets(ringOf(members, replicationFactor)).sets, new Set(logged.map(({ node }) => node))) !== null;
+      if (isLacking(previous) && isLacking(moment)) return `between ${timeOf(previous.mark.sentAtMs)} and ${timeOf(moment.mark.sentAtMs)}`;
+    }
+    for (const part of moment.nodes) lastParts.set(part.node, part);
+  }
+  return null;
+}
+
+async function* removedBetween(before: RestoredRows, after: RestoredRows, written: RemovedItems): AsyncGenerator<RowToFill> {
+  const keys = function* (): Generator<RowKey> {
+    for (const table of USER_TABLES) for (const key of before.rowsOf(table)) if (written.items(key).length === 0) yield key;
+    for (const key of written.rows) if (written.items(key).length > 0) yield key;
+  };
+  for await (const key of inTurns(keys())) {
+    const left = after.items(key);
+    const removed = new Map([...before.items(key), ...written.items(key)].map((item) => [item.item, item]));
+    for (const { item } of left) removed.delete(item);
+    if (removed.size > 0) yield { key, items: [...left, ...removed.values()].sort(byPlace), wanted: new Set(removed.keys()) };
+  }
+}
+
+const byPlace = (a: Item, b: Item): number => ((a.position === b.position ? a.item < b.item : a.position < b.position) ? -1 : 1);

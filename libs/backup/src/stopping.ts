@@ -1,0 +1,78 @@
+/**
+ * Signal handling for the backup commands. On Ctrl-C, SIGTERM or SIGHUP, a command exits promptly, removes its scratch files, and
+ * reports an error if its work is unfinished.
+ */
+import { constants } from 'node:os';
+import { STOP_SIGNALS } from '@app/runtime';
+import { CommandError } from '@app/terminal';
+
+/** The timeout for a graceful stop. The command does not wait for a node or bucket that hangs. */
+const GRACE_MS = 1_000;
+
+/** Runs `cleanUp` after `work`, or when the process exits before that. */
+export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  // Inner cleanups run first, as they would without an exit.
+  process.prependListener('exit', cleanUp);
+  try {
+    return await work();
+  } finally {
+    process.off('exit', cleanUp);
+    cleanUp();
+  }
+}
+
+/** Like `withCleanUp`, for work that a signal may interrupt at any point. */
+export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> => withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
+
+/** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
+export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
+  const forget = onStop((signal) => {
+    forget();
+    cleanUp();
+    // The last listener ends the process.
+    if (process.listenerCount(signal) > 0) return;
+    process.stderr.write(`triptych: stopped by ${signal} before the command was complete; run it again\n`);
+    process.kill(process.pid, signal);
+    // PID 1 in a container is not terminated by a signal that it sends to itself.
+    process.exit(128 + constants.signals[signal]);
+  });
+  try {
+    return await work();
+  } finally {
+    forget();
+  }
+}
+
+/**
+ * Runs work that a signal can abort. If the work has not ended one second after the signal, the process exits.
+ * @param shortfall what is left undone if the work ends now; null if nothing
+ * @param work `ending` is aborted with a CommandError that names the signal
+ */
+export async function untilStopped<T>(shortfall: () => string | null, work: (ending: AbortSignal) => Promise<T>): Promise<T> {
+  const ending = new AbortController();
+  const forget = onStop((signal) => {
+    if (ending.signal.aborted) return;
+    const reason = (): string => `stopped by ${signal}: ${shortfall() ?? 'the backup is up to date'}`;
+    ending.abort(new CommandError(reason()));
+    setTimeout(() => {
+      if (process.exitCode === undefined && shortfall() !== null) process.stderr.write(`triptych: ${reason()}\n`);
+      process.exit(process.exitCode ?? (shortfall() === null ? 0 : 1));
+    }, GRACE_MS).unref();
+  });
+  try {
+    return await work(ending.signal);
+  } catch (error) {
+    throw ending.signal.aborted ? ending.signal.reason : error;
+  } finally {
+    // A terminal and npm may both pass on one Ctrl-C, and the second must not replace the exit code.
+    if (!ending.signal.aborted) forget();
+  }
+}
+
+/** @returns a function that removes the listener */
+function onStop(listener: (signal: NodeJS.Signals) => void): () => void {
+  for (const signal of STOP_SIGNALS) process.on(signal, listener);
+  return () => {
+    for (const signal of STOP_SIGNALS) process.off(signal, listener);
+  };
+}

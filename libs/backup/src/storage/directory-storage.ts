@@ -1,0 +1,90 @@
+/** A backup in a directory. Reading one changes nothing in it, so it may be read-only then. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { isSystemFile } from '@app/contracts';
+import { tryLock } from '@app/files';
+import { CommandError } from '@app/terminal';
+import type { BackupStorage } from './backup-storage.js';
+
+const LOCK_FILE = 'lock';
+/** Matches the entries that a backup creates, including those left by an interrupted run. */
+const OWN_FILE = /^(lock|(cluster\.secret|moment-\d{6,}\.json)(\.next)?|[\w.~-]+-\d{6,})$/;
+
+export class DirectoryStorage implements BackupStorage {
+  constructor(
+    readonly location: string,
+    private readonly lockFile: { release(): void } | null = null,
+  ) {}
+
+  /** Creates the directory if needed. @throws CommandError if another run has it, or if it has something else in it; the system's error */
+  static lock(directory: string): DirectoryStorage {
+    fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const foreign = namesIn(directory).find((file) => !OWN_FILE.test(file));
+    if (foreign !== undefined) throw new CommandError(`${directory} is not a backup (it contains ${foreign}): choose an empty directory with --to`);
+    const lock = tryLock(path.join(directory, LOCK_FILE));
+    if (lock === null) throw new CommandError(`another backup to ${directory} is running`);
+    return new DirectoryStorage(directory, lock);
+  }
+
+  async list(prefix: string): Promise<ReadonlyMap<string, number>> {
+    const folder = path.posix.dirname(`${prefix}x`);
+    const directory = path.join(this.location, folder);
+    // A backup that is missing must not look like an empty one.
+    if (folder !== '.' && !fs.existsSync(directory)) return new Map();
+    const names = namesIn(directory).map((name) => path.posix.join(folder, name));
+    return new Map(names.filter((name) => name.startsWith(prefix)).map((name) => [name, fs.statSync(path.join(this.location, name)).size]));
+  }
+
+  async read(name: string): Promise<Uint8Array | null> {
+    const file = path.join(this.location, name);
+    return fs.existsSync(file) ? fs.readFileSync(file) : null;
+  }
+
+  async write(name: string, bytes: Uint8Array): Promise<void> {
+    const file = path.join(this.location, name);
+    fs.writeFileSync(`${file}.next`, bytes, { mode: 0o600, flush: true });
+    fs.renameSync(`${file}.next`, file);
+    this.#sync();
+  }
+
+  async remove(names: readonly string[]): Promise<void> {
+    for (const name of names) fs.rmSync(path.join(this.location, name), { force: true });
+    for (const folder of new Set(names.map((name) => path.dirname(name)))) {
+      const directory = path.join(this.location, folder);
+      if (folder !== '.' && fs.existsSync(directory) && namesIn(directory).length === 0) removeEmptied(directory);
+    }
+    this.#sync();
+  }
+
+  directoryOf(folder: string): string {
+    return path.join(this.location, folder);
+  }
+
+  async publish(): Promise<void> {
+    // They were copied to their place.
+  }
+
+  close(): void {
+    this.lockFile?.release();
+  }
+
+  #sync(): void {
+    const descriptor = fs.openSync(this.location, 'r');
+    fs.fsyncSync(descriptor);
+    fs.closeSync(descriptor);
+  }
+}
+
+const namesIn = (directory: string): string[] => fs.readdirSync(directory).filter((name) => !isSystemFile(name));
+
+/**
+ * Removes a folder that contains only system files. The folder remains if one of the files is protected, as `.nfs*` files are on
+ * NFS.
+ */
+function removeEmptied(directory: string): void {
+  try {
+    fs.rmSync(directory, { recursive: true });
+  } catch (error) {
+    if (fs.existsSync(directory) && fs.readdirSync(directory).length === 0) throw error;
+  }
+}

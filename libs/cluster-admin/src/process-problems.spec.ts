@@ -1,0 +1,24 @@
+import { expect, it, vi } from 'vitest';
+import { runCommand } from '../../../apps/cluster/src/cluster-command.js';
+import { secretFilesIn } from './directory-layout.js';
+import { obstacleAmong } from './process-health.js';
+import { stubClusters } from '../../local-cluster/src/testing/stub-clusters.js';
+
+vi.setConfig({ testTimeout: 60_000 });
+const stubs = stubClusters();
+
+async function status(...options: string[]): Promise<string[]> {
+  const lines: string[] = [];
+  await runCommand(['status', ...options, '--data', stubs.directory], {}, (line) => lines.push(line));
+  return lines;
+}
+
+it('a store node that is not ready holds up zone restarts, and `status` shows it with its problems', async () => {
+  const cluster = await stubs.cluster({ STUB_TROUBLED: 'b1' });
+  expect((await status()).slice(-2)).toEqual(['b1 is not ready: it is cut off', 'b1 has a problem: it has expired']);
+  expect(JSON.parse((await status('--json')).join('\n'))).toMatchObject({
+    problems: [{ process: 'b1', kind: 'not-ready' }, { process: 'b1', kind: 'certificate', detail: 'it has expired' }],
+  });
+  const stores = cluster.status().processes.filter(({ role }) => role === 'store');
+  expect(await obstacleAmong(stores, secretFilesIn(stubs.directory).adminTokenFile)).toBe('b1 is not ready: it is cut off');
+});

@@ -1,0 +1,132 @@
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { ADMIN_HOST, adminServer, type AdminRoute } from '@app/admin-api';
+import { TriptychError } from '@app/contracts';
+import { systemRandom } from '@app/time';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
+import { behind, readVersions } from './gateway-versions.js';
+import { runSettingsCommand, type SettingsWords } from './settings-command.js';
+
+const token = randomBytes(32).toString('hex');
+let directory: string;
+let adminTokenFile: string;
+let processes: ProcessRecord[];
+let lines: string[];
+const servers: { close(): Promise<unknown> }[] = [];
+beforeEach(() => {
+  directory = mkdtempSync(path.join(tmpdir(), 'triptych-settings-'));
+  adminTokenFile = path.join(directory, 'admin.token');
+  writeFileSync(adminTokenFile, token, { mode: 0o600 });
+  processes = [];
+  lines = [];
+});
+afterEach(async () => {
+  for (const server of servers.splice(0)) await server.close();
+  rmSync(directory, { recursive: true });
+});
+
+interface FakeGateway {
+  /** Undefined: of an older release. */
+  version?: number | null;
+  readonly posted: unknown[];
+}
+
+/** A gateway that answers with what it is given. @param post by default it takes the change and follows it */
+async function gateway(name: string, version?: number | null, post?: (fake: FakeGateway) => unknown): Promise<FakeGateway> {
+  const fake: FakeGateway = { ...(version !== undefined && { version }), posted: [] };
+  const take = (): unknown => {
+    fake.version = (fake.version ?? 0) + 1;
+    return { version: fake.version, changed: [{ name: 'read-level', from: null, to: 'one' }] };
+  };
+  const routes: AdminRoute[] = [
+    { method: 'GET', path: 'state', handle: () => ({ gateway: name, ...('version' in fake && { settingsVersion: fake.version }) }) },
+    {
+      method: 'POST',
+      path: 'settings',
+      handle(body) {
+        fake.posted.push(body);
+        return post === undefined ? take() : post(fake);
+      },
+    },
+  ];
+  const server = adminServer(routes, { token, random: systemRandom, log: { error: () => {} } });
+  await server.listen({ host: ADMIN_HOST, port: 0 });
+  servers.push(server);
+  const adminPort = (server.server.address() as AddressInfo).port;
+  processes.push({ name, role: 'gateway', state: 'running', adminPort } as ProcessRecord);
+  return fake;
+}
+
+/** It accepts connections, and closes them without an answer. */
+async function silentGateway(name: string): Promise<void> {
+  const server = createServer((socket) => socket.destroy()).listen(0, ADMIN_HOST);
+  await once(server, 'listening');
+  servers.push({ close: () => new Promise((resolve) => server.close(resolve)) });
+  processes.push({ name, role: 'gateway', state: 'running', adminPort: (server.address() as AddressInfo).port } as ProcessRecord);
+}
+
+const run = (words: Partial<SettingsWords>) =>
+  runSettingsCommand({ rest: [], ...words }, { adminTokenFile, readCluster: () => Promise.resolve({ processes } as unknown as ClusterRecord), print: (line) => lines.push(line) });
+
+it('sends a change to the gateway that knows most, and names those that do not follow', async () => {
+  const [a, b] = [await gateway('gateway-a', 4), await gateway('gateway-b', 7)];
+  await gateway('gateway-c');
+  await run({ rest: ['read-level=one', 'experiment.new-rows = 5%'], unset: 'user-limit', reason: 'why not' });
+  expect(a.posted).toEqual([]);
+  expect(b.posted).toEqual([{ set: { 'read-level': 'one', 'experiment.new-rows': '5%', 'user-limit': null }, by: expect.any(String), reason: 'why not' }]);
+  expect(lines).toEqual([
+    'read-level: unset -> one',
+    expect.stringMatching(/^version 8 of the settings is in force at gateway-b after \d\.\d s$/),
+    'gateway-a still runs version 4 of the settings, not 8: it may be cut off from the store',
+    'gateway-c runs an older release, which has no settings at run time',
+  ]);
+});
+
+it('turns to the next gateway if one fails, but not if the change is refused', async () => {
+  await gateway('gateway-a', 3, () => {
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
+  });
+  const refusing = await gateway('gateway-b', 2, () => {
+    throw new TriptychError('REQUEST_INVALID', 'user-limit is "0": expected more');
+  });
+  const last = await gateway('gateway-c', 1);
+  await expect(run({ rest: ['user-limit=0'] })).rejects.toThrow(/^user-limit is "0": expected more$/);
+  expect([refusing.posted.length, last.posted.length]).toEqual([1, 0]);
+});
+
+it('says so if no gateway can do it', async () => {
+  await expect(run({ rest: ['a=1'] })).rejects.toThrow('no gateway answers');
+  await gateway('gateway-a');
+  await expect(run({ rest: ['a=1'] })).rejects.toThrow('all gateways run a release without settings at run time: upgrade them first');
+  await gateway('gateway-b', 1, () => {
+    throw new TriptychError('STORE_WRITE_UNCERTAIN', 'who knows');
+  });
+  await expect(run({ rest: ['a=1'] })).rejects.toThrow('no gateway could do it: gateway-b answered 503. The change may be in force all the same: see settings --history');
+});
+
+it('refuses words that are no change, before it sends anything', async () => {
+  await gateway('gateway-a', 1);
+  await expect(run({ rest: ['read-level=quorum,', 'one'] })).rejects.toThrow('"one" has no value: expected NAME=VALUE, in quotes if there are spaces');
+  await expect(run({ rest: ['read-level', 'one'] })).rejects.toThrow('"read-level" has no value: expected NAME=VALUE');
+  await expect(run({ rest: ['a=1'], unset: 'b,a' })).rejects.toThrow('a is named twice');
+  await expect(run({ at: 'yesterday' })).rejects.toThrow('"yesterday" is not a date and time');
+});
+
+it('status names gateways that are behind, and says nothing while there are no changes', async () => {
+  await gateway('gateway-a', 0);
+  await gateway('gateway-b', null);
+  await silentGateway('gateway-d');
+  const told = async (): Promise<string[]> => behind(await readVersions(processes, adminTokenFile));
+  expect(await told()).toEqual([]);
+  await gateway('gateway-c', 2);
+  expect(await told()).toEqual([
+    'gateway-a still runs version 0 of the settings, not 2: it may be cut off from the store',
+    'gateway-b has not read the settings yet',
+    'gateway-d does not answer: it reads the settings when it can',
+  ]);
+});

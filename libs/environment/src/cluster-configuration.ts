@@ -1,0 +1,137 @@
+/** The settings of `npm start`: flags, or environment variables. docs/OPERATIONS.md lists them. */
+import { parseArgs } from 'node:util';
+import { z } from 'zod';
+import { engine } from './engine-variables.js';
+import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
+import { ConfigurationError, type Environment, readEnvironment } from './read-environment.js';
+import { TLS_MODES } from './tls-variables.js';
+import { backupLocationSetting } from './locations.js';
+import { file, logLevel, oneOf, readAddresses, time, wholeNumber } from './values.js';
+import { variable } from './variable.js';
+
+/** Where people run the pages they are working on. */
+const LOCAL_ORIGINS = 'http://localhost:*,https://localhost:*,http://127.0.0.1:*,https://127.0.0.1:*';
+
+const CQL_PORT = 9042;
+const contactPoints = variable(`host or host:port, or several with commas between; the port is ${CQL_PORT} by default`, (text) =>
+  readAddresses(text.split(',').map((part) => (/:\d+$/.test(part.trim()) ? part : `${part}:${CQL_PORT}`)).join(',')),
+);
+
+export const clusterSchema = z
+  .object({
+    TRIPTYCH_ZONES: wholeNumber(1, 9).default(3),
+    TRIPTYCH_NODES_PER_ZONE: wholeNumber(1, 9).default(2),
+    TRIPTYCH_PORT: wholeNumber(0, 65_000).default(3000),
+    TRIPTYCH_DATA: file.prefault('.triptych'),
+    TRIPTYCH_FRESH: oneOf('on', 'off').default('off'),
+    TRIPTYCH_RESTORE: backupLocationSetting.optional(),
+    TRIPTYCH_RESTORE_AT: time.optional(),
+    TRIPTYCH_BACKUP_KEY: file.optional(),
+    TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').optional(),
+    TRIPTYCH_FAULTS: oneOf('on', 'off').default('off'),
+    TRIPTYCH_CONSOLE: oneOf('on', 'off').default('on'),
+    TRIPTYCH_TLS: oneOf(...TLS_MODES).optional(),
+    TRIPTYCH_AUTH: oneOf('on', 'off').optional(),
+    TRIPTYCH_ENGINE: engine.default('triptych'),
+    TRIPTYCH_CONTACT_POINTS: contactPoints.optional(),
+    TRIPTYCH_MIGRATE_TO: engine.optional(),
+    TRIPTYCH_CORS: variable(ORIGINS_EXPECTED, (text) => readOrigins(text) && text).default(LOCAL_ORIGINS),
+    TRIPTYCH_LOG_LEVEL: logLevel,
+  })
+  .superRefine((read, context) => {
+    const refuse = (name: string, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
+    if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined) refuse('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
+    const isCassandraUsed = read.TRIPTYCH_ENGINE === 'cassandra' || read.TRIPTYCH_MIGRATE_TO === 'cassandra';
+    if (read.TRIPTYCH_CONTACT_POINTS !== undefined && !isCassandraUsed) refuse('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
+    if (read.TRIPTYCH_MIGRATE_TO === read.TRIPTYCH_ENGINE) refuse('TRIPTYCH_MIGRATE_TO', 'the other engine than --engine');
+    else if (read.TRIPTYCH_MIGRATE_TO !== undefined && read.TRIPTYCH_CONTACT_POINTS === undefined) refuse('TRIPTYCH_MIGRATE_TO', '--contact-points as well: the Cassandra has to run already');
+    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_ENGINE === 'cassandra') refuse('TRIPTYCH_RESTORE', 'no --engine cassandra beside it: backups are of the own engine');
+    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_FRESH === 'on') refuse('TRIPTYCH_RESTORE', 'no --fresh beside it: choose an empty directory with --data');
+  })
+  .transform((read) => ({
+    zones: read.TRIPTYCH_ZONES,
+    nodesPerZone: read.TRIPTYCH_NODES_PER_ZONE,
+    /** First port of the block; 0 chooses a free block. */
+    port: read.TRIPTYCH_PORT,
+    dataDirectory: read.TRIPTYCH_DATA,
+    /** Delete the data of an earlier cluster first. */
+    fresh: read.TRIPTYCH_FRESH === 'on',
+    /** The backup to create the cluster from, and the time, ms since 1970; null for the latest. Undefined: no restore. */
+    restore: read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
+    /** The file with the key of an encrypted backup; undefined if it is not encrypted. */
+    backupKey: read.TRIPTYCH_BACKUP_KEY,
+    /** The loss that the cluster must survive; undefined: the largest that the layout can. */
+    survive: read.TRIPTYCH_SURVIVE,
+    faults: read.TRIPTYCH_FAULTS === 'on',
+    console: read.TRIPTYCH_CONSOLE === 'on',
+    /** Between processes; undefined: as the data directory has it, or off. */
+    tls: read.TRIPTYCH_TLS,
+    /** Serve only requests with a token; undefined: if the data directory was locked before. */
+    auth: read.TRIPTYCH_AUTH && read.TRIPTYCH_AUTH === 'on',
+    /** What keeps the lists. */
+    engine: read.TRIPTYCH_ENGINE,
+    /** Nodes of the Cassandra to use; undefined: a local one is started with the cluster. */
+    contactPoints: read.TRIPTYCH_CONTACT_POINTS,
+    /** The engine that lists are to move to, from `engine`; undefined: none. */
+    migrateTo: read.TRIPTYCH_MIGRATE_TO,
+    /** Value of the variable for gateways and round robin. */
+    cors: read.TRIPTYCH_CORS,
+    logLevel: read.TRIPTYCH_LOG_LEVEL,
+  }));
+export type ClusterConfiguration = Readonly<z.infer<typeof clusterSchema>> & {
+  /** Whether `zones` and `nodesPerZone` were asked for; else they are the defaults. */
+  readonly isGiven: { readonly zones: boolean; readonly nodesPerZone: boolean };
+};
+
+export const FLAGS = {
+  zones: 'TRIPTYCH_ZONES',
+  'nodes-per-zone': 'TRIPTYCH_NODES_PER_ZONE',
+  port: 'TRIPTYCH_PORT',
+  data: 'TRIPTYCH_DATA',
+  fresh: 'TRIPTYCH_FRESH',
+  restore: 'TRIPTYCH_RESTORE',
+  at: 'TRIPTYCH_RESTORE_AT',
+  key: 'TRIPTYCH_BACKUP_KEY',
+  survive: 'TRIPTYCH_SURVIVE',
+  faults: 'TRIPTYCH_FAULTS',
+  console: 'TRIPTYCH_CONSOLE',
+  tls: 'TRIPTYCH_TLS',
+  auth: 'TRIPTYCH_AUTH',
+  engine: 'TRIPTYCH_ENGINE',
+  'migrate-to': 'TRIPTYCH_MIGRATE_TO',
+  'contact-points': 'TRIPTYCH_CONTACT_POINTS',
+} as const;
+/** What a flag without a value means. */
+const SWITCHED_ON: Partial<Record<string, string>> = { tls: 'required' };
+
+/** Flags take precedence over variables. @param flags `['--zones', '3', '--fresh']`   @throws ConfigurationError */
+export function clusterConfiguration(flags: readonly string[], environment: Environment): ClusterConfiguration {
+  const given: Record<string, string> = {};
+  const names: Record<string, string> = {};
+  for (const [flag, value] of Object.entries(parseFlags(flags))) {
+    // Unlike an empty variable, not treated as unset: `--fresh --data "$DIR"` could delete the data of the wrong directory.
+    if (value === '') throw new ConfigurationError(`--${flag} is "": expected a value, or no --${flag}`);
+    const named = FLAGS[flag as keyof typeof FLAGS];
+    given[named] = value === true ? (SWITCHED_ON[flag] ?? 'on') : String(value);
+    names[named] = `--${flag}`;
+  }
+  const variables = { ...environment, ...given };
+  const isGiven = { zones: Boolean(variables.TRIPTYCH_ZONES), nodesPerZone: Boolean(variables.TRIPTYCH_NODES_PER_ZONE) };
+  return Object.freeze({ ...readEnvironment(clusterSchema, variables, names), isGiven });
+}
+
+function parseFlags(flags: readonly string[]): Record<string, string | boolean> {
+  const text = { type: 'string' } as const;
+  try {
+    return {
+      ...parseArgs({
+        args: [...flags],
+        strict: true,
+        options: { zones: text, 'nodes-per-zone': text, port: text, data: text, survive: text, console: text, restore: text, at: text, key: text, fresh: { type: 'boolean' }, faults: { type: 'boolean' }, tls: { type: 'boolean' }, auth: { type: 'boolean' }, engine: text, 'contact-points': text, 'migrate-to': text },
+      }).values,
+    };
+  } catch (error) {
+    const complaint = (error as Error).message.split(/[.\n]/)[0];
+    throw new ConfigurationError(`${complaint}: expected --zones N, --nodes-per-zone N, --port N, --data DIR, --survive zone|node|nothing, --console on|off, --restore DIR, --at TIME, --key FILE, --engine triptych|cassandra, --contact-points HOST:PORT, --migrate-to triptych|cassandra, --fresh, --faults, --tls or --auth`);
+  }
+}

@@ -1,0 +1,162 @@
+/** The settings of store nodes, gateways and the round robin: environment variables, which docs/OPERATIONS.md lists. */
+import { nodeId, type RingMember, zoneId } from '@app/contracts';
+import { z } from 'zod';
+import { authOf, authVariables } from './auth-variables.js';
+import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
+import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
+import { type Environment, readEnvironment } from './read-environment.js';
+import { needsCertificates, tlsOf, tlsVariables } from './tls-variables.js';
+import { type Address, addresses, file, host, logLevel, members, name, oneOf, port, readAddresses, wholeNumber } from './values.js';
+import { variable } from './variable.js';
+
+const origins = variable(ORIGINS_EXPECTED, readOrigins);
+
+const SERVICES = ['favorites', 'films', 'bookmarks', 'ratings', 'rows'] as const;
+const serviceAddresses = variable(`service=host:port, or several with commas between; services are ${SERVICES.join(', ')}`, (text) => {
+  const read: Partial<Record<(typeof SERVICES)[number], Address>> = {};
+  for (const part of text.split(',')) {
+    const [service = '', address = ''] = part.trim().split('=');
+    const name = SERVICES.find((known) => known === service);
+    const [at] = readAddresses(address) ?? [];
+    if (name === undefined || at === undefined || read[name] !== undefined) return undefined;
+    read[name] = at;
+  }
+  return read;
+});
+
+const processVariables = {
+  TRIPTYCH_NODE_ID: name.transform(nodeId),
+  TRIPTYCH_REGION: name,
+  TRIPTYCH_HOST: host.default('127.0.0.1'),
+  TRIPTYCH_CLUSTER_ID: name,
+  TRIPTYCH_LOG_LEVEL: logLevel,
+  TRIPTYCH_WARM_UP: oneOf('on', 'off').default('on'),
+  TRIPTYCH_PORT_METRICS: port.optional(),
+  TRIPTYCH_HOST_METRICS: host.optional(),
+};
+const zonedVariables = {
+  ...processVariables,
+  TRIPTYCH_ZONE: name.transform(zoneId),
+  TRIPTYCH_PORT_ADMIN: port,
+  TRIPTYCH_SECRET_FILE: file,
+  TRIPTYCH_ADMIN_TOKEN_FILE: file,
+  TRIPTYCH_MEMBERS: members,
+  TRIPTYCH_SEEDS: addresses,
+  TRIPTYCH_REPLICATION_FACTOR: wholeNumber(1, 9).default(3),
+  TRIPTYCH_FAULTS: oneOf('off', 'on').default('off'),
+  ...tlsVariables,
+};
+
+/** Where to serve metrics and health checks; absent: nowhere. */
+export const metricsOf = (read: { TRIPTYCH_HOST: string; TRIPTYCH_PORT_METRICS?: number | undefined; TRIPTYCH_HOST_METRICS?: string | undefined }) =>
+  read.TRIPTYCH_PORT_METRICS === undefined ? {} : { metrics: { host: read.TRIPTYCH_HOST_METRICS ?? read.TRIPTYCH_HOST, port: read.TRIPTYCH_PORT_METRICS } };
+
+const processOf = (read: z.infer<z.ZodObject<typeof processVariables>>) => ({
+  nodeId: read.TRIPTYCH_NODE_ID,
+  region: read.TRIPTYCH_REGION,
+  host: read.TRIPTYCH_HOST,
+  clusterId: read.TRIPTYCH_CLUSTER_ID,
+  logLevel: read.TRIPTYCH_LOG_LEVEL,
+  /** Whether to exercise the add and list code paths before serving. */
+  warmsUp: read.TRIPTYCH_WARM_UP === 'on',
+  ...metricsOf(read),
+});
+const zonedOf = (read: z.infer<z.ZodObject<typeof zonedVariables>>) => ({
+  ...processOf(read),
+  zone: read.TRIPTYCH_ZONE,
+  adminPort: read.TRIPTYCH_PORT_ADMIN,
+  secretFile: read.TRIPTYCH_SECRET_FILE,
+  adminTokenFile: read.TRIPTYCH_ADMIN_TOKEN_FILE,
+  /** The store nodes at the founding of the cluster. */
+  members: read.TRIPTYCH_MEMBERS,
+  seeds: read.TRIPTYCH_SEEDS,
+  replicationFactor: read.TRIPTYCH_REPLICATION_FACTOR,
+  /** Allow fault injection through the admin port; never in production. */
+  faults: read.TRIPTYCH_FAULTS === 'on',
+  ...tlsOf(read),
+});
+
+export const storeSchema = z
+  .object({
+    ...zonedVariables,
+    TRIPTYCH_PORT_WIRE: port,
+    TRIPTYCH_DATA_DIR: file,
+    TRIPTYCH_SURVIVE: oneOf('zone', 'node', 'nothing').default('nothing'),
+    TRIPTYCH_DURABILITY: oneOf('commit', 'periodic').default('commit'),
+    TRIPTYCH_PERIODIC_SYNC_MS: wholeNumber(1, 10_000).default(10_000),
+  })
+  .superRefine(needsCertificates)
+  .transform((read) => ({
+    ...zonedOf(read),
+    wirePort: read.TRIPTYCH_PORT_WIRE,
+    dataDirectory: read.TRIPTYCH_DATA_DIR,
+    /** The loss that the cluster must survive: membership changes that would prevent it are refused. */
+    survive: read.TRIPTYCH_SURVIVE,
+    /** Whether a write of a favorite waits for the disk, or is synced within `periodicSyncMs`. */
+    durability: read.TRIPTYCH_DURABILITY,
+    periodicSyncMs: read.TRIPTYCH_PERIODIC_SYNC_MS,
+  }));
+export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;
+
+/** @param ring of the founding, which a gateway over Cassandra does not have */
+const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) => z
+  .object({
+    ...zonedVariables,
+    TRIPTYCH_MEMBERS: ring,
+    TRIPTYCH_PORT_HTTP: port,
+    TRIPTYCH_CORS: origins.default([]),
+    TRIPTYCH_SERVICES: serviceAddresses.default({}),
+    TRIPTYCH_ENDPOINTS: file.optional(),
+    TRIPTYCH_DRAIN_MS: wholeNumber(0, 600_000).default(0),
+    TRIPTYCH_KEEP_ALIVE_MS: wholeNumber(1_000, 3_600_000).default(72_000),
+    ...authVariables,
+    ...migrationVariables,
+    ...cassandraVariables,
+    TRIPTYCH_USER_LIMIT: wholeNumber(1, 100_000).default(50),
+    TRIPTYCH_ADDRESS_LIMIT: wholeNumber(1, 1_000_000).optional(),
+    TRIPTYCH_ADDRESS_HEADER: variable('the name of a header', (text) => (/^[\w-]+$/.test(text) ? text.toLowerCase() : undefined)).optional(),
+  })
+  .superRefine(needsCertificates)
+  .transform((read, context) => ({
+    ...zonedOf(read),
+    /** Whose tokens to accept; null: there is no access control. */
+    auth: authOf(read, context),
+    /** How to use Cassandra, whose contact points are the seeds; null: lists are in the own engine. */
+    cassandra: read.TRIPTYCH_ENGINE === 'cassandra' ? cassandraOf(read, context) : null,
+    /** The store that lists move to: its nodes, and how to use them if they are of Cassandra. Null: lists stay where they are. */
+    migration: migrationOf(read, context),
+    /** Requests a second for each user and address, and where a load balancer passes the address. */
+    limits: { perUser: read.TRIPTYCH_USER_LIMIT, perAddress: read.TRIPTYCH_ADDRESS_LIMIT, addressHeader: read.TRIPTYCH_ADDRESS_HEADER },
+    httpPort: read.TRIPTYCH_PORT_HTTP,
+    /** Web origins whose pages may call the API; `*` in a host or port is a wildcard. */
+    corsOrigins: read.TRIPTYCH_CORS,
+    /** Services that other processes host, by name; the gateway has the others itself. */
+    hostedServices: read.TRIPTYCH_SERVICES,
+    /** A module that exports more endpoints. */
+    endpointsFile: read.TRIPTYCH_ENDPOINTS,
+    /** How long to serve on after SIGTERM, reported as not ready, ms. */
+    drainNoticeMs: read.TRIPTYCH_DRAIN_MS,
+    /** How long a connection may be idle between requests, ms. */
+    keepAliveMs: read.TRIPTYCH_KEEP_ALIVE_MS,
+  }));
+export const gatewaySchema = gatewaySchemaWith(members);
+const cassandraGatewaySchema = gatewaySchemaWith(members.default([]));
+export type GatewayConfiguration = Readonly<z.infer<typeof gatewaySchema>>;
+
+export const roundRobinSchema = z
+  .object({ ...processVariables, TRIPTYCH_PORT_HTTP: port, TRIPTYCH_CORS: origins.default([]), TRIPTYCH_GATEWAYS: addresses })
+  .transform((read) => ({
+    ...processOf(read),
+    httpPort: read.TRIPTYCH_PORT_HTTP,
+    corsOrigins: read.TRIPTYCH_CORS,
+    gateways: read.TRIPTYCH_GATEWAYS,
+  }));
+export type RoundRobinConfiguration = Readonly<z.infer<typeof roundRobinSchema>>;
+
+/** @throws ConfigurationError */
+export const storeConfiguration = (environment: Environment): StoreConfiguration => readEnvironment(storeSchema, environment);
+/** @throws ConfigurationError */
+export const gatewayConfiguration = (environment: Environment): GatewayConfiguration =>
+  readEnvironment(environment.TRIPTYCH_ENGINE === 'cassandra' ? cassandraGatewaySchema : gatewaySchema, environment);
+/** @throws ConfigurationError */
+export const roundRobinConfiguration = (environment: Environment): RoundRobinConfiguration => readEnvironment(roundRobinSchema, environment);

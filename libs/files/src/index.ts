@@ -1,0 +1,1 @@
+export { tryLock } from './file-lock.js';

@@ -1,0 +1,133 @@
+/** Lists in a table of one's own in Cassandra as a source to copy from. It only reads. A user whose last film was removed is gone from the table. */
+import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
+import type { Item } from '@app/contracts';
+import { CassandraTable } from './cassandra-table.js';
+import type { NamedColumns } from './columns.js';
+import { datedItemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
+import { type ListTable, recordOf, type RecordOptions } from './film-record.js';
+import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
+import { quoted, SourceError } from './source-error.js';
+import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
+import { rejectUnclearTable } from './table-choice.js';
+import { TimeZone } from './time-zone.js';
+
+export interface CassandraOptions extends Omit<ListOptions, 'undatedMs' | 'table'>, Omit<RecordOptions, 'timeZone' | 'table'> {
+  /** Default: favorites, if the table has no seconds and no stars. */
+  readonly table?: ListTable | undefined;
+  readonly columns?: NamedColumns | undefined;
+  /** Of dates in texts that do not say theirs. Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /** The date of films that have none, ms since 1970. Without it such lists are refused. */
+  readonly undatedMs?: number | undefined;
+}
+
+const CQL_PORT = 9042;
+const AT_ONCE = 8;
+const FORM: UrlForm = {
+  expected:
+    'this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, ' +
+    'with ?datacenter=NAME if that is not datacenter1',
+  parameters: ['datacenter', 'tls'],
+  tlsSwitch: 'tls=on',
+};
+
+/**
+ * @param url cassandra://user:password@host:port/keyspace/table?datacenter=NAME, with `tls=on` for TLS. No message shows it
+ * @throws SourceError if the table cannot be used
+ */
+export async function cassandraSource(url: string, options: CassandraOptions, open: OpenCqlSession): Promise<LiveSource> {
+  const { keyspace, table, connection } = placeOf(url);
+  let session: CqlSession;
+  try {
+    session = await open(connection);
+  } catch (error) {
+    throw new SourceError(`Cassandra cannot be reached: ${(error as Error).message}`);
+  }
+  try {
+    const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
+    if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
+    if (options.order !== undefined && content.columns.order !== undefined) throw orderWithoutEffect();
+    return await liveSource(new KeptInCassandra(session, content, table, options));
+  } catch (error) {
+    await session.close();
+    throw error;
+  }
+}
+
+function placeOf(text: string): { readonly keyspace: string; readonly table: string; readonly connection: CqlSessionOptions } {
+  const url = readUrl(text, FORM);
+  const { host, port = CQL_PORT, user, password, parameters } = url;
+  const [keyspace = '', table = '', ...more] = url.path;
+  if (keyspace === '' || table === '' || more.length > 0) throw malformedUrl(FORM);
+  if (user === '' && password !== '') throw new SourceError('the URL has a password but no user');
+  const tlsMode = parameters.get('tls') ?? 'off';
+  if (tlsMode !== 'on' && tlsMode !== 'off') {
+    throw new SourceError(`the URL parameter tls: expected on or off, not ${quoted(tlsMode)}`);
+  }
+  const tls = tlsOf(url, tlsMode === 'on', FORM);
+  const connection: CqlSessionOptions = {
+    contactPoints: [{ host, port }],
+    datacenter: parameters.get('datacenter') ?? 'datacenter1',
+    rack: '',
+    ...(user !== '' && { credentials: { user, password } }),
+    ...(tls && { tls }),
+  };
+  return { keyspace, table, connection };
+}
+
+class KeptInCassandra implements LiveLists {
+  readonly reading: readonly string[];
+  readonly place: string;
+  readonly #timeZone: TimeZone | undefined;
+
+  constructor(
+    private readonly session: CqlSession,
+    private readonly content: CassandraTable,
+    name: string,
+    private readonly options: CassandraOptions,
+  ) {
+    this.reading = [content.reading];
+    this.place = `the table ${quoted(name)}`;
+    this.#timeZone = options.timeZone === undefined ? undefined : new TimeZone(options.timeZone);
+  }
+
+  get table(): ListTable {
+    return this.options.table ?? 'favorites';
+  }
+
+  async *users(): AsyncGenerator<readonly string[]> {
+    const { after, to } = tokensOf(0, 1);
+    let next: string | null = String(after);
+    while (next !== null) {
+      const page = await this.content.users(BigInt(next), to);
+      yield page.users;
+      next = page.next;
+    }
+  }
+
+  async read(users: readonly string[]): Promise<Item[][]> {
+    const lists: Item[][] = [];
+    for (let at = 0; at < users.length; at += AT_ONCE) lists.push(...(await Promise.all(users.slice(at, at + AT_ONCE).map((user) => this.#read(user)))));
+    return lists;
+  }
+
+  async has(user: string): Promise<boolean> {
+    return (await this.content.filmsOf(user)).length > 0;
+  }
+
+  close(): void {
+    void this.session.close();
+  }
+
+  async #read(user: string): Promise<Item[]> {
+    const texts = await this.content.filmsOf(user);
+    const options = { ...this.options, table: this.table };
+    try {
+      const records = texts.map((each, at) => recordOf(each, at + 1, { ...options, timeZone: this.#timeZone }));
+      return datedItemsOf(records, { ...options, order: options.order ?? 'dates' }, ({ line }) => `row ${line}`);
+    } catch (error) {
+      if (!(error instanceof SourceError)) throw error;
+      throw new SourceError(`the list of ${quoted(user)}: ${error.message}`);
+    }
+  }
+}

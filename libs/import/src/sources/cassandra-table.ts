@@ -1,0 +1,104 @@
+/** A table of one's own in Cassandra, with a row for each film of a user: which columns it has, and how to read it. */
+import type { CqlRows, CqlSession, CqlStatement } from '@app/cassandra-store';
+import { TriptychError } from '@app/contracts';
+import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
+import type { FieldTexts } from './film-record.js';
+import { unambiguous } from './number-text.js';
+import { LIST_MAX_ENTRIES } from './record-limits.js';
+import { quoted, SourceError } from './source-error.js';
+
+const TIMEOUT_MS = 10_000;
+const USERS_PAGE = 1_000;
+
+export interface UserPage {
+  readonly users: readonly string[];
+  /** The token of the last one; null at the end. */
+  readonly next: string | null;
+}
+
+/** A user's id goes back to Cassandra as what it was. */
+const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = { int: Number, smallint: Number, tinyint: Number, bigint: BigInt };
+const TEXTS = new Set(['text', 'varchar', 'ascii', 'uuid', 'timeuuid']);
+/** Types whose values cannot be converted to text faithfully: collections, tuples, user-defined types and blobs. */
+const isOpaque = (type: string): boolean =>
+  !/^(?:text|varchar|ascii|(?:time)?uuid|\w*int|float|double|decimal|date|time|timestamp|counter|inet)$/.test(type);
+
+export class CassandraTable {
+  private constructor(
+    private readonly session: CqlSession,
+    /** With its keyspace, quoted. */
+    private readonly name: string,
+    readonly columns: Readonly<Partial<Record<Field, string>>>,
+    private readonly userType: string,
+  ) {}
+
+  /** @throws SourceError if there is no such table, or it is not divided by user */
+  static async open(session: CqlSession, keyspace: string, table: string, named: NamedColumns): Promise<CassandraTable> {
+    const query = 'SELECT column_name, kind, type FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?';
+    const { rows } = await ask(session, { query, parameters: [keyspace, table] });
+    const known = rows.map((row) => ({ name: String(row['column_name']), kind: String(row['kind']), type: String(row['type']) }));
+    if (known.length === 0) throw new SourceError(`there is no table ${quoted(table)} in the keyspace ${quoted(keyspace)}`);
+    const names = known.map((column) => column.name);
+    const places = columnsOf(names, named);
+    if (places === null) {
+      const options = Object.keys({ user: 0, film: 0, ...named }).map((field) => `--column ${field}=NAME`);
+      throw new SourceError(`the table has the columns ${names.join(', ')}: say which to use with ${options.join(' ')}`);
+    }
+    const columns = Object.fromEntries(FIELDS.flatMap((field) => (places[field] === undefined ? [] : [[field, names[places[field]]!]])));
+    const keys = known.filter(({ kind }) => kind === 'partition_key');
+    const [user] = keys;
+    if (keys.length !== 1 || user!.name !== columns['user']) {
+      throw new SourceError(`the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected the user alone, ${quoted(columns['user']!)}. Copy the table to a file (COPY ... TO in cqlsh), and migrate from that`);
+    }
+    if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS)) throw new SourceError(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
+    const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
+    if (opaque !== undefined) {
+      throw new SourceError(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected text, a number or a date`);
+    }
+    return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
+  }
+
+  /** How the columns were understood, for the user. */
+  get reading(): string {
+    return `columns: ${Object.entries(this.columns).map(([field, name]) => `${field} = ${quoted(name)}`).join(', ')}`;
+  }
+
+  /** Users in the order of their tokens, after one of them. @param after and to are tokens */
+  async users(after: bigint, to: bigint): Promise<UserPage> {
+    const user = identifier(this.columns.user!);
+    const query = `SELECT DISTINCT ${user}, TOKEN(${user}) AS place FROM ${this.name} WHERE TOKEN(${user}) > ? AND TOKEN(${user}) <= ?`;
+    const { rows, hasMore } = await ask(this.session, { query, parameters: [after, to] }, USERS_PAGE);
+    return { users: rows.map((row) => textOf(row[this.columns.user!])), next: hasMore ? String(rows.at(-1)!['place']) : null };
+  }
+
+  /** The films of a user in the order of the table. */
+  async filmsOf(user: string): Promise<FieldTexts[]> {
+    const names = Object.values(this.columns).map(identifier).join(', ');
+    const query = `SELECT ${names} FROM ${this.name} WHERE ${identifier(this.columns.user!)} = ?`;
+    const id = (WHOLE_NUMBERS[this.userType] ?? String)(user);
+    const { rows, hasMore } = await ask(this.session, { query, parameters: [id] }, LIST_MAX_ENTRIES);
+    if (hasMore) throw new SourceError(`the list of ${quoted(user)} has more than ${LIST_MAX_ENTRIES} rows`);
+    const fields = Object.entries(this.columns) as [Field, string][];
+    return rows.map((row) => Object.fromEntries(fields.map(([field, name]) => [field, fieldText(field, row[name])])));
+  }
+}
+
+/** Dates as ISO 8601. Empty for a cell without a value. */
+const textOf = (value: unknown): string =>
+  value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string);
+
+/** In a float or decimal value, the point is always the decimal separator. `--decimal` applies only to text. */
+const fieldText = (field: Field, value: unknown): string =>
+  typeof value !== 'string' && (field === 'order' || field === 'seconds' || field === 'stars')
+    ? unambiguous(textOf(value))
+    : textOf(value);
+
+const identifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
+
+async function ask(session: CqlSession, statement: CqlStatement, rowsMax = 1_000): Promise<CqlRows> {
+  try {
+    return await session.execute(statement, { consistency: 'LOCAL_QUORUM', timeoutMs: TIMEOUT_MS, rowsMax });
+  } catch (error) {
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `Cassandra: ${(error as Error).message}`, { needed: 1, alive: 0 }, { cause: error });
+  }
+}

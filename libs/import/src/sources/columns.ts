@@ -1,0 +1,63 @@
+/** Finds out what the columns of a file mean, by the names that people give them, or by the names that the user gives. */
+import { quoted, SourceError } from './source-error.js';
+
+export const FIELDS = ['user', 'film', 'date', 'order', 'device', 'seconds', 'stars'] as const;
+export type Field = (typeof FIELDS)[number];
+
+/** For each field, the place of its column. */
+export type Columns = Partial<Record<Field, number>>;
+/** What the user says: the name of the column of a field. */
+export type NamedColumns = Partial<Record<Field, string>>;
+
+/** Without spaces, signs and capitals. */
+const NAMES: Readonly<Record<Field, string>> = {
+  user: 'user userid userkey useruuid uid username member memberid customer customerid account accountid profile profileid subscriber subscriberid viewer viewerid',
+  film: 'film filmid filmkey movie movieid item itemid video videoid asset assetid content contentid',
+  date: 'date datetime time timestamp at when added addedat addedon dateadded addeddate created createdat createdon datecreated savedat setat ratedat watchedat markedat',
+  order: 'position pos rank ranking order orderno sortorder sort place index',
+  device: 'device deviceid devicename addedwith addedfrom',
+  seconds: 'seconds secondswatched watchedseconds secondswatch positionseconds progressseconds',
+  stars: 'stars star rating ratings',
+};
+const FIELD_OF = new Map(FIELDS.flatMap((field) => NAMES[field].split(' ').map((name) => [name, field] as const)));
+
+/** "Added_At " is addedat. Keeps the letters of all scripts. */
+const plainName = (name: string): string => name.normalize('NFKD').replaceAll(/[^\p{L}\p{N}]/gu, '').toLowerCase();
+
+/**
+ * Null if these are not the names of columns.
+ * @param needed the fields that must have a column. Default: user, film, and all that the user names
+ * @throws SourceError if two columns could have the same meaning
+ */
+export function columnsOf(names: readonly string[], named: NamedColumns, needed?: readonly Field[]): Columns | null {
+  const plain = names.map(plainName);
+  const found = new Map<Field, readonly number[]>();
+  for (const field of FIELDS) {
+    const name = named[field];
+    if (name !== undefined) found.set(field, placesOf(name, names, plain));
+  }
+  const taken = new Set([...found.values()].flat());
+  for (const field of FIELDS) {
+    if (!found.has(field)) found.set(field, plain.flatMap((name, at) => (FIELD_OF.get(name) === field && !taken.has(at) ? [at] : [])));
+  }
+  const wanted = needed ?? FIELDS.filter((field) => named[field] !== undefined || field === 'user' || field === 'film');
+  if (wanted.some((field) => found.get(field)!.length === 0)) return null;
+  const columns: Columns = {};
+  for (const [field, places] of found) {
+    if (places.length > 1) throw unclear(field, places.map((at) => names[at]!));
+    if (places.length === 1) columns[field] = places[0]!;
+  }
+  return columns;
+}
+
+/** Exactly as the user writes it, or else nearly so. */
+function placesOf(name: string, names: readonly string[], plain: readonly string[]): number[] {
+  const where = (all: readonly string[], wanted: string): number[] => all.flatMap((one, at) => (one.trim() === wanted ? [at] : []));
+  const exact = where(names, name.trim());
+  return exact.length > 0 || plainName(name) === '' ? exact : where(plain, plainName(name));
+}
+
+function unclear(field: Field, names: readonly string[]): SourceError {
+  const help = new Set(names).size === 1 ? 'rename one of them' : `choose one with --column ${field}=NAME`;
+  return new SourceError(`the columns ${names.map(quoted).join(' and ')} could both be the ${field}: ${help}`);
+}

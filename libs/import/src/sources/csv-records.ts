@@ -1,0 +1,176 @@
+/**
+ * Splits separated values into records, as spreadsheets (RFC 4180) or cqlsh write them.
+ *
+ * csv-parse is not used here: its size limit ignores separators and padding, it reads backslash escapes only inside quotes, and
+ * the mode that tolerates `"Big" TV` also lets a stray quote swallow the next rows.
+ */
+import { type Escapes, within } from './field-rows.js';
+import { RECORD_MAX_BYTES, RECORD_MAX_VALUES, tooLarge, tooManyValues } from './record-limits.js';
+import { quoted, SourceError } from './source-error.js';
+import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
+
+export interface CsvRecord {
+  /** Raw bytes as Latin-1, regardless of the encoding: see `textOf`. */
+  readonly cells: readonly string[];
+  /** The line on which the record begins, starting at 1. */
+  readonly line: number;
+  /** False only for the final record of a file that does not end with a line break. */
+  readonly hasLineEnd: boolean;
+}
+
+export interface CsvDialect {
+  /** One ASCII character. */
+  readonly separator: string;
+  /** A function is called once, when the first backslash is read. */
+  readonly escapes: Escapes | (() => Promise<Escapes>);
+}
+
+/**
+ * The records that are not blank.
+ * @param lastLine no record that begins after this line is read
+ * @throws SourceError with the line, after the records before it
+ */
+export async function* csvRecords(
+  file: Pick<TextFile, 'name' | 'stream'>,
+  { separator, escapes }: CsvDialect,
+  lastLine = Infinity,
+): AsyncGenerator<CsvRecord> {
+  let [line, rest] = [1, ''];
+  for await (const { chunk, isLast } of chunksOf(file)) {
+    if (typeof escapes === 'function' && chunk.includes('\\')) escapes = await escapes();
+    const scanner = new RecordScanner(rest + chunk, isLast, separator, escapes === 'backslash');
+    for (;;) {
+      line += scanner.skipEmptyLines();
+      if (line > lastLine) return;
+      const cells = within(file, line, () => scanner.next());
+      if (cells === null) break;
+      if (cells.some((cell) => /[^ \t]/.test(cell))) yield { cells, line, hasLineEnd: scanner.hasLineEnd };
+      line += 1 + scanner.innerLineEnds;
+    }
+    rest = scanner.rest;
+  }
+}
+
+const [TAB, LF, CR, SPACE, QUOTE, BACKSLASH] = [9, 10, 13, 32, 34, 92];
+/** `\N` is a missing value of MySQL, which is recognized later. */
+const ESCAPED: Readonly<Record<string, string>> = { '"': '"', '\\': '\\', n: '\n', r: '\r', t: '\t', N: '\\N' };
+
+class RecordScanner {
+  /** Of the last record, inside its quoted values. */
+  innerLineEnds = 0;
+  /** Whether the most recently scanned record ended with a line break. */
+  hasLineEnd = true;
+  #start = 0;
+  #at = 0;
+  readonly #separatorCode: number;
+
+  constructor(
+    private readonly text: string,
+    private readonly isLast: boolean,
+    private readonly separator: string,
+    private readonly hasEscapes: boolean,
+  ) {
+    this.#separatorCode = separator.charCodeAt(0);
+  }
+
+  /** The beginning of a record that needs more text. */
+  get rest(): string {
+    return this.text.slice(this.#start);
+  }
+
+  /** @returns how many */
+  skipEmptyLines(): number {
+    const from = this.#start;
+    while (this.text.charCodeAt(this.#start) === LF) this.#start++;
+    return this.#start - from;
+  }
+
+  /** Null if the text ends before the record does. */
+  next(): string[] | null {
+    const { text } = this;
+    if (this.#start === text.length) return null;
+    const cells: string[] = [];
+    this.innerLineEnds = 0;
+    for (this.#at = this.#start; ; this.#at++) {
+      const cell = this.#cell();
+      if (cell === null) return null;
+      if (cells.push(cell) > RECORD_MAX_VALUES) throw tooManyValues();
+      if (text.charCodeAt(this.#at) !== this.#separatorCode) break;
+    }
+    if (this.#at - this.#start > RECORD_MAX_BYTES) throw tooLarge();
+    // The next chunk may begin with the LF of a CRLF.
+    if (!this.isLast && this.#at >= text.length - (text.endsWith('\r') ? 1 : 0)) return null;
+    this.hasLineEnd = this.#at < text.length;
+    this.#start = Math.min(this.#at + (text.startsWith('\r\n', this.#at) ? 2 : 1), text.length);
+    return cells;
+  }
+
+  /** Moves to the separator, line end or end of the text after the value. Null if a quote may be closed in the next chunk. */
+  #cell(): string | null {
+    const from = this.#at;
+    const open = this.#afterPadding(from);
+    if (this.text.charCodeAt(open) !== QUOTE) return this.#unquoted(from);
+    const close = this.#closingQuote(open + 1);
+    if (close === -1) {
+      if (this.text.length - this.#start > RECORD_MAX_BYTES) {
+        throw tooLarge(': a quoted value is too long, or its closing quote (") is missing');
+      }
+      if (this.isLast) throw new SourceError('a quote (") is opened here and never closed');
+      return null;
+    }
+    const content = this.text.slice(open + 1, close);
+    const lineEnds = lineEndsIn(content);
+    this.#at = this.#afterPadding(close + 1);
+    if (this.#endsCell(this.#at)) {
+      this.innerLineEnds += lineEnds;
+      return this.hasEscapes ? unescaped(content) : content.replaceAll('""', '"');
+    }
+    // As in `"Big" TV`, the quotes are part of the value. That is certain only if they enclose no separator and no line end.
+    if (!this.hasEscapes && lineEnds === 0 && !content.includes(this.separator)) return this.#unquoted(from);
+    throw new SourceError(
+      `a quote (") is opened here, and text follows the quote that closes it: ${quoted(this.text.slice(open, this.#at + 1))}`,
+    );
+  }
+
+  #unquoted(from: number): string {
+    let at = from;
+    while (!this.#endsCell(at)) at++;
+    this.#at = at;
+    const cell = this.text.slice(from, at);
+    // The end of a chunk may divide an escape; the record is then scanned again.
+    return this.hasEscapes && (this.isLast || at < this.text.length) ? unescaped(cell) : cell;
+  }
+
+  #closingQuote(from: number): number {
+    const { text, hasEscapes } = this;
+    for (let at = from; at < text.length; at++) {
+      const code = text.charCodeAt(at);
+      if (hasEscapes ? code === BACKSLASH : code === QUOTE && text.charCodeAt(at + 1) === QUOTE) at++;
+      else if (code === QUOTE) return at;
+    }
+    return -1;
+  }
+
+  #afterPadding(from: number): number {
+    for (let at = from; ; at++) {
+      const code = this.text.charCodeAt(at);
+      if ((code !== SPACE && code !== TAB) || code === this.#separatorCode) return at;
+    }
+  }
+
+  #endsCell(at: number): boolean {
+    const code = this.text.charCodeAt(at);
+    return code === this.#separatorCode || code === LF || code === CR || at >= this.text.length;
+  }
+}
+
+function unescaped(cell: string): string {
+  return cell.replaceAll(/\\(x[0-9a-f]{2}|[^]?)/g, (escape, name: string) => {
+    if (name.length === 3) return Buffer.from(String.fromCharCode(Number.parseInt(name.slice(1), 16))).toString('latin1');
+    const character = ESCAPED[name];
+    if (character !== undefined) return character;
+    throw new SourceError(
+      `${quoted(escape)} is not a valid escape: if backslashes are ordinary text in this file, add --escapes none`,
+    );
+  });
+}

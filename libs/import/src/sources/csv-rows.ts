@@ -1,0 +1,86 @@
+/**
+ * Reads the fields of a CSV file. Strips the marks that spreadsheets and databases put around values, and reports these changes.
+ */
+import type { Field } from './columns.js';
+import { escapesOf } from './csv-escapes.js';
+import { findHeader, givenHeader } from './csv-header.js';
+import { csvRecords } from './csv-records.js';
+import { looksLikeDate } from './date-order.js';
+import { asksForDate, type Escapes, type FieldRows, type TableOptions, unknownDates, within } from './field-rows.js';
+import { bare, isEmpty, isPlaceholder } from './film-record.js';
+import { quoted, SourceError } from './source-error.js';
+import { nameOf, type TextFile, textOf } from './text-file.js';
+
+/** @throws SourceError if the columns are unclear */
+export async function csvTable(file: TextFile, options: TableOptions): Promise<FieldRows> {
+  const { header, columns: named } = options;
+  const {
+    columns,
+    cells,
+    separator,
+    line: headerLine,
+  } = await (header === undefined ? findHeader(file, named) : givenHeader(file, header, named));
+  const fields = Object.entries(columns) as [Field, number][];
+  const used = fields.map(([, at]) => at);
+  const others = columns.date === undefined && asksForDate(options) ? [...cells.keys()].filter((at) => !used.includes(at)) : [];
+  const isHeaderName = headerNames(options.exactIds === true ? [] : cells);
+  const notes = new Map<string, string>();
+  let detected: Promise<Escapes> | undefined;
+  const detect = async (): Promise<Escapes> => {
+    const escapes = await (detected ??= escapesOf(file, separator, used));
+    if (escapes === 'backslash') notes.set('escapes', 'backslashes are escapes, as cqlsh writes them');
+    return escapes;
+  };
+  const cleaned = (field: Field, text: string, line: number): string => {
+    const [value, note] = clean(field, text, options.exactIds === true);
+    if (value !== text && note !== undefined && !notes.has(note)) notes.set(note, `${note} (line ${line}: ${quoted(text)})`);
+    return value;
+  };
+  return {
+    names: Object.fromEntries(fields.map(([field, at]) => [field, cells[at]!])),
+    notes: () => [...notes.values()],
+    async *rows() {
+      for await (const { cells: row, line, hasLineEnd } of csvRecords(file, { separator, escapes: options.escapes ?? detect })) {
+        // Files that were joined have their header again.
+        if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === bare(cells[at]!))) continue;
+        const texts: Partial<Record<Field, string>> = {};
+        within(file, line, () => {
+          for (const [field, at] of fields) texts[field] = cleaned(field, textOf(row[at] ?? ''), line);
+          if (row.length > cells.length && row.slice(cells.length).some((cell) => cell.trim() !== '')) {
+            const help = `put values that contain ${quoted(separator)} in quotes`;
+            throw new SourceError(`${row.length} values, but the header has ${cells.length} names: ${help}`);
+          }
+          if (!hasLineEnd && row.length < cells.length && used.some((at) => at >= row.length - 1) && !isEmpty(texts)) {
+            const cause = `its last row has only ${row.length} of ${cells.length} values`;
+            throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
+          }
+          if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
+            throw new SourceError('this looks like a header with a different column order: import the concatenated files separately');
+          }
+          const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
+          if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);
+        });
+        if (!isEmpty(texts)) yield { texts, line };
+      }
+    },
+  };
+}
+
+function headerNames(cells: readonly string[]): (text?: string) => boolean {
+  const names = new Set(cells.map((cell) => bare(cell).toLowerCase()));
+  return (text = '') => text !== '' && names.has(text.toLowerCase());
+}
+
+/**
+ * `="007"` and `'007` keep a spreadsheet from changing an id.
+ * @returns the value, and what to report if it differs from the text
+ */
+function clean(field: Field, text: string, exactIds: boolean): [value: string, note?: string] {
+  const content = bare(text);
+  if (field === 'device' && isPlaceholder(content)) return ['', 'placeholders mean no device'];
+  if (content === '' || (field !== 'user' && field !== 'film')) return [content];
+  return [
+    exactIds ? content : content.replace(/^="(.*)"$/, '$1').replace(/^'/, ''),
+    'spaces and spreadsheet marks around ids are removed',
+  ];
+}

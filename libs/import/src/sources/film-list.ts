@@ -1,0 +1,103 @@
+/** Makes the list of a user from its films, as the services would have stored it. */
+import { hash } from 'node:crypto';
+import type { Item, ListRequest } from '@app/contracts';
+import type { ListReply, TableScanRequest } from '@app/list-store';
+import { encodeAddedFrom, encodeMark } from '@app/services';
+import { placeOf } from '@app/settings';
+import { type FilmRecord, type ListTable, MARKS, maxFilmsOf } from './film-record.js';
+import { quoted, SourceError } from './source-error.js';
+
+export interface ListOptions {
+  readonly table: ListTable;
+  /** How to order films that have no position. Default: as they stand, refused if their dates are in another order. */
+  readonly order?: 'rows' | 'dates' | undefined;
+  /** Of a film that is there twice, take the later one. Default: refuse it if they differ. */
+  readonly takesLatest?: boolean | undefined;
+  /** The date of films that have none, ms since 1970. */
+  readonly undatedMs: number;
+  /** The genre that is stored with a favorite, as a slug, so that lists can be filtered by it. */
+  readonly genreOf?: ((film: string) => string | null) | undefined;
+}
+
+/**
+ * Each film once, in the order of the list.
+ * @param records of one user, as they stand   @param place names one of them, for messages   @throws SourceError
+ */
+export function filmsOf(records: readonly FilmRecord[], options: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+  const films = inOrder(eachOnce(records, options, place), options, place);
+  const max = maxFilmsOf(options.table);
+  if (films.length > max) throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, and the most is ${max}`);
+  return films;
+}
+
+export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedMs }: ListOptions): Item[] {
+  const kind = MARKS[table];
+  return films.map(({ film, atMs, value }, at) => ({
+    item: film,
+    position: String(at).padStart(5, '0'),
+    value: kind === null ? encodeAddedFrom({ zone: null, device: value as string | null }, genreOf?.(film) ?? null) : encodeMark(kind, value as number),
+    writtenAtMs: atMs ?? undatedMs,
+  }));
+}
+
+/** The list, if all films have a date or the user has chosen one for those without. @throws SourceError; the parameters are those of `filmsOf` */
+export function datedItemsOf(records: readonly FilmRecord[], given: Omit<ListOptions, 'undatedMs'> & { readonly undatedMs?: number | undefined }, place: (record: FilmRecord) => string): Item[] {
+  const undated = records.find(({ atMs }) => atMs === null);
+  if (undated !== undefined && given.undatedMs === undefined) {
+    throw new SourceError(`the film ${quoted(undated.film)} has no date: choose the one that devices show for such films, for instance --undated 2024-12-31`);
+  }
+  const options: ListOptions = { ...given, undatedMs: given.undatedMs ?? 0 };
+  return itemsOf(filmsOf(records, options, place), options);
+}
+
+function eachOnce(records: readonly FilmRecord[], { takesLatest }: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+  const films = new Map<string, FilmRecord>();
+  for (const record of records) {
+    const other = films.get(record.film);
+    if (other === undefined) films.set(record.film, record);
+    else if (takesLatest) {
+      if ((record.atMs ?? Infinity) < (other.atMs ?? Infinity)) continue;
+      // It then stands where the later one does.
+      films.delete(record.film);
+      films.set(record.film, record);
+    } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
+      throw new SourceError(`${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one, or take the later with --duplicates latest`);
+    }
+  }
+  return [...films.values()];
+}
+
+function inOrder(films: FilmRecord[], { table, order, undatedMs }: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+  const byDate = (): FilmRecord[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
+  if (table !== 'favorites') return byDate();
+  const unplaced = films.find((film) => film.order === null);
+  if (unplaced === undefined) return films.toSorted((a, b) => a.order! - b.order!);
+  if (films.some((film) => film.order !== null)) throw new SourceError(`${place(unplaced)} has no position, but other films of ${quoted(unplaced.user)} do`);
+  if (order !== undefined) return order === 'dates' ? byDate() : films;
+  const dated = films.filter(({ atMs }) => atMs !== null);
+  const at = dated.findIndex(({ atMs }, index) => index > 0 && atMs! < dated[index - 1]!.atMs!);
+  if (at === -1) return films;
+  throw new SourceError(
+    `the films of ${quoted(dated[at]!.user)} are not in the order of their dates (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the order of the lists with --order dates (oldest first) or --order rows (as they stand)`,
+  );
+}
+
+export const orderWithoutEffect = (): SourceError =>
+  new SourceError('--order has no effect, because the films have positions: remove the option, or the column of the positions');
+
+/** Changes with the items. */
+export function versionOf(items: readonly Item[]): string {
+  const content = items.map(({ item, value, writtenAtMs }) => `${item}\t${writtenAtMs}\t${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1')}`).join('\n');
+  return hash('sha1', content, 'base64url');
+}
+
+/** What a store would answer that has the whole list. */
+export function pageOf(items: readonly Item[], { limit, after }: Pick<ListRequest, 'limit' | 'after'>): ListReply {
+  const from = after === undefined ? 0 : items.findIndex(({ position }) => position > after.position);
+  const rest = from === -1 ? [] : items.slice(from);
+  return { items: rest.slice(0, limit), more: rest.length > limit, achieved: { level: 'QUORUM', fallback: false }, seen: new Uint8Array(0) };
+}
+
+/** Users are spread evenly, and always in the same way. */
+export const groupOf = (user: string, groups: number): number => Math.floor(placeOf('copy', user) * groups);
+export const isInPart = (user: string, { part, parts }: Pick<TableScanRequest, 'part' | 'parts'>): boolean => groupOf(user, parts) === part;

@@ -1,0 +1,134 @@
+/** Reads one film of a user's list from texts, and refuses what the services would not have written. */
+import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
+import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
+import type { Field } from './columns.js';
+import { type OrderOptions, readDate } from './date-order.js';
+import { type DecimalSign, numberOf } from './number-text.js';
+import { quoted, SourceError } from './source-error.js';
+import type { TimeZone } from './time-zone.js';
+
+export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
+
+export interface FilmRecord {
+  readonly user: string;
+  readonly film: string;
+  /** Ms since 1970; null if it has no date. */
+  readonly atMs: number | null;
+  /** Its place in the list, from any number on; null if there is none. */
+  readonly order: number | null;
+  /** The device of a favorite, the seconds of a bookmark, the stars of a rating. */
+  readonly value: string | number | null;
+  /** Where it stands in the source. */
+  readonly line: number;
+}
+
+export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
+
+export interface RecordOptions extends OrderOptions {
+  readonly table: ListTable;
+  /** Of dates that do not say theirs. Default: UTC. */
+  readonly timeZone?: TimeZone | undefined;
+  /** What 1,234 means. */
+  readonly decimal?: DecimalSign | undefined;
+  /** Takes ids as they are, even those that look like a number that a program has changed. */
+  readonly exactIds?: boolean | undefined;
+  /** Wall time, ms since 1970. A function for what is read for hours, so that films added meanwhile are not in the future. */
+  readonly nowMs: number | (() => number);
+}
+
+export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = { favorites: null, bookmarks: BOOKMARKS, ratings: RATINGS };
+export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
+
+const DEVICE_MAX_LENGTH = 128;
+/** Clocks differ; stores take dates up to a minute ahead. */
+export const AHEAD_MAX_MS = 60_000;
+/** How databases and programs write that there is nothing. */
+const NOTHING = /^(?:null|\(null\)|\\n|nan|n\/a|#n\/a|none|nil|undefined|-|0000-00-00(?: 00:00:00)?)$/i;
+
+export const isPlaceholder = (text: string): boolean => NOTHING.test(text);
+
+const PADDING = /[\s\0\u200B-\u200D\u2060\uFEFF]/;
+
+/** Trims whitespace, including invisible characters. A single regular expression would take quadratic time. */
+export function bare(text: string): string {
+  let [start, end] = [0, text.length];
+  while (start < end && PADDING.test(text[start]!)) start++;
+  while (start < end && PADDING.test(text[end - 1]!)) end--;
+  return text.slice(start, end);
+}
+
+const given = (text: string | undefined): string | undefined => {
+  const content = text === undefined ? '' : bare(text);
+  return content === '' || NOTHING.test(content) ? undefined : content;
+};
+
+/** Whether nothing is in it. */
+export const isEmpty = (texts: FieldTexts): boolean => Object.values(texts).every((text) => bare(text) === '');
+
+/** @throws SourceError with the value, and without the place */
+export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {
+  return {
+    user: idOf('user', texts.user, options),
+    film: idOf('film', texts.film, options),
+    atMs: momentOf(given(texts.date), options),
+    order: placeOf(given(texts.order), options),
+    value: valueOf(texts, options),
+    line,
+  };
+}
+
+function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: RecordOptions): string {
+  if (id === undefined || id === '') throw new SourceError(`no ${what}`);
+  if (!exactIds && NOTHING.test(id)) throw new SourceError(`no ${what}, but ${quoted(id)} (if this is an id, use --exact-ids)`);
+  if (!ID_PATTERN.test(id)) {
+    const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
+    const cause = isRounded ? 'is a number that a spreadsheet has rounded: export it again as text' : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
+    throw new SourceError(`the ${what} ${quoted(id)} ${cause}`);
+  }
+  if (!exactIds && /^\d+(?:\.\d+)+$/.test(id)) throw new SourceError(`the ${what} ${quoted(id)} looks like a number that a program has written anew: correct it, or keep it with --exact-ids`);
+  return id;
+}
+
+function momentOf(text: string | undefined, options: RecordOptions): number | null {
+  if (text === undefined) return null;
+  const { timeZone, nowMs } = options;
+  const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
+  const date = readDate(text, options, wallMs);
+  const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.momentOf(date.ms);
+  if (ms < 0) throw new SourceError(`the date ${quoted(text)} is before 1970`);
+  if (ms > wallMs + AHEAD_MAX_MS) throw new SourceError(`the date ${quoted(text)} is in the future: the clock of this machine shows ${new Date(wallMs).toISOString()}`);
+  return ms;
+}
+
+function placeOf(text: string | undefined, { table, decimal }: RecordOptions): number | null {
+  if (text === undefined || table !== 'favorites') return null;
+  return numberIn('position', text, decimal);
+}
+
+function numberIn(what: string, text: string, decimal: DecimalSign | undefined): number {
+  const number = numberOf(text.replace(/^#(?=\d)|(?<=\d)\.$/g, ''), decimal);
+  if (number === 'ambiguous') throw new SourceError(`the ${what} ${quoted(text)} can be read in two ways: say what its sign is with --decimal comma or --decimal point`);
+  if (number === null) throw new SourceError(`the ${what} ${quoted(text)} is not a number`);
+  return number;
+}
+
+const CLOCK = /^(\d{1,2}):([0-5]\d):([0-5]\d)$/;
+
+function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string | number | null {
+  if (table === 'favorites') return deviceOf(texts.device || undefined);
+  const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
+  const text = given(texts[what]);
+  if (text === undefined) throw new SourceError(`no ${what}${texts[what] === undefined ? `: say which column has them with --column ${what}=NAME` : ''}`);
+  const clock = what === 'seconds' ? CLOCK.exec(text) : null;
+  const number = clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
+  // Players measure fractions of a second.
+  const value = what === 'seconds' ? Math.floor(number) : number;
+  if (Number.isInteger(value) && value >= kind.min && value <= kind.max) return value;
+  throw new SourceError(`${what}: ${quoted(text)} is not ${what === 'stars' ? 'a whole number ' : ''}from ${kind.min} to ${kind.max}`);
+}
+
+function deviceOf(text: string | undefined): string | null {
+  const device = text?.normalize('NFC') ?? null;
+  if (device === null || (device.length <= DEVICE_MAX_LENGTH && device.isWellFormed())) return device;
+  throw new SourceError(`the device ${quoted(device)} ${device.isWellFormed() ? `has more than ${DEVICE_MAX_LENGTH} characters` : 'is not well-formed Unicode'}`);
+}

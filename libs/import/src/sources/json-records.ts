@@ -1,0 +1,108 @@
+/**
+ * Splits JSON into objects. Accepts one object per line, or an array of objects in any layout. `JSON.parse` receives one object
+ * at a time, after its size and depth have been checked.
+ */
+import { within } from './field-rows.js';
+import { RECORD_MAX_BYTES, RECORD_MAX_DEPTH, RECORD_MAX_VALUES, tooDeep, tooLarge, tooManyValues } from './record-limits.js';
+import { quoted, SourceError } from './source-error.js';
+import { chunksOf, lineEndsIn, type TextFile, textOf } from './text-file.js';
+
+/** A number as it was written. A double would change the ids 1.10 and 12345678901234567890. */
+export class JsonNumber {
+  constructor(readonly source: string) {}
+
+  toJSON(): number {
+    return Number(this.source);
+  }
+}
+
+/** The value of a key is a JsonNumber unless `String` gives back its digits. */
+export type JsonObject = Readonly<Record<string, unknown>>;
+
+export interface JsonRecord {
+  readonly object: JsonObject;
+  /** The line on which the record begins, starting at 1. */
+  readonly line: number;
+}
+
+/** @throws SourceError with the line, after the records before it */
+export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): AsyncGenerator<JsonRecord> {
+  const gap = /[ \t\r\n,]*/y;
+  let [line, rest, isInArray] = [1, '', false];
+  for await (const { chunk, isLast } of chunksOf(file)) {
+    const text = rest + chunk;
+    /** The end of the last record or bracket, which is in `line`. */
+    let done = 0;
+    for (;;) {
+      gap.lastIndex = done;
+      const before = gap.exec(text)![0];
+      const [start, startLine] = [done + before.length, line + lineEndsIn(before)];
+      if (before.length > RECORD_MAX_BYTES) throw new SourceError(`${file.name}, line ${startLine}: ${tooLarge().message}`);
+      if (start === text.length) break;
+      if (text[start] === (isInArray ? ']' : '[')) {
+        [isInArray, done, line] = [!isInArray, start + 1, startLine];
+        continue;
+      }
+      const extent = within(file, startLine, () => extentOf(text, start, isLast));
+      if (extent === null) break;
+      const bytes = text.slice(start, extent.end);
+      yield { object: within(file, startLine, () => parsed(textOf(bytes), extent.keyCount)), line: startLine };
+      [done, line] = [extent.end, startLine + lineEndsIn(bytes)];
+    }
+    rest = text.slice(done);
+  }
+  if (isInArray) throw new SourceError(`${file.name} is truncated: its JSON array is not closed`);
+}
+
+/** @throws SourceError unless the text is one object within the limits */
+export const objectIn = (text: string): JsonObject => parsed(text, extentOf(text, 0, true)!.keyCount);
+
+/** Null if more text is needed. It checks only enough syntax to notice that an object lacks its end. */
+function extentOf(text: string, start: number, isLast: boolean): { readonly end: number; readonly keyCount: number } | null {
+  const malformed = (): SourceError => notAnObject(text.slice(start, start + 100).split(/[\r\n]/)[0]!);
+  if (text[start] !== '{') throw malformed();
+  const open: string[] = [];
+  let [keyCount, previous, isInString] = [0, '', false];
+  for (let at = start; at < text.length; at++) {
+    if (at - start >= RECORD_MAX_BYTES) throw tooLarge();
+    const character = text[at]!;
+    if (isInString) {
+      if (character === '\\') at++;
+      else if (character === '"') isInString = false;
+      else if (character === '\n' || character === '\r') throw malformed();
+      continue;
+    }
+    if (character === '"') isInString = true;
+    else if (character === '{' || character === '[') {
+      if (open.at(-1) === '{' && previous !== ':') throw malformed();
+      if (open.push(character) > RECORD_MAX_DEPTH) throw tooDeep();
+    } else if (character === '}' || character === ']') {
+      open.pop();
+      if (open.length === 0) return { end: at + 1, keyCount };
+    } else if (character === ':' && open.length === 1 && ++keyCount > RECORD_MAX_VALUES) throw tooManyValues();
+    if (character > ' ') previous = character;
+  }
+  if (isLast) throw malformed();
+  return null;
+}
+
+/** A reviver is slow, so it is used only for objects with such a number. */
+const INEXACT_NUMBER = /"\s*:\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
+const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
+  typeof value === 'number' && String(value) !== context!.source ? new JsonNumber(context!.source) : value;
+
+function parsed(text: string, keyCount: number): JsonObject {
+  let object: JsonObject;
+  try {
+    object = JSON.parse(text, INEXACT_NUMBER.test(text) ? keepDigits : undefined) as JsonObject;
+  } catch {
+    throw notAnObject(text);
+  }
+  if (Object.keys(object).length !== keyCount) throw new SourceError(`${quoted(text)} has a duplicate key`);
+  return object;
+}
+
+const notAnObject = (text: string): SourceError =>
+  new SourceError(
+    `${quoted(text)} is not a JSON object: expected one per line or an array of them, such as {"user":"ann","film":"alien-1979"}`,
+  );

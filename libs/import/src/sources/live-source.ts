@@ -1,0 +1,149 @@
+/**
+ * Lists that devices go on using, where lists have no versions: in Redis, or in a table of one's own in Cassandra. Each round finds all users,
+ * and reads their lists to see which have changed. A list is gone with its last film; those that were seen once are remembered here as empty,
+ * so that the other store loses its last film too.
+ *
+ * A server that has lost its data looks as if all users had removed all their films. So a round fails if more than half of the lists are gone.
+ * That can also happen during a round: a missing list counts as empty only if, afterwards, at least half of some others are still there.
+ */
+import type { Item, ListRequest } from '@app/contracts';
+import type { ListReply, ListStore, TableScan, TableScanReply, TableScanRequest } from '@app/list-store';
+import { ListsGone } from '@app/migration-control';
+import { defer, from, map, type Observable, of } from 'rxjs';
+import { groupOf, pageOf, versionOf } from './film-list.js';
+import type { ListTable } from './film-record.js';
+import { SourceError } from './source-error.js';
+
+export interface LiveLists {
+  readonly table: ListTable;
+  /** For messages, after "in". */
+  readonly place: string;
+  /** How the lists are understood, in lines for the user. */
+  readonly reading: readonly string[];
+  /** All users who have a list, in pages, some of them perhaps twice. */
+  users(): AsyncIterable<readonly string[]>;
+  /** The lists of users, empty where there is none. @throws SourceError for lists that cannot be read */
+  read(users: readonly string[]): Promise<readonly (readonly Item[])[]>;
+  /** The error to report for an option if no later list uses it; null once every option has been used. */
+  unusedOption?(): SourceError | null;
+  /** Whether a user has a list, readable or not. */
+  has(user: string): Promise<boolean>;
+  close(): void;
+}
+
+export interface LiveSource extends Pick<ListStore, 'list'>, TableScan {
+  readonly reading: readonly string[];
+  close(): void;
+}
+
+const PAGE_LISTS = 200;
+/** So many lists show whether most are still there. */
+const SAMPLE = 20;
+
+/**
+ * Reads the first lists, so that an error common to all lists is reported before anything is copied. Continues reading while an
+ * option is unused.
+ * @throws SourceError
+ */
+export async function liveSource(lists: LiveLists): Promise<LiveSource> {
+  let unused: SourceError | null = null;
+  for await (const users of lists.users()) {
+    for (let at = 0; at < users.length; at += PAGE_LISTS) {
+      await lists.read(users.slice(at, at + PAGE_LISTS));
+      unused = lists.unusedOption?.() ?? null;
+      if (unused === null) return new ReadInRounds(lists, new Set(users).size);
+    }
+  }
+  throw unused ?? new SourceError(`there are no lists in ${lists.place}`);
+}
+
+interface Round {
+  readonly parts: number;
+  readonly started: Set<number>;
+  /** All users seen so far, by part, sorted. */
+  readonly users: Promise<readonly (readonly string[])[]>;
+}
+
+class ReadInRounds implements LiveSource {
+  /** All users seen so far. */
+  readonly #seen = new Set<string>();
+  /** The most lists that were there at the same time. */
+  #most: number;
+  /** Some of the users who had a list when the round began. */
+  #sample: readonly string[] = [];
+  #round: Round | null = null;
+
+  constructor(
+    private readonly lists: LiveLists,
+    atFirst: number,
+  ) {
+    this.#most = atFirst;
+  }
+
+  get reading(): readonly string[] {
+    return this.lists.reading;
+  }
+
+  list({ table, row, limit, after }: ListRequest): Observable<ListReply> {
+    const items$ = table === this.lists.table ? defer(() => from(this.#read([row]))) : of([[]]);
+    return items$.pipe(map(([items]) => pageOf(items!, { limit, ...(after && { after }) })));
+  }
+
+  scan({ table, part, parts, after }: TableScanRequest): Observable<TableScanReply> {
+    return table === this.lists.table ? defer(() => from(this.#page(part, parts, after))) : of({ rows: [], next: null });
+  }
+
+  close(): void {
+    this.lists.close();
+  }
+
+  async #page(part: number, parts: number, after = ''): Promise<TableScanReply> {
+    const users = (await this.#usersBy(part, parts, after === ''))[part]!;
+    const start = firstAfter(users, after);
+    const page = users.slice(start, start + PAGE_LISTS);
+    const lists = await this.#read(page);
+    return { rows: page.map((row, at) => ({ row, version: versionOf(lists[at]!) })), next: start + PAGE_LISTS < users.length ? page.at(-1)! : null };
+  }
+
+  /** Looked up once for all parts of a round. If that fails, so does the whole round. */
+  #usersBy(part: number, parts: number, isStart: boolean): Round['users'] {
+    if (this.#round?.parts !== parts || (isStart && this.#round.started.has(part))) this.#round = { parts, started: new Set(), users: this.#findUsers(parts) };
+    this.#round.started.add(part);
+    return this.#round.users;
+  }
+
+  async #findUsers(parts: number): Promise<string[][]> {
+    const found = new Set<string>();
+    for await (const users of this.lists.users()) for (const user of users) found.add(user);
+    if (2 * found.size < this.#most) throw new ListsGone(found.size, this.#most, this.lists.place);
+    this.#most = Math.max(this.#most, found.size);
+    this.#sample = [...found].slice(0, SAMPLE);
+    for (const user of found) this.#seen.add(user);
+    const byPart = Array.from({ length: parts }, (): string[] => []);
+    for (const user of this.#seen) byPart[groupOf(user, parts)]!.push(user);
+    for (const users of byPart) users.sort();
+    return byPart;
+  }
+
+  async #read(users: readonly string[]): Promise<readonly (readonly Item[])[]> {
+    const lists = await this.lists.read(users);
+    if (lists.some((items) => items.length === 0) && !(await this.#isMostThere())) throw new SourceError(`the lists in ${this.lists.place} disappear while they are read`);
+    return lists;
+  }
+
+  async #isMostThere(): Promise<boolean> {
+    const present = await Promise.all(this.#sample.map((user) => this.lists.has(user)));
+    return 2 * present.filter(Boolean).length >= present.length;
+  }
+}
+
+/** Returns the index of the first user greater than `after` in the sorted array, or the array length if there is none. */
+function firstAfter(users: readonly string[], after: string): number {
+  let [low, high] = [0, users.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (users[middle]! > after) high = middle;
+    else low = middle + 1;
+  }
+  return low;
+}

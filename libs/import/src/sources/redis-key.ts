@@ -1,0 +1,30 @@
+/** The pattern of the keys that hold lists, such as `favorites:{user}`. */
+import { SourceError } from './source-error.js';
+
+const USER = '{user}';
+
+export class KeyPattern {
+  readonly #before: string;
+  readonly #after: string;
+
+  /** @throws SourceError without the place of the user */
+  constructor(pattern: string) {
+    const [before, after, ...more] = pattern.split(USER);
+    if (before === undefined || after === undefined || more.length > 0) throw new SourceError('--key needs {user} once, in the place of the user, such as --key favorites:{user}');
+    [this.#before, this.#after] = [before, after];
+  }
+
+  /** For SCAN. */
+  get glob(): string {
+    const literal = (text: string): string => text.replaceAll(/[*?[\]\\^]/g, String.raw`\$&`);
+    return `${literal(this.#before)}*${literal(this.#after)}`;
+  }
+
+  keyOf(user: string): string {
+    return this.#before + user + this.#after;
+  }
+
+  userOf(key: string): string {
+    return key.slice(this.#before.length, key.length - this.#after.length);
+  }
+}

@@ -1,0 +1,92 @@
+/** Makes a list from what Redis has under a key, whichever type of Redis it is. */
+import type { Item } from '@app/contracts';
+import { datedItemsOf, type ListOptions } from './film-list.js';
+import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
+import { objectIn } from './json-records.js';
+import { missingKey, ObjectShapes } from './json-rows.js';
+import type { NamedColumns } from './columns.js';
+import { unambiguous } from './number-text.js';
+import { LIST_MAX_ENTRIES, RECORD_MAX_BYTES, tooLarge } from './record-limits.js';
+import { quoted, SourceError } from './source-error.js';
+import { rejectUnclearTable } from './table-choice.js';
+
+export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
+  /** True if the user has not chosen the table. Entries with seconds or stars are then rejected. */
+  readonly isTableAssumed?: boolean | undefined;
+  /** The names of fields in values that are JSON. */
+  readonly columns?: NamedColumns | undefined;
+  /** What the scores of a sorted set mean besides the order. Default: a date if at least 1e8, otherwise seconds or stars. */
+  readonly scores?: 'order' | undefined;
+  /** The date of films that have none, ms since 1970. Without it such lists are refused. */
+  readonly undatedMs?: number | undefined;
+}
+
+export type RedisType = 'list' | 'set' | 'zset' | 'hash';
+
+/** The lowest score that is read as a date, in seconds since 1970: March 1973. */
+const FIRST_DATE_SCORE = 1e8;
+const [USER, FILM] = ['\u0001user', '\u0001film'];
+
+export class RedisLists {
+  readonly #members: ObjectShapes;
+  readonly #values: ObjectShapes;
+
+  constructor(private readonly options: RedisListOptions) {
+    this.#members = new ObjectShapes({ ...options.columns, user: USER });
+    this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM });
+  }
+
+  /** Describes a key of `columns` that no entry so far has had; null if there is none. */
+  get missingKey(): string | null {
+    return missingKey(this.options.columns ?? {}, [this.#members, this.#values]);
+  }
+
+  /**
+   * @param content the members of a list or a set; members and scores of a sorted set, or fields and values of a hash, in turn
+   * @throws SourceError without the key
+   */
+  itemsOf(user: string, type: RedisType, content: readonly string[]): Item[] {
+    const entryCount = type === 'list' || type === 'set' ? content.length : content.length / 2;
+    if (entryCount > LIST_MAX_ENTRIES) throw new SourceError(`it has more than ${LIST_MAX_ENTRIES} entries`);
+    if (content.some((entry) => Buffer.byteLength(entry) > RECORD_MAX_BYTES)) throw tooLarge();
+    const entries = this.#texts(user, type, content);
+    if (this.options.isTableAssumed === true) for (const texts of entries) rejectUnclearTable('an entry', texts);
+    const records = entries.map((texts, at) => recordOf(texts, at + 1, this.options));
+    // ioredis puts U+FFFD in the place of bytes that it cannot decode.
+    const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
+    if (damaged !== undefined) throw new SourceError(`the device ${quoted(String(damaged.value))} is not UTF-8`);
+    // Redis keeps no order of sets and hashes, so it must not decide that of films with the same date.
+    const isUnordered = type === 'set' || type === 'hash';
+    if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
+    return datedItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, ({ line }) => `entry ${line}`);
+  }
+
+  #texts(user: string, type: RedisType, content: readonly string[]): FieldTexts[] {
+    if (type === 'list' || type === 'set') return content.map((member) => this.#memberTexts(user, member));
+    const pairs = Array.from({ length: content.length / 2 }, (_, at): [string, string] => [content[2 * at]!, content[2 * at + 1]!]);
+    if (type === 'zset') return pairs.map(([member, score]) => ({ ...this.#scoreTexts(score), ...this.#memberTexts(user, member) }));
+    return pairs.map(([film, value]) => {
+      if (!value.startsWith('{')) return { user, film, ...this.#valueTexts(value) };
+      return this.#values.textsOf({ [USER]: user, [FILM]: film, ...objectIn(value) });
+    });
+  }
+
+  #memberTexts(user: string, member: string): FieldTexts {
+    return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectIn(member) }) : { user, film: member };
+  }
+
+  /** Newest first is often kept as a negative date. */
+  #scoreTexts(score: string): FieldTexts {
+    const size = Math.abs(Number(score));
+    if (this.options.scores === 'order') return {};
+    return size >= FIRST_DATE_SCORE
+      ? { date: String(size) }
+      : this.options.table === 'favorites'
+        ? {}
+        : this.#valueTexts(unambiguous(score));
+  }
+
+  #valueTexts(value: string): FieldTexts {
+    return this.options.table === 'favorites' ? { date: value } : this.options.table === 'bookmarks' ? { seconds: value } : { stars: value };
+  }
+}

@@ -1,0 +1,156 @@
+/**
+ * Lists in Redis as a source to copy from. It only reads, and never with commands that stop the server for others, such as KEYS. Redis forgets
+ * a list with its last film.
+ */
+import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
+import type { Redis } from 'ioredis';
+import { counted } from '@app/terminal';
+import type { ListTable } from './film-record.js';
+import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
+import { LIST_MAX_ENTRIES } from './record-limits.js';
+import { KeyPattern } from './redis-key.js';
+import { connectRedis } from './redis-connection.js';
+import { type RedisListOptions, RedisLists, type RedisType } from './redis-list.js';
+import { Refusals } from './refusals.js';
+import { quoted, SourceError } from './source-error.js';
+import { TimeZone } from './time-zone.js';
+
+export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
+  /** With `{user}` in the place of the user, such as `favorites:{user}`. */
+  readonly key: string;
+  /** Passes over keys whose user cannot be an id: they are no lists. Default: refuse them. */
+  readonly skipsOthers?: boolean | undefined;
+  /** Receives notices about skipped keys, and about a database that can no longer be selected. */
+  readonly print?: ((line: string) => void) | undefined;
+  /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
+  readonly timeZone?: string | undefined;
+}
+
+const SCAN_COUNT = 1_000;
+
+/**
+ * @param url redis://user:password@host:port/database, or rediss:// for TLS. No message shows it
+ * @throws SourceError if the server cannot be used, or if there are no lists or their first ones cannot be read
+ */
+export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
+  const lists = new RedisLists({ ...options, timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) });
+  const pattern = new KeyPattern(options.key);
+  const redis = await connectRedis(url, options.print);
+  try {
+    return await liveSource(new KeptInRedis(redis, pattern, lists, options));
+  } catch (error) {
+    redis.disconnect();
+    throw error;
+  }
+}
+
+class KeptInRedis implements LiveLists {
+  readonly reading: readonly string[] = [];
+  /** As reported last. */
+  #skippedCount = 0;
+
+  constructor(
+    private readonly redis: Redis,
+    private readonly pattern: KeyPattern,
+    private readonly lists: RedisLists,
+    private readonly options: RedisOptions,
+  ) {}
+
+  get table(): ListTable {
+    return this.options.table;
+  }
+
+  get place(): string {
+    return `this database under keys like ${quoted(this.options.key)}`;
+  }
+
+  close(): void {
+    this.redis.disconnect();
+  }
+
+  async *users(): AsyncGenerator<string[]> {
+    let cursor = '0';
+    const skipped = new Set<string>();
+    do {
+      const [next, keys] = await answered(this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT));
+      const users = keys.map((key) => this.pattern.userOf(key));
+      const other = users.find((user) => !ID_PATTERN.test(user));
+      if (other !== undefined && this.options.skipsOthers !== true) {
+        throw new SourceError(`the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`);
+      }
+      for (const user of users) if (!ID_PATTERN.test(user)) skipped.add(user);
+      yield other === undefined ? users : users.filter((user) => ID_PATTERN.test(user));
+      cursor = next;
+    } while (cursor !== '0');
+    const [example] = skipped;
+    if (example !== undefined && skipped.size !== this.#skippedCount) {
+      this.options.print?.(
+        `skipped ${counted(skipped.size, 'key')} whose user cannot be an id, such as ${quoted(this.pattern.keyOf(example))}`,
+      );
+    }
+    this.#skippedCount = skipped.size;
+  }
+
+  unusedOption(): SourceError | null {
+    const { missingKey } = this.lists;
+    return missingKey === null ? null : new SourceError(`no entry in ${this.place} has ${missingKey}`);
+  }
+
+  async has(user: string): Promise<boolean> {
+    const [type] = await this.#all([['type', this.pattern.keyOf(user)]]);
+    return type !== 'none';
+  }
+
+  async read(users: readonly string[]): Promise<Item[][]> {
+    const keys = users.map((user) => this.pattern.keyOf(user));
+    const types = (await this.#all(keys.map((key) => ['type', key]))) as string[];
+    const contents = (await this.#all(keys.map((key, at) => commandFor(types[at]!, key)))).map(inTurn);
+    const refusals = new Refusals();
+    const lists = users.map((user, at): Item[] => {
+      let items: Item[] = [];
+      refusals.collect(() => {
+        items = types[at] === 'none' ? [] : this.#itemsOf(user, keys[at]!, types[at]!, contents[at]!);
+      });
+      return items;
+    });
+    refusals.raise();
+    return lists;
+  }
+
+  #itemsOf(user: string, key: string, type: string, content: readonly string[]): Item[] {
+    try {
+      if (!(type in COMMANDS)) throw new SourceError(`it is a ${type}: expected a list, set, sorted set or hash`);
+      return this.lists.itemsOf(user, type as RedisType, content);
+    } catch (error) {
+      if (!(error instanceof SourceError)) throw error;
+      throw new SourceError(`the key ${quoted(key)}: ${error.message}`);
+    }
+  }
+
+  async #all(commands: string[][]): Promise<unknown[]> {
+    if (commands.length === 0) return [];
+    const replies = (await answered(this.redis.pipeline(commands).exec())) ?? [];
+    return replies.map(([error, reply]) => {
+      if (error !== null) throw unavailable(error);
+      return reply;
+    });
+  }
+}
+
+/** Redis ranges are inclusive, so this range includes the first entry over the limit. */
+const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
+  list: (key) => ['lrange', key, '0', String(LIST_MAX_ENTRIES)],
+  set: (key) => ['smembers', key],
+  zset: (key) => ['zrange', key, '0', String(LIST_MAX_ENTRIES), 'WITHSCORES'],
+  hash: (key) => ['hgetall', key],
+};
+const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? COMMANDS[type as RedisType](key) : ['type', key]);
+
+/** ioredis makes an object of a hash. */
+const inTurn = (reply: unknown): string[] => (Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat());
+
+const answered = <T>(reply: Promise<T>): Promise<T> =>
+  reply.catch((error: unknown) => {
+    throw unavailable(error as Error);
+  });
+const unavailable = (error: Error): TriptychError => new TriptychError('STORE_QUORUM_UNAVAILABLE', `Redis: ${error.message}`, { needed: 1, alive: 0 });

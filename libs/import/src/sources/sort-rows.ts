@@ -1,0 +1,110 @@
+/** Reads all rows of a file, checks them, and sorts them into groups of users. */
+import { dependsOnOrder, isDotted, ordersOf } from './date-order.js';
+import { DAY_ORDERS, type DayOrder } from './date-text.js';
+import { type FieldRow, type FieldRows, within } from './field-rows.js';
+import type { FileOptions } from './file-options.js';
+import { groupOf } from './film-list.js';
+import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
+import { encodeRecord, type GroupedScratch } from './grouped-scratch.js';
+import { Refusals } from './refusals.js';
+import { quoted } from './source-error.js';
+import { rejectUnclearTable } from './table-choice.js';
+import { TimeZone } from './time-zone.js';
+
+export interface SortedRows {
+  readonly table: ListTable;
+  /** How the rows were understood, in lines for the user. */
+  readonly reading: readonly string[];
+}
+
+const MEANINGS: Readonly<Record<DayOrder, string>> = {
+  'day-first': '1/2/2024 means 1 February',
+  'month-first': '1/2/2024 means 2 January',
+  'year-first': '24/01/02 means 2 January 2024',
+};
+
+type Named = { readonly name: string };
+
+/** @throws SourceError for the first errors together */
+export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<SortedRows> {
+  const refusals = new Refusals();
+  const sorter = new RowSorter(file, rows, options);
+  try {
+    for await (const row of rows.rows()) {
+      await sorter.learnDates(row);
+      const record = refusals.collect(() => sorter.recordOf(row));
+      if (record !== undefined) {
+        within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
+      }
+    }
+  } catch (error) {
+    // What cannot be read ends the reading, and is shown with what was refused before.
+    refusals.collect(() => {
+      throw error;
+    });
+  }
+  refusals.raise();
+  return sorter;
+}
+
+class RowSorter implements SortedRows {
+  #terms: RecordOptions;
+  #hasDates = false;
+  /** What dates with three numbers mean, for the user. */
+  #meaning: string | undefined;
+
+  constructor(
+    private readonly file: Named,
+    private readonly rows: FieldRows,
+    private readonly options: FileOptions,
+  ) {
+    this.#meaning = options.dates && MEANINGS[options.dates];
+    this.#terms = {
+      ...options,
+      table: options.table ?? 'favorites',
+      timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
+    };
+  }
+
+  get table(): ListTable {
+    return this.#terms.table;
+  }
+
+  get reading(): readonly string[] {
+    const names = Object.entries(this.rows.names).map(([field, name]) => `${field} = ${quoted(name.trim())}`);
+    return [
+      ...(names.length > 0 ? [`columns: ${names.join(', ')}`] : []),
+      ...this.rows.notes(),
+      ...(this.#meaning === undefined ? [] : [this.#meaning]),
+      ...(this.#hasDates ? [`dates without a time zone: ${this.options.timeZone ?? 'UTC'}`] : []),
+    ];
+  }
+
+  /** @throws SourceError with the place */
+  recordOf({ texts, line }: FieldRow): FilmRecord {
+    return within(this.file, line, () => recordOf(texts, line, this.#terms));
+  }
+
+  /** At the first date with three numbers, reads the dates of the file until they allow only one order. */
+  async learnDates({ texts }: FieldRow): Promise<void> {
+    if (this.options.table === undefined) rejectUnclearTable(this.file.name, texts);
+    const { date } = texts;
+    if (date === undefined) return;
+    this.#hasDates = true;
+    if (this.#terms.dates !== undefined || this.#terms.possibleOrders !== undefined || !dependsOnOrder(date)) return;
+    let possibleOrders: readonly DayOrder[] = DAY_ORDERS;
+    if (isDotted(date)) this.#meaning = '1.2.2024 means 1 February';
+    for await (const row of this.rows.rows()) {
+      const text = bare(row.texts.date ?? '');
+      const left = dependsOnOrder(text)
+        ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order))
+        : [];
+      // A date that fits no order is rejected when its turn comes.
+      if (left.length > 0) possibleOrders = left;
+      if (left.length !== 1) continue;
+      this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;
+      break;
+    }
+    this.#terms = { ...this.#terms, possibleOrders };
+  }
+}

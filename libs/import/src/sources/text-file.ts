@@ -1,0 +1,185 @@
+/**
+ * Opens a file of text, whatever it was saved as: gzipped or not, UTF-8, UTF-16 or a code page. It can be read several times.
+ *
+ * What has no mark and is not UTF-16 is passed on as it is. Its separators and ids are ASCII, and for the few texts that are not, `textOf`
+ * tells whether they are UTF-8. So a file of another code page is only refused if it matters.
+ */
+import { createReadStream } from 'node:fs';
+import { open, stat } from 'node:fs/promises';
+import { addAbortSignal, pipeline, type Readable, Transform } from 'node:stream';
+import { createGunzip } from 'node:zlib';
+import { quoted, SourceError } from './source-error.js';
+
+export interface TextFile {
+  readonly name: string;
+  /** On the disk. */
+  readonly sizeBytes: number;
+  readonly isGzipped: boolean;
+  /** The first non-blank character, or '' for an empty file. */
+  readonly firstCharacter: string;
+  readonly modifiedMs: number;
+  /** From the beginning, without a byte-order mark. In UTF-8, or in an unknown code page with ASCII in it. */
+  stream(): Readable;
+}
+
+/** Other files that end up here, by how they begin. */
+const FOREIGN: readonly (readonly [start: string, help: string])[] = [
+  ['504b0304', 'is a spreadsheet or a zip archive: save it as CSV, or unpack it'],
+  ['d0cf11e0', 'is a spreadsheet: save it as CSV'],
+  ['53514c69', 'is a database: export its table as CSV'],
+  ['50415231', 'is a Parquet file: export it as CSV'],
+  ['28b52ffd', 'is packed: unpack it with zstd -d'],
+  ['fd377a58', 'is packed: unpack it with xz -d'],
+  ['425a68', 'is packed: unpack it with bzip2 -d'],
+];
+const SAMPLE_BYTES = 4_096;
+
+/** @param encoding as in the Encoding Standard   @param signal makes all streams of the file fail   @throws SourceError */
+export async function openText(file: string, encoding?: string, signal?: AbortSignal): Promise<TextFile> {
+  const { start, stats } = await startOf(file).catch((error: unknown) => {
+    throw new SourceError(`${file} cannot be read: ${(error as Error).message}`);
+  });
+  if (!stats.isFile()) throw new SourceError(`${file} is not a file: it is read more than once, so it cannot be a pipe or a directory`);
+  const foreign = FOREIGN.find(([bytes]) => start.toString('hex').startsWith(bytes));
+  if (foreign !== undefined) throw new SourceError(`${file} ${foreign[1]}`);
+  const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
+  const raw = (): Readable => {
+    const source = createReadStream(file, { highWaterMark: 1 << 18 });
+    const unpacked = isGzipped ? through(source, createGunzip({ chunkSize: 1 << 18 })) : source;
+    return signal === undefined ? unpacked : addAbortSignal(signal, unpacked);
+  };
+  const sample = isGzipped ? await firstChunk(raw(), file) : start;
+  const { name, markBytes } = encodingOf(file, sample, encoding);
+  const stream = (): Readable => through(raw(), name === null ? withoutMark(markBytes) : decoding(name, markBytes, file));
+  const text = (await firstChunk(stream(), file)).toString('latin1');
+  return { name: file, sizeBytes: stats.size, isGzipped, firstCharacter: /\S/.exec(text)?.[0] ?? '', modifiedMs: stats.mtimeMs, stream };
+}
+
+async function startOf(file: string) {
+  const stats = await stat(file);
+  // Opening a named pipe would wait for a writer.
+  if (!stats.isFile()) return { start: Buffer.alloc(0), stats };
+  const handle = await open(file);
+  try {
+    const { buffer, bytesRead } = await handle.read(Buffer.alloc(SAMPLE_BYTES), 0, SAMPLE_BYTES, 0);
+    return { start: buffer.subarray(0, bytesRead), stats };
+  } finally {
+    await handle.close();
+  }
+}
+
+async function firstChunk(stream: Readable, file: string): Promise<Buffer> {
+  try {
+    for await (const chunk of stream) return chunk as Buffer;
+    return Buffer.alloc(0);
+  } catch (error) {
+    throw unreadable(file, error);
+  }
+}
+
+/** The bytes of `stream` as Latin-1. The last chunk is empty. @throws SourceError */
+export async function* chunksOf(
+  file: Pick<TextFile, 'name' | 'stream'>,
+): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
+  try {
+    for await (const bytes of file.stream()) yield { chunk: (bytes as Buffer).toString('latin1'), isLast: false };
+  } catch (error) {
+    throw unreadable(file.name, error);
+  }
+  yield { chunk: '', isLast: true };
+}
+
+export const lineEndsIn = (text: string): number => text.match(/\r\n|\n|\r/g)?.length ?? 0;
+
+const unreadable = (file: string, error: unknown): Error => {
+  if (error instanceof SourceError) return error;
+  const { code, message } = error as NodeJS.ErrnoException;
+  return new SourceError(code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`);
+};
+
+const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
+  ['efbbbf', 'utf-8'],
+  ['fffe', 'utf-16le'],
+  ['feff', 'utf-16be'],
+];
+
+/** `name` is null for UTF-8, and for what may be UTF-8. */
+function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
+  const label = asked === undefined ? undefined : labelOf(asked);
+  if (label === null) {
+    throw new SourceError(
+      `--encoding ${quoted(asked!)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`,
+    );
+  }
+  const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
+  // The byte order mark always determines the byte order of UTF-16.
+  if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
+    throw new SourceError(`${file} is marked as ${marked}, not as ${label}: remove --encoding`);
+  }
+  const known = marked ?? label;
+  if (known !== undefined) return { name: known === 'utf-8' ? null : known, markBytes: mark.length / 2 };
+  // Mostly ASCII, so every other byte of UTF-16 is 0.
+  const zeros = (first: number): number => sample.filter((byte, at) => byte === 0 && at % 2 === first).length;
+  if (zeros(1) > sample.length / 4) return { name: 'utf-16le', markBytes: 0 };
+  if (zeros(0) > sample.length / 4) return { name: 'utf-16be', markBytes: 0 };
+  return { name: null, markBytes: 0 };
+}
+
+function labelOf(name: string): string | null {
+  try {
+    return new TextDecoder(name).encoding;
+  } catch {
+    return null;
+  }
+}
+
+function through(source: Readable, transform: Transform): Readable {
+  // Errors come out of the transform.
+  return pipeline(source, transform, () => {}) as unknown as Readable;
+}
+
+function withoutMark(markBytes: number): Transform {
+  let left = markBytes;
+  return new Transform({
+    transform(chunk: Buffer, _, done) {
+      const rest = chunk.subarray(left);
+      left -= chunk.length - rest.length;
+      done(null, rest);
+    },
+  });
+}
+
+function decoding(name: string, markBytes: number, file: string): Transform {
+  const decoder = new TextDecoder(name, { fatal: true, ignoreBOM: markBytes === 0 });
+  const decode = (chunk: Buffer | undefined, done: (error: Error | null, data?: Buffer) => void): void => {
+    try {
+      done(null, Buffer.from(chunk === undefined ? decoder.decode() : decoder.decode(chunk, { stream: true })));
+    } catch {
+      done(new SourceError(`${file} has bytes that are not ${name}: choose its code page with --encoding`));
+    }
+  };
+  return new Transform({ transform: (chunk: Buffer, _, done) => decode(chunk, done), flush: (done) => decode(undefined, done) });
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true });
+const windows1252 = new TextDecoder('windows-1252');
+
+/** The text of bytes from `stream`, which are given as Latin-1. @throws SourceError if they are not UTF-8 */
+export function textOf(bytes: string): string {
+  if (!/[^\0-\x7f]/.test(bytes)) return bytes;
+  try {
+    return utf8.decode(Buffer.from(bytes, 'latin1'));
+  } catch {
+    const guess = windows1252.decode(Buffer.from(bytes, 'latin1'));
+    throw new SourceError(`${quoted(guess)} is not UTF-8: if it reads right here, add --encoding windows-1252, and otherwise the code page that the file was saved in`);
+  }
+}
+
+/** The name of a column. If it is not UTF-8, a wrong code page only means that it is not recognized. */
+export function nameOf(bytes: string): string {
+  try {
+    return textOf(bytes);
+  } catch {
+    return windows1252.decode(Buffer.from(bytes, 'latin1'));
+  }
+}

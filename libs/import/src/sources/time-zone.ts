@@ -1,0 +1,43 @@
+/** Finds the moment at which clocks of a time zone showed a time. */
+import { quoted, SourceError } from './source-error.js';
+
+const HOUR_MS = 3_600_000;
+
+export class TimeZone {
+  readonly #format: Intl.DateTimeFormat;
+  /** By hour: formatting is slow, and dates are close together. */
+  readonly #offsets = new Map<number, number>();
+
+  /** @param name such as Europe/Berlin   @throws SourceError for an unknown one */
+  constructor(name: string) {
+    this.#format = formatIn(name);
+  }
+
+  /** @param localMs what the clock showed, as if it were UTC   @returns ms since 1970; of an hour that came twice, the first */
+  momentOf(localMs: number): number {
+    const early = localMs - this.#offsetAt(localMs - 24 * HOUR_MS);
+    const late = localMs - this.#offsetAt(localMs + 24 * HOUR_MS);
+    return early + this.#offsetAt(early) === localMs ? early : late + this.#offsetAt(late) === localMs ? late : early;
+  }
+
+  #offsetAt(ms: number): number {
+    const hour = Math.floor(ms / (HOUR_MS / 4));
+    let offset = this.#offsets.get(hour);
+    if (offset === undefined) {
+      const startMs = hour * (HOUR_MS / 4);
+      const part = Object.fromEntries(this.#format.formatToParts(startMs).map(({ type, value }) => [type, Number(value)]));
+      offset = Date.UTC(part['year']!, part['month']! - 1, part['day'], part['hour'], part['minute'], part['second']) - startMs;
+      if (this.#offsets.size > 100_000) this.#offsets.clear();
+      this.#offsets.set(hour, offset);
+    }
+    return offset;
+  }
+}
+
+function formatIn(timeZone: string): Intl.DateTimeFormat {
+  try {
+    return new Intl.DateTimeFormat('en', { timeZone, hourCycle: 'h23', year: 'numeric', month: 'numeric', day: 'numeric', hour: 'numeric', minute: 'numeric', second: 'numeric' });
+  } catch {
+    throw new SourceError(`--time-zone ${quoted(timeZone)} is unknown: expected one like Europe/Berlin`);
+  }
+}

@@ -1,0 +1,64 @@
+/** Opens a source as the command line does, and shows what it would copy. */
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { parseArgs } from 'node:util';
+import { firstValueFrom } from 'rxjs';
+import { openSource, SOURCE_OPTIONS, type SourcePorts } from '../sources/open-source.js';
+
+export interface Imported {
+  /** By user: `film date value` for each film, where the value is the device, the seconds or the stars. */
+  readonly lists: Readonly<Record<string, readonly string[]>>;
+  readonly reading: readonly string[];
+}
+
+const clock = { wallMs: (): number => Date.parse('2025-06-01') };
+
+/** @param options as on the command line, separated by spaces   @throws SourceError */
+export async function imported(from: string, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
+  const { values } = parseArgs({ args: options.split(' ').filter(Boolean), options: SOURCE_OPTIONS });
+  const { source, table, reading } = await openSource(from, values, { clock, ...ports });
+  try {
+    const lists: [string, string[]][] = [];
+    let after: string | null | undefined;
+    do {
+      const page = await firstValueFrom(source.scan({ table, part: 0, parts: 1, ...(after && { after }) }, undefined as never));
+      for (const { row } of page.rows) {
+        const { items } = await firstValueFrom(source.list({ table, row, limit: 500 }, undefined as never));
+        lists.push([
+          row,
+          items.map(({ item, writtenAtMs, value }) => `${item} ${dateText(writtenAtMs)} ${valueText(value)}`.trimEnd()),
+        ]);
+      }
+      after = page.next;
+    } while (after !== null);
+    return { lists: Object.fromEntries(lists), reading };
+  } finally {
+    source.close();
+  }
+}
+
+/** The same for a file with this content. Errors name it FILE. */
+export async function importedFile(content: string | Buffer, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-import-'));
+  const file = path.join(directory, 'lists');
+  writeFileSync(file, content);
+  try {
+    return await imported(file, options, ports);
+  } catch (error) {
+    (error as Error).message = (error as Error).message.replaceAll(file, 'FILE');
+    throw error;
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+const dateText = (ms: number): string => new Date(ms).toISOString().replace('T00:00:00.000Z', '').replace('.000Z', 'Z');
+
+function valueText(value: Uint8Array): string {
+  const { device, secondsWatched, stars } = JSON.parse(Buffer.from(value).toString().slice(1)) as Record<
+    string,
+    string | number | null
+  >;
+  return String(device ?? secondsWatched ?? stars ?? '');
+}

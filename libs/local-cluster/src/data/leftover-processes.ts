@@ -1,0 +1,39 @@
+/**
+ * Kills processes that an earlier supervisor left running, which happens if it and its guard were both killed while a child was paused.
+ * Two processes on the data of one node would ruin it.
+ *
+ * The pids in cluster.json may be stale, so a process counts as ours only if its environment names this cluster and this node. Without
+ * /proc nothing is killed, and the start fails because the port of such a process is still in use.
+ */
+import { readFileSync } from 'node:fs';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { ClusterRecord } from '@app/cluster-admin';
+import { CommandError } from '@app/terminal';
+
+const GONE_WITHIN_MS = 10_000;
+
+export async function endLeftovers(previous: ClusterRecord): Promise<string[]> {
+  const leftovers = previous.processes.flatMap(({ name, pid }) =>
+    pid !== null && isOurs(pid, previous.clusterId, name) ? [{ name, pid }] : [],
+  );
+  for (const { pid } of leftovers) process.kill(pid, 'SIGKILL');
+  const endMs = performance.now() + GONE_WITHIN_MS;
+  for (const { name, pid } of leftovers) {
+    while (isOurs(pid, previous.clusterId, name)) {
+      if (performance.now() > endMs) throw new CommandError(`${name} from an earlier run (pid ${pid}) cannot be killed`);
+      await delay(10);
+    }
+  }
+  return leftovers.map(({ name }) => name);
+}
+
+function isOurs(pid: number, clusterId: string, name: string): boolean {
+  let environment: string;
+  try {
+    environment = readFileSync(`/proc/${pid}/environ`, 'utf8');
+  } catch {
+    return false;
+  }
+  const settings = new Set(environment.split('\0'));
+  return settings.has(`TRIPTYCH_CLUSTER_ID=${clusterId}`) && settings.has(`TRIPTYCH_NODE_ID=${name}`);
+}

@@ -1,0 +1,52 @@
+/**
+ * Finds free ports by binding them all at once and releasing them.
+ *
+ * The system's own answer to port 0 will not do: it comes from the range that outgoing connections use too (from 32768 on Linux, 49152
+ * on macOS). Another node's connection could take the port, also while a killed node restarts. This block lies below that range.
+ */
+import { randomInt } from 'node:crypto';
+import { createServer, type Server } from 'node:net';
+import { once } from 'node:events';
+import { CommandError } from '@app/terminal';
+
+const LOWEST_PORT = 10_000;
+const HIGHEST_PORT = 32_000;
+const TRIES = 100;
+
+/** Ports above 1023 that `fetch` and browsers block, so that readiness could not be checked. Source: Fetch standard, "port blocking". */
+export const BLOCKED_BY_FETCH: readonly number[] = [
+  1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10_080,
+];
+
+/** The first port that cannot be used, and why; null if all can. */
+export async function firstUnusablePort(host: string, ports: readonly number[]): Promise<{ port: number; reason: string } | null> {
+  const neverFetched = ports.find((port) => BLOCKED_BY_FETCH.includes(port));
+  if (neverFetched !== undefined) return { port: neverFetched, reason: 'cannot be used: browsers and fetch block it' };
+  const servers: Server[] = [];
+  try {
+    for (const port of ports) {
+      const server = createServer();
+      try {
+        server.listen({ host, port, exclusive: true });
+        await once(server, 'listening');
+      } catch (error) {
+        const { code } = error as NodeJS.ErrnoException;
+        return { port, reason: code === 'EADDRINUSE' ? 'is in use' : `cannot be used: ${code ?? String(error)}` };
+      }
+      servers.push(server);
+    }
+    return null;
+  } finally {
+    await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
+  }
+}
+
+/** The first port of `count` free ones in a row. */
+export async function freePortBlock(host: string, count: number): Promise<number> {
+  for (let left = TRIES; left > 0; left--) {
+    const base = randomInt(LOWEST_PORT, HIGHEST_PORT - count);
+    const ports = Array.from({ length: count }, (_, index) => base + index);
+    if ((await firstUnusablePort(host, ports)) === null) return base;
+  }
+  throw new CommandError(`found no ${count} consecutive free ports between ${LOWEST_PORT} and ${HIGHEST_PORT}: choose one with --port`);
+}

@@ -1,0 +1,122 @@
+/**
+ * The builds that a cluster runs from, side by side in its data directory. So neither a new build nor a `git checkout` changes a process that
+ * is started again.
+ *
+ *     builds/<release>/build.json
+ *     builds/<release>/apps/         the programs of a cluster
+ *     builds/<release>/package.json  says that they are modules
+ *     builds/<release>/node_modules  a link to the packages of the checkout that made the build, or of the project that installed it
+ *
+ * They are copies, not hard links: `nest build` writes into the files of dist/.
+ */
+import { appendFileSync, constants, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { releaseIn } from '@app/runtime';
+import { isSystemFile } from '@app/contracts';
+import { type BuildsRecord, type ClusterRecord, type ProcessRole, buildsAtStart } from '@app/cluster-admin';
+import { CommandError } from '@app/terminal';
+import { entriesIn } from '../supervisor/entries.js';
+
+const { cassandra: CASSANDRA, ...OWN_PROGRAMS } = entriesIn('apps');
+const PROGRAMS = Object.values(OWN_PROGRAMS);
+/** The pages of the API documentation, which the gateway finds beside itself. Builds of earlier releases have none. */
+const DOCS = 'apps/gateway/docs';
+/** What a process loads if it is traced. Builds of earlier releases have none. */
+const TRACING = 'apps/tracing';
+/** What only clusters over Cassandra run. As above. */
+const CASSANDRA_PROGRAMS = path.dirname(CASSANDRA);
+
+export class KeptBuilds {
+  record: BuildsRecord;
+  /** What was at hand when the cluster started: the release of the supervisor. */
+  readonly first: string;
+
+  /**
+   * @param directory for the copies   @param build the directory that scripts/build.mjs makes
+   * @param previous the last run of the cluster   @throws CommandError if the build has no build.json
+   */
+  constructor(private readonly directory: string, build: string, previous: ClusterRecord | null) {
+    // Copied again even if it is there: a power loss may have cut off the last copy.
+    this.first = this.add(build, new Set());
+    const record = buildsAtStart(this.first, previous);
+    const canReturn = record.before !== null && existsSync(this.#pathOf(record.before.release));
+    this.record = canReturn ? record : { ...record, before: null };
+    this.removeUnused(new Set());
+  }
+
+  programOf(role: ProcessRole, release: string): string {
+    return entriesIn(path.join(this.#pathOf(release), 'apps'))[role];
+  }
+
+  /**
+   * Copies a build, unless processes already run from it. Returns its release.
+   * @throws CommandError if it has no build.json, or cannot be copied
+   */
+  add(build: string, inUse: ReadonlySet<string>): string {
+    const release = releaseIn(build);
+    if (release === null) throw new CommandError(`${build} has no build.json: run npm run build`);
+    if (inUse.has(release)) return release;
+    try {
+      const copy = path.join(this.directory, '.new');
+      rmSync(copy, { recursive: true, force: true });
+      copyBuild(build, copy);
+      rmSync(this.#pathOf(release), { recursive: true, force: true });
+      renameSync(copy, this.#pathOf(release));
+    } catch (error) {
+      throw new CommandError(`the build cannot be copied into ${this.directory}: ${(error as Error).message}`, { cause: error });
+    }
+    return release;
+  }
+
+  /** Keeps the present build, the one before, and those that processes run. */
+  removeUnused(inUse: ReadonlySet<string>): void {
+    const { release, before } = this.record;
+    for (const name of readdirSync(this.directory)) {
+      if (name === release || name === before?.release || inUse.has(name) || isSystemFile(name)) continue;
+      rmSync(path.join(this.directory, name), { recursive: true, force: true });
+    }
+  }
+
+  #pathOf(release: string): string {
+    return path.join(this.directory, release);
+  }
+}
+
+function copyBuild(build: string, copy: string): void {
+  mkdirSync(copy, { recursive: true });
+  for (const name of ['build.json', ...PROGRAMS]) {
+    const [from, to] = [path.join(build, name), path.join(copy, name)];
+    cpSync(from, to, { mode: constants.COPYFILE_FICLONE });
+    if (existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
+  }
+  writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
+  for (const folder of [DOCS, TRACING, CASSANDRA_PROGRAMS]) if (existsSync(path.join(build, folder))) cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
+  linkPackages(build, copy);
+}
+
+/** Adds a `sourceRoot`, so that the copy still finds its sources. Works on bytes, since decoding a large map would slow every start. */
+function copyMap(from: string, to: string): void {
+  const map = readFileSync(from);
+  writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
+  appendFileSync(to, map.subarray(map.indexOf('{') + 1));
+}
+
+/**
+ * Lets programs in `copy` find what they find in `build`. An installed package may have some packages in a folder of its own, and the others
+ * beside itself. The nearer folder then takes the nearer place.
+ */
+function linkPackages(build: string, copy: string): void {
+  const [nearest, next] = packageFoldersAbove(build);
+  if (nearest === undefined) return;
+  if (next !== undefined) symlinkSync(nearest, path.join(copy, 'apps/node_modules'));
+  symlinkSync(next ?? nearest, path.join(copy, 'node_modules'));
+}
+
+/** Where Node looks for the packages of a program in `directory`, nearest first. */
+function packageFoldersAbove(directory: string): string[] {
+  const parent = path.dirname(directory);
+  const above = parent === directory ? [] : packageFoldersAbove(parent);
+  const packages = path.join(directory, 'node_modules');
+  return existsSync(packages) ? [packages, ...above] : above;
+}

@@ -1,0 +1,188 @@
+/**
+ * A child process of the supervisor. Signals go through the handle that started it, never through a pid, which may be reused. A child that
+ * ends is not restarted: this cluster exists to show what happens when processes die.
+ */
+import { spawn, type ChildProcess } from 'node:child_process';
+import { connect } from 'node:net';
+import { closeSync, mkdirSync, openSync, renameSync, statSync } from 'node:fs';
+import path from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { assert } from '@app/contracts';
+import type { ProcessRecord, ProcessState, PlannedProcess } from '@app/cluster-admin';
+import { CommandError } from '@app/terminal';
+
+/** A log larger than this is renamed to log.1 at the next start, replacing the previous log.1. */
+const LOG_LIMIT_BYTES = 16 * 1024 * 1024;
+const CONNECT_EVERY_MS = 200;
+
+export interface Launch {
+  readonly entry: string;
+  readonly environment: NodeJS.ProcessEnv;
+  readonly logFile: string;
+  /** The release that `entry` is from. */
+  readonly release?: string;
+  /** The program does not report that it listens: it does once it accepts connections. */
+  readonly isSilent?: boolean;
+}
+
+export class SupervisedProcess {
+  #child: ChildProcess | null = null;
+  #state: ProcessState = 'waiting';
+  #since = new Date();
+  #exit: ProcessRecord['exit'] = null;
+  #exited: Promise<void> = Promise.resolve();
+  #started: Promise<void> = Promise.resolve();
+  /** The release of the running process. */
+  #release: string | undefined;
+
+  /** @param launch how the next start runs it */
+  constructor(
+    readonly plan: PlannedProcess,
+    public launch: Launch,
+    private readonly onChange: (changed: SupervisedProcess) => void,
+  ) {}
+
+  get state(): ProcessState {
+    return this.#state;
+  }
+
+  /** Whether the process exists, in whatever state. */
+  get alive(): boolean {
+    return this.#child !== null;
+  }
+
+  get record(): ProcessRecord {
+    const release = this.alive ? this.#release : this.launch.release;
+    return {
+      ...this.plan,
+      pid: this.#child?.pid ?? null,
+      state: this.#state,
+      since: this.#since.toISOString(),
+      exit: this.#exit,
+      ...(release !== undefined && { release }),
+    };
+  }
+
+  get exitReason(): string {
+    if (this.#exit === null) return 'never ran';
+    return this.#exit.signal === null ? `exited with code ${this.#exit.code}` : `was killed by ${this.#exit.signal}`;
+  }
+
+  /** Settles once the process reports that it listens; waits for a start in progress. @throws CommandError if it exits first or takes too long */
+  async start(timeoutMs: number): Promise<void> {
+    if (this.#state === 'starting') return this.#started;
+    assert(this.#child === null, 'a process is started when there is none');
+    const log = openLog(this.launch.logFile);
+    // Not at a lower priority: peers and clients connect early, and would wait for a process that gets no CPU time.
+    const child = spawn(process.execPath, [this.launch.entry], {
+      env: this.launch.environment,
+      // In a session of its own, so that Ctrl-C reaches only the supervisor, which then stops the children in order.
+      detached: true,
+      stdio: ['ignore', log, log, 'ipc'],
+    });
+    closeSync(log);
+    this.#child = child;
+    this.#release = this.launch.release;
+    this.#exit = null;
+    this.#exited = new Promise((resolve) => {
+      const end = (code: number | null, signal: NodeJS.Signals | null) => {
+        this.#child = null;
+        this.#exit = { code, signal };
+        this.#setState('exited');
+        resolve();
+      };
+      child.on('exit', end);
+      // Also emitted when a signal cannot be delivered; only a process that failed to start has no pid.
+      child.on('error', () => {
+        if (child.pid === undefined) end(null, null);
+      });
+    });
+    this.#started = this.#listening(child, timeoutMs);
+    this.#setState('starting');
+    await this.#started;
+  }
+
+  #listening(child: ChildProcess, timeoutMs: number): Promise<void> {
+    return new Promise((resolve, reject) => {
+      const refuse = (what: string) => reject(new CommandError(`${this.plan.name} ${what}; see ${this.launch.logFile}`));
+      const late = setTimeout(() => refuse(`did not start within ${timeoutMs / 1000} s`), timeoutMs);
+      const listens = (): void => {
+        if (this.#child !== child || this.#state !== 'starting') return;
+        clearTimeout(late);
+        this.#setState('running');
+        resolve();
+      };
+      child.on('message', (message) => {
+        if ((message as { type?: unknown } | null)?.type === 'listening') listens();
+      });
+      if (this.launch.isSilent === true) void this.#accepts(child).then((accepts) => accepts && listens());
+      void this.#exited.then(() => {
+        clearTimeout(late);
+        refuse(`${this.exitReason} before it was listening`);
+      });
+    });
+  }
+
+  /** Tries to connect until it works, or the process has ended. */
+  async #accepts(child: ChildProcess): Promise<boolean> {
+    const { host, port } = this.plan;
+    while (this.#child === child) {
+      const isOpen = await new Promise<boolean>((resolve) => {
+        const socket = connect({ host, port }, () => resolve(true)).on('error', () => resolve(false));
+        socket.on('connect', () => socket.destroy());
+      });
+      if (isOpen) return true;
+      await delay(CONNECT_EVERY_MS);
+    }
+    return false;
+  }
+
+  /** Sends SIGKILL; settles once the process has ended. */
+  async kill(): Promise<void> {
+    this.#child?.kill('SIGKILL');
+    await this.#exited;
+  }
+
+  /** Sends SIGTERM, and SIGKILL `graceMs` after the time for which a gateway serves on. Settles once the process has ended; returns which of the two it took. */
+  async stop(graceMs: number): Promise<'stopped' | 'killed'> {
+    const child = this.#child;
+    if (child === null) return 'stopped';
+    this.#setState('stopping');
+    // It may be paused, by us or by somebody else.
+    child.kill('SIGCONT');
+    child.kill('SIGTERM');
+    let outcome: 'stopped' | 'killed' = 'stopped';
+    const noticeMs = this.plan.role === 'gateway' ? Number(this.launch.environment.TRIPTYCH_DRAIN_MS ?? 0) : 0;
+    const late = setTimeout(() => {
+      outcome = 'killed';
+      child.kill('SIGKILL');
+    }, noticeMs + graceMs);
+    await this.#exited;
+    clearTimeout(late);
+    return outcome;
+  }
+
+  pause(): void {
+    assert(this.#state === 'running', 'what is paused runs');
+    this.#child?.kill('SIGSTOP');
+    this.#setState('paused');
+  }
+
+  resume(): void {
+    assert(this.#state === 'paused', 'what is resumed was paused');
+    this.#child?.kill('SIGCONT');
+    this.#setState('running');
+  }
+
+  #setState(state: ProcessState): void {
+    this.#state = state;
+    this.#since = new Date();
+    this.onChange(this);
+  }
+}
+
+function openLog(file: string): number {
+  mkdirSync(path.dirname(file), { recursive: true });
+  if ((statSync(file, { throwIfNoEntry: false })?.size ?? 0) > LOG_LIMIT_BYTES) renameSync(file, `${file}.1`);
+  return openSync(file, 'a', 0o600);
+}

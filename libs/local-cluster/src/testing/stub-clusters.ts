@@ -1,0 +1,75 @@
+/** Clusters whose processes are stubs. Each test has its own data directory, and everything is stopped after it. */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { afterEach, beforeEach, expect } from 'vitest';
+import type { ProcessRecord } from '@app/cluster-admin';
+import type { ClusterOptions } from '../supervisor/cluster-options.js';
+import { Supervisor } from '../supervisor/supervisor.js';
+
+export const STUB = fileURLToPath(new URL('stub-child.mjs', import.meta.url));
+/** Two zones of one node: the smallest cluster with a start order and a zone to lose. */
+export const ALL = ['round-robin', 'gateway-a', 'gateway-b', 'a1', 'b1'];
+export const WARNING =
+  'warning: 2 zones of 1 store node cannot survive losing a zone: 1 of 2 copies would remain, and a quorum is 2; use three zones or more';
+
+/** Call it once in a file. `stubs` sets how the stubs misbehave: see stub-child.mjs. */
+export function stubClusters() {
+  const made: Supervisor[] = [];
+  const place = {
+    directory: '',
+    /** The file to which the stubs write their events. */
+    events: '',
+    options: (stubs: NodeJS.ProcessEnv = {}, more: Partial<ClusterOptions> = {}): ClusterOptions => ({
+      zones: 2,
+      nodesPerZone: 1,
+      port: 0,
+      dataDirectory: place.directory,
+      entries: { gateway: STUB, store: STUB, cassandra: STUB, 'round-robin': STUB },
+      environment: { PATH: process.env.PATH, STUB_EVENTS: place.events, ...stubs },
+      // No progress lines, except in the test that is about them.
+      progressIntervalMs: 600_000,
+      ...more,
+    }),
+    /** Not started yet. */
+    supervisor: (stubs?: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Supervisor => {
+      const one = new Supervisor(place.options(stubs, more));
+      made.push(one);
+      return one;
+    },
+    cluster: async (stubs?: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Promise<Supervisor> => {
+      const one = place.supervisor(stubs, more);
+      await one.launch();
+      return one;
+    },
+    /** The line with which a start is refused, or 'accepted'. */
+    refusal: async (stubs: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Promise<string> => {
+      const line = await place.cluster(stubs, more).then(
+        () => 'accepted',
+        (error: Error) => error.message,
+      );
+      expect(line).not.toContain('\n');
+      return line;
+    },
+  };
+  beforeEach(() => {
+    const parent = mkdtempSync(path.join(tmpdir(), 'triptych-cluster-'));
+    place.directory = path.join(parent, 'data');
+    place.events = path.join(parent, 'events');
+  });
+  afterEach(async () => {
+    for (const one of made.splice(0)) await one.stopAtOnce();
+    rmSync(path.dirname(place.events), { recursive: true, force: true });
+  });
+  return place;
+}
+
+export function record(one: Supervisor, name: string): ProcessRecord {
+  const found = one.processes.find((candidate) => candidate.name === name);
+  if (found === undefined) throw new Error(`no ${name}`);
+  return found;
+}
+export const pidOf = (one: Supervisor, name: string) => record(one, name).pid ?? 0;
+export const pids = (one: Supervisor) => one.processes.flatMap(({ pid }) => pid ?? []);
+export const states = (one: Supervisor) => Object.fromEntries(one.processes.map(({ name, state }) => [name, state]));

@@ -1,0 +1,3 @@
+export { ConnectionLog, type HandshakeFailure } from './connection-log.js';
+export { createLogger, type LoggerIdentity } from './logger.js';
+export { type LineLog, type LogLine, SummarizedLog } from './summarized-log.js';

@@ -1,0 +1,30 @@
+/** Logs one JSON object a line to standard output. The `traceId` of a request is the same in all processes: `logger.child({ traceId })`. */
+import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino';
+import { LogOutput } from './log-output.js';
+import type { LogLevel } from '@app/environment';
+
+export interface LoggerIdentity {
+  readonly role: 'gateway' | 'store' | 'round-robin' | 'cluster';
+  readonly node?: string;
+  readonly zone?: string;
+}
+
+const SECRET_FIELDS = ['authorization', 'cookie', 'token', 'secret'];
+
+export function createLogger(
+  { role, node, zone }: LoggerIdentity,
+  level: LogLevel,
+  destination: DestinationStream = new LogOutput(),
+): Logger {
+  const options = {
+    level,
+    base: { role, node, zone },
+    timestamp: stdTimeFunctions.isoTime,
+    formatters: { level: (label: string) => ({ level: label }) },
+    redact: {
+      paths: SECRET_FIELDS.flatMap((field) => [field, `*.${field}`, `*.headers.${field}`]),
+      censor: '[redacted]',
+    },
+  };
+  return pino(options, destination);
+}

@@ -1,0 +1,12 @@
+export { checkLists } from './check-lists.js';
+export { environmentOfCluster } from './cluster-environment.js';
+export { BUILD, connect, type Connection, context } from './connection.js';
+export { copyLists, type CopyRequest } from './copy-lists.js';
+export { guarded, isCopying, markCopying } from './copy-mark.js';
+export { paceOf } from './pace.js';
+export { type CopyState, ProgressFiles } from './progress-files.js';
+export { recordEngines } from './record-engines.js';
+export { runUntilStopped } from './run-until-stopped.js';
+export { laggingLines, standingLines } from './status.js';
+export { storeId } from './store-id.js';
+export { ListsGone } from './lists-gone.js';

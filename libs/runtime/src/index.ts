@@ -1,0 +1,6 @@
+export { saveMemoryWhenIdle } from './idle-memory.js';
+export { nodeVersionProblem } from './node-version.js';
+export { releaseIn } from './release.js';
+export { onStopSignals, STOP_SIGNALS } from './stop-signals.js';
+export { unlessAborted } from './unless-aborted.js';
+export { tuneV8 } from './v8-tuning.js';
