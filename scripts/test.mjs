@@ -97,6 +97,7 @@ const build = { name: 'build', run: check(pinnedNode, 'scripts/build.mjs') };
 export const SUITES = {
   short: [
     { name: 'lint', run: check('oxlint', '--type-aware', 'apps', 'libs', 'test', 'bench', 'examples', 'scripts') },
+    { name: 'format', run: check('oxfmt', '--check') },
     { name: 'type check', run: check(pinnedNode, 'node_modules/typescript-7/bin/tsc') },
     tests('unit tests', 'vitest.config.ts'),
     build,
