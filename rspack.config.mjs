@@ -92,7 +92,11 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
       // `import.meta.url` must mean the file in dist/, not the source. Dynamic imports are bundled too, and run only when needed.
       parser: { javascript: { importMeta: false, url: false, dynamicImportMode: 'eager' } },
       rules: [
-        { test: /\.[cm]?js$/, loader: 'builtin:swc-loader', options: { isModule: 'unknown', jsc: { ...LEAN, target: 'es2024', parser: { syntax: 'ecmascript' } } } },
+        {
+          test: /\.[cm]?js$/,
+          loader: 'builtin:swc-loader',
+          options: { isModule: 'unknown', jsc: { ...LEAN, target: 'es2024', parser: { syntax: 'ecmascript' } } },
+        },
         {
           test: /\.ts$/,
           type: 'javascript/esm',
@@ -133,7 +137,9 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
     output: { path: path.join(outputPath, 'apps/console'), filename: '[name].js', module: true, chunkFormat: 'module' },
     resolve: { extensions: ['.ts', '.js'], extensionAlias: { '.js': ['.ts', '.js'] } },
     module: {
-      rules: [{ test: /\.ts$/, loader: 'builtin:swc-loader', options: { jsc: { target: 'es2023', parser: { syntax: 'typescript' } } } }],
+      rules: [
+        { test: /\.ts$/, loader: 'builtin:swc-loader', options: { jsc: { target: 'es2023', parser: { syntax: 'typescript' } } } },
+      ],
     },
     plugins: [
       // Typed by our own preact.d.ts, which says why.
@@ -184,7 +190,11 @@ export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
     devtool: false,
     entry: { tv: path.join(page, 'src/main.ts') },
     output: { path: path.join(outputPath, 'apps/tv'), filename: '[name].js' },
-    resolve: { extensions: ['.ts', '.js'], extensionAlias: { '.js': ['.ts', '.js'] }, tsConfig: path.join(root, 'tsconfig.json') },
+    resolve: {
+      extensions: ['.ts', '.js'],
+      extensionAlias: { '.js': ['.ts', '.js'] },
+      tsConfig: path.join(root, 'tsconfig.json'),
+    },
     module: {
       rules: [
         { test: /\.ts$/, loader: 'builtin:swc-loader', options: { jsc: { ...jsc, parser: { syntax: 'typescript' } } } },

@@ -4,11 +4,5 @@ import { defineConfig } from 'vitest/config';
 export default defineConfig({
   resolve: { tsconfigPaths: true },
   oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-  test: {
-    globals: true,
-    include: ['test/**/*.e2e-spec.ts'],
-    fileParallelism: false,
-    testTimeout: 120_000,
-    hookTimeout: 120_000,
-  },
+  test: { globals: true, include: ['test/**/*.e2e-spec.ts'], fileParallelism: false, testTimeout: 120_000, hookTimeout: 120_000 },
 });

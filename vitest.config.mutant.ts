@@ -21,5 +21,11 @@ export default defineConfig({
   oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
   // Vitest keeps transformed modules on disk: a planted bug would still be there in the next run.
   // A timeout stops the run and proves nothing, so a busy machine gets time: mutants.long-spec.ts.
-  test: { globals: true, include: [process.env.TRIPTYCH_MUTANT_FOUND_BY ?? mutant.foundBy], bail: 1, testTimeout: 120_000, fsModuleCache: false },
+  test: {
+    globals: true,
+    include: [process.env.TRIPTYCH_MUTANT_FOUND_BY ?? mutant.foundBy],
+    bail: 1,
+    testTimeout: 120_000,
+    fsModuleCache: false,
+  },
 });

@@ -45,7 +45,9 @@ export async function backupCost(bench: Bench): Promise<Finding> {
       during.push(whileRunning);
       fullSeconds.push(took);
       quiet.push(await runOpenLoop({ perSecond, seconds: Math.max(seconds, took), next }));
-      log(`backup ${round} of ${rounds}: ${took.toFixed(1)} s; p99 of adds ${p99(whileRunning).toFixed(1)} ms, without a backup ${p99(quiet.at(-1)!).toFixed(1)} ms`);
+      log(
+        `backup ${round} of ${rounds}: ${took.toFixed(1)} s; p99 of adds ${p99(whileRunning).toFixed(1)} ms, without a backup ${p99(quiet.at(-1)!).toFixed(1)} ms`,
+      );
       if (round < rounds) rmSync(to(String(round)), { recursive: true });
     }
     bytes = sizeOf(to(String(rounds)));
@@ -53,7 +55,11 @@ export async function backupCost(bench: Bench): Promise<Finding> {
   } finally {
     await server.stop();
   }
-  const restoreSeconds = await timedStart(root, ['--restore', to(String(rounds)), '--data', path.join(directory, 'restored')], RESTORED_WITHIN_MS);
+  const restoreSeconds = await timedStart(
+    root,
+    ['--restore', to(String(rounds)), '--data', path.join(directory, 'restored')],
+    RESTORED_WITHIN_MS,
+  );
   log(`restored in ${restoreSeconds.toFixed(1)} s`);
   const ratios = during.map((one, round) => p99(one) / p99(quiet[round]!));
   return {
@@ -81,20 +87,30 @@ const p99 = ({ latencies }: OpenLoopResult): number => latencies.getValueAtPerce
 const failed = (loads: readonly OpenLoopResult[]): string => failuresText(loads.flatMap(({ failures }) => failures));
 
 interface StoreState {
-  readonly store: { readonly damagedRows: number; readonly slotSync: { readonly waitingSlots: number }; readonly witness: { readonly standing: string } };
+  readonly store: {
+    readonly damagedRows: number;
+    readonly slotSync: { readonly waitingSlots: number };
+    readonly witness: { readonly standing: string };
+  };
 }
 
 /** The load that went before may have been more than the machine can do. Until all replicas are up to date again, a backup is refused. */
 const upToDate = ({ cluster }: TriptychServer): Promise<void> =>
   untilNone('store nodes are not up to date', UP_TO_DATE_WITHIN_MS, async () => {
     const states = await askStores<StoreState>(cluster, 'state');
-    return states.filter(({ store }) => store.damagedRows > 0 || store.slotSync.waitingSlots > 0 || store.witness.standing === 'unknown').length;
+    return states.filter(
+      ({ store }) => store.damagedRows > 0 || store.slotSync.waitingSlots > 0 || store.witness.standing === 'unknown',
+    ).length;
   });
 
 /** As a user does it: in a process of its own. Returns how long it took, s. */
 async function backUp(programs: string, { cluster }: TriptychServer, to: string): Promise<number> {
   const beganMs = performance.now();
-  const child = spawn(process.execPath, [path.join(programs, 'cluster', 'cli.js'), 'backup', '--to', to, '--data', cluster.dataDirectory], { stdio: ['ignore', 'ignore', 'inherit'] });
+  const child = spawn(
+    process.execPath,
+    [path.join(programs, 'cluster', 'cli.js'), 'backup', '--to', to, '--data', cluster.dataDirectory],
+    { stdio: ['ignore', 'ignore', 'inherit'] },
+  );
   endWithBench(child);
   await ended(child, () => {});
   if (child.exitCode !== 0) throw new Error(`the backup ended with ${child.exitCode ?? child.signalCode}`);
@@ -102,4 +118,7 @@ async function backUp(programs: string, { cluster }: TriptychServer, to: string)
 }
 
 const sizeOf = (directory: string): number =>
-  readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce((sum, name) => sum + statSync(path.join(directory, name)).size, 0);
+  readdirSync(directory, { recursive: true, encoding: 'utf8' }).reduce(
+    (sum, name) => sum + statSync(path.join(directory, name)).size,
+    0,
+  );

@@ -7,5 +7,7 @@ it('--write is refused unless parts run at their full size, and load beside all 
   for (const less of [['--small'], ['--many-users', '10']]) {
     expect(() => benchOptions(['--write', ...less])).toThrow(`--write needs parts at full size: omit ${less[0]}`);
   }
-  expect(() => benchOptions(['--write', '--only', 'disk,load'])).toThrow('--write needs all parts to replace the figures of load: omit --only');
+  expect(() => benchOptions(['--write', '--only', 'disk,load'])).toThrow(
+    '--write needs all parts to replace the figures of load: omit --only',
+  );
 });

@@ -54,12 +54,17 @@ export function benchOptions(args: readonly string[]): BenchOptions {
   const named = Object.fromEntries(NAMES.map((name) => [optionOf(name), text]));
   const { values } = parseArgs({ args: [...args], options: { only: text, json: text, write: flag, small: flag, ...named } });
   const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only'].includes(name));
-  if (values.write === true && besideWrite !== undefined) throw new Error(`--write needs parts at full size: omit --${besideWrite}`);
+  if (values.write === true && besideWrite !== undefined)
+    throw new Error(`--write needs parts at full size: omit --${besideWrite}`);
   const only = values.only?.split(',') ?? null;
   // Its figures need others of the same run beside them.
-  if (values.write === true && only?.includes('load') === true) throw new Error('--write needs all parts to replace the figures of load: omit --only');
+  if (values.write === true && only?.includes('load') === true)
+    throw new Error('--write needs all parts to replace the figures of load: omit --only');
   const given = values as Readonly<Record<string, string | undefined>>;
-  const size = Object.fromEntries(NAMES.map((name) => [name, SIZES[name][values.small === true ? 1 : 0]])) as Record<SizeName, number>;
+  const size = Object.fromEntries(NAMES.map((name) => [name, SIZES[name][values.small === true ? 1 : 0]])) as Record<
+    SizeName,
+    number
+  >;
   for (const name of NAMES) {
     const value = given[optionOf(name)];
     if (value === undefined) continue;

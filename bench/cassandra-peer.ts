@@ -4,7 +4,17 @@ import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
 import { type Finding, median, type Measurement } from './report.js';
 import { measureLoad } from './side-by-side.js';
-import { add, fillShort, halfAndHalf, list, type Load, type Server, startCassandraApp, startTriptych, throughOneGateway } from './targets.js';
+import {
+  add,
+  fillShort,
+  halfAndHalf,
+  list,
+  type Load,
+  type Server,
+  startCassandraApp,
+  startTriptych,
+  throughOneGateway,
+} from './targets.js';
 
 /** The just-in-time compiler of Java needs some 200,000 requests, five times as long as that of Node. */
 const JAVA_WARMS_LONGER = 5;
@@ -21,10 +31,16 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
   const cassandra = await runCassandra({ nodeCount: copies, isLean: copies === 1, settings: SYNCED_BY_GROUP });
   const servers: Server[] = [];
   try {
-    servers.push({ ...throughOneGateway(await startTriptych({ programs, directory, name: 'beside-cassandra', zones: copies, nodesPerZone: 1 })), name: 'Triptych' });
+    servers.push({
+      ...throughOneGateway(
+        await startTriptych({ programs, directory, name: 'beside-cassandra', zones: copies, nodesPerZone: 1 }),
+      ),
+      name: 'Triptych',
+    });
     servers.push(await startCassandraApp(programs, cassandra));
     const loads: Omit<Load, 'name'>[] = [];
-    for (const server of servers) loads.push({ server, next: halfAndHalf(add(server, users), list(server, users, await fillShort(server, users))) });
+    for (const server of servers)
+      loads.push({ server, next: halfAndHalf(add(server, users), list(server, users, await fillShort(server, users))) });
     // Triptych last: while Java warms up, it would be idle for long enough to drop its compiled code.
     for (const [index, { server, next }] of [...loads.entries()].reverse()) {
       log(`warming up: ${server.name}`);
@@ -40,7 +56,8 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
       }
     }
     const [own, other] = measured as [Measurement[], Measurement[]];
-    const ofAll = (all: readonly Measurement[], figure: 'cpuUsPerRequest' | 'requestsPerSecond' | 'p99Ms'): number => median(all.map((one) => one[figure]));
+    const ofAll = (all: readonly Measurement[], figure: 'cpuUsPerRequest' | 'requestsPerSecond' | 'p99Ms'): number =>
+      median(all.map((one) => one[figure]));
     return {
       name: 'Beside Cassandra',
       how: [
@@ -48,7 +65,14 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
         `syncs its log before it acknowledges (\`commitlog_sync: group\`). Half of the requests add a film, half read a list of 20, for ${users} users;`,
         `${inFlight} in flight, ${rounds} rounds of ${seconds} s in turn.`,
       ].join('\n'),
-      goals: [{ what: 'CPU per mixed request, relative to Cassandra', value: ofAll(own, 'cpuUsPerRequest') / ofAll(other, 'cpuUsPerRequest'), atMost: 0.15, unit: '' }],
+      goals: [
+        {
+          what: 'CPU per mixed request, relative to Cassandra',
+          value: ofAll(own, 'cpuUsPerRequest') / ofAll(other, 'cpuUsPerRequest'),
+          atMost: 0.15,
+          unit: '',
+        },
+      ],
       table: [
         ['server', 'CPU us per request', 'requests/s', 'p99 ms', 'failed'],
         ...measured.map((all, index) => [

@@ -45,7 +45,14 @@ export async function catchUp(bench: Bench): Promise<Finding> {
   await untilNone('rows still differ', CAUGHT_UP_WITHIN_MS, () => rowsDiffering(cluster, users));
 
   const ms = ({ latencies }: OpenLoopResult, percentile: number): number => latencies.getValueAtPercentile(percentile) / 1_000;
-  const line = (what: string, result: OpenLoopResult): (string | number)[] => [what, result.requests, failuresText(result.failures), ms(result, 50), ms(result, 99), ms(result, 99.9)];
+  const line = (what: string, result: OpenLoopResult): (string | number)[] => [
+    what,
+    result.requests,
+    failuresText(result.failures),
+    ms(result, 50),
+    ms(result, 99),
+    ms(result, 99.9),
+  ];
   const stores = cluster.plan.processes.filter(({ role }) => role === 'store').length;
   const bounded = perSecond < wanted ? `, half of the peak of ${peakPerSecond.toFixed(0)}` : '';
   return {
@@ -56,10 +63,26 @@ export async function catchUp(bench: Bench): Promise<Finding> {
       `${hints.toLocaleString('en')} hints waited for it. It has caught up when no hint is left and the compared rows are equal.`,
     ].join('\n'),
     goals: [
-      { what: `time to catch up after ${awaySeconds} s of adds`, value: (caughtUpMs - returnedMs!) / 1_000, atMost: 10, unit: 's' },
-      { what: 'p99 of adds once a replica is back, relative to before', value: ms(back, 99) / ms(healthy, 99), atMost: 1.5, unit: '' },
+      {
+        what: `time to catch up after ${awaySeconds} s of adds`,
+        value: (caughtUpMs - returnedMs!) / 1_000,
+        atMost: 10,
+        unit: 's',
+      },
+      {
+        what: 'p99 of adds once a replica is back, relative to before',
+        value: ms(back, 99) / ms(healthy, 99),
+        atMost: 1.5,
+        unit: '',
+      },
     ],
-    table: [['phase', 'adds', 'failed', 'p50 ms', 'p99 ms', 'p99.9 ms'], line('before', healthy), line('down', away), line('starting', starting), line('back', back)],
+    table: [
+      ['phase', 'adds', 'failed', 'p50 ms', 'p99 ms', 'p99.9 ms'],
+      line('before', healthy),
+      line('down', away),
+      line('starting', starting),
+      line('back', back),
+    ],
   };
 }
 
@@ -84,7 +107,8 @@ async function rowsDiffering(cluster: ClusterHandle, users: number): Promise<num
   for (let user = 0; user < Math.min(users, ROWS_COMPARED_MAX); user++) {
     const held = await askStores<Pick<HeldRow, 'digest' | 'itemCount'>>(cluster, `rows/favorites/adds-${user}`);
     const copies = held.filter(({ itemCount }) => itemCount > 0);
-    if (copies.length !== cluster.plan.replicationFactor || copies.some(({ digest }) => digest !== copies[0]!.digest)) differing++;
+    if (copies.length !== cluster.plan.replicationFactor || copies.some(({ digest }) => digest !== copies[0]!.digest))
+      differing++;
   }
   return differing;
 }

@@ -9,7 +9,12 @@ const LOOK_EVERY_MS = 500;
 
 type ClusterProcess = ClusterHandle['processes'][number];
 
-export function ask<T>(cluster: ClusterHandle, process: ClusterProcess, what: string, method: 'GET' | 'POST' = 'GET'): Promise<T> {
+export function ask<T>(
+  cluster: ClusterHandle,
+  process: ClusterProcess,
+  what: string,
+  method: 'GET' | 'POST' = 'GET',
+): Promise<T> {
   return adminCall<T>(path.join(cluster.dataDirectory, 'admin.token'), process, { method, path: what, timeoutMs: 10_000 });
 }
 

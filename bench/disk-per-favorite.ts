@@ -13,13 +13,26 @@ export async function diskPerFavorite({ directory: parent, programs, log, size }
   const directory = path.join(parent, 'one-replica');
   const users = Math.ceil(size.favorites / SHORT_LIST);
   log(`filling one replica with ${users} lists of ${SHORT_LIST} films`);
-  const favorites = await fillStore({ programs, log }, { directory, clusterId: 'bench', nodeId: 'a1', users, films: SHORT_LIST, lists: 'any', ring: null });
+  const favorites = await fillStore(
+    { programs, log },
+    { directory, clusterId: 'bench', nodeId: 'a1', users, films: SHORT_LIST, lists: 'any', ring: null },
+  );
   const bytes = { table: 0, checkpoints: 0, log: 0, other: 0 };
   for (const name of readdirSync(directory)) {
-    const kind = name === 'live.table' ? 'table' : name.startsWith('checkpoint-') ? 'checkpoints' : name.startsWith('log-') ? 'log' : 'other';
+    const kind =
+      name === 'live.table'
+        ? 'table'
+        : name.startsWith('checkpoint-')
+          ? 'checkpoints'
+          : name.startsWith('log-')
+            ? 'log'
+            : 'other';
     bytes[kind] += statSync(path.join(directory, name)).blocks * BLOCK_BYTES;
   }
-  const newest = readdirSync(directory).filter((name) => name.startsWith('checkpoint-')).sort().at(-1)!;
+  const newest = readdirSync(directory)
+    .filter((name) => name.startsWith('checkpoint-'))
+    .sort()
+    .at(-1)!;
   const recordBytes = statSync(path.join(directory, newest)).size;
   const each = (total: number): number => total / favorites;
   const all = Object.values(bytes).reduce((sum, one) => sum + one, 0);
@@ -32,7 +45,12 @@ export async function diskPerFavorite({ directory: parent, programs, log, size }
       'The directory holds the live table, the last two checkpoints, and the log since the older one.',
     ].join('\n'),
     goals: [
-      { what: 'disk per favorite: each record once, compressed, headers and order included', value: each(recordBytes), atMost: 250, unit: 'bytes' },
+      {
+        what: 'disk per favorite: each record once, compressed, headers and order included',
+        value: each(recordBytes),
+        atMost: 250,
+        unit: 'bytes',
+      },
       { what: 'disk per favorite: the whole directory of a replica', value: each(all), atMost: 250, unit: 'bytes' },
     ],
     table: [

@@ -38,14 +38,25 @@ const REPORT_EVERY_MS = 10_000;
 const { directory, clusterId, nodeId, users, films, lists, ring } = JSON.parse(process.argv[2]!) as StoreFilling;
 const { engine } = openLmdbEngine({ directory, clusterId, nodeId, clock: systemClock });
 // The same key as in the service.
-const rows = new RowStore(engine, new RowHasher(sipHash128(new Uint8Array(16), Buffer.from(clusterId))), () => 'latest', () => {});
-const tokens = ring === null ? null : new TokenRing(initialMembership(ring.members, ring.replicationFactor, 'nothing').members, ring.replicationFactor);
+const rows = new RowStore(
+  engine,
+  new RowHasher(sipHash128(new Uint8Array(16), Buffer.from(clusterId))),
+  () => 'latest',
+  () => {},
+);
+const tokens =
+  ring === null
+    ? null
+    : new TokenRing(initialMembership(ring.members, ring.replicationFactor, 'nothing').members, ring.replicationFactor);
 
 const isHere = (user: string): boolean => tokens === null || tokens.isReplica(nodeIdOf(nodeId), tokenOf('favorites', user));
 /** The same at each replica. */
-const listed = (number: number): Delta[] => (lists === 'any' ? anyFilms(new SeededRandom(number + 1), films) : new Films().many(films));
+const listed = (number: number): Delta[] =>
+  lists === 'any' ? anyFilms(new SeededRandom(number + 1), films) : new Films().many(films);
 const written = (number: number): Promise<void> =>
-  new Promise((resolve, reject) => rows.applyAll({ table: 'favorites', row: `user-${number}` }, listed(number), (error) => (error ? reject(error) : resolve())));
+  new Promise((resolve, reject) =>
+    rows.applyAll({ table: 'favorites', row: `user-${number}` }, listed(number), (error) => (error ? reject(error) : resolve())),
+  );
 
 let favorites = 0;
 let reportedMs = performance.now();
@@ -78,7 +89,8 @@ async function checkpointTaken(): Promise<void> {
   const lsn = engine.durableLsn;
   const { checkpointFailures } = engine.stats();
   while (engine.stats().checkpointLsn < lsn) {
-    if (engine.stats().checkpointFailures > checkpointFailures) throw new Error(`${nodeId}: cannot take a checkpoint; is the disk of ${directory} full?`);
+    if (engine.stats().checkpointFailures > checkpointFailures)
+      throw new Error(`${nodeId}: cannot take a checkpoint; is the disk of ${directory} full?`);
     engine.takeCheckpoint();
     await new Promise((resolve) => setTimeout(resolve, LOOK_EVERY_MS));
   }

@@ -19,15 +19,25 @@ export async function fillStore({ programs, log }: Pick<Bench, 'programs' | 'log
 }
 
 /** Gives every user a list at all its replicas. Takes the checkpoints that the store nodes would otherwise take while measured. @param lists as in StoreFilling */
-export async function fillCluster(bench: Bench, { name: server, cluster }: TriptychServer, users: number, films: number, lists: StoreFilling['lists'] = 'same'): Promise<void> {
+export async function fillCluster(
+  bench: Bench,
+  { name: server, cluster }: TriptychServer,
+  users: number,
+  films: number,
+  lists: StoreFilling['lists'] = 'same',
+): Promise<void> {
   const { clusterId, plan } = cluster;
   const ring = { members: ringMembersOf(plan), replicationFactor: plan.replicationFactor };
   const stores = plan.processes.filter(({ role }) => role === 'store');
   await cluster.stop('store');
-  await inParallel(availableParallelism(), (index) => index < stores.length, async (index) => {
-    const { name, dataDirectory } = stores[index]!;
-    const favorites = await fillStore(bench, { directory: dataDirectory!, clusterId, nodeId: name, users, films, lists, ring });
-    bench.log(`${server}: ${name} holds ${favorites} favorites`);
-  });
+  await inParallel(
+    availableParallelism(),
+    (index) => index < stores.length,
+    async (index) => {
+      const { name, dataDirectory } = stores[index]!;
+      const favorites = await fillStore(bench, { directory: dataDirectory!, clusterId, nodeId: name, users, films, lists, ring });
+      bench.log(`${server}: ${name} holds ${favorites} favorites`);
+    },
+  );
   await cluster.start('store');
 }

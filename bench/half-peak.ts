@@ -68,7 +68,12 @@ export async function halfPeak(bench: Bench): Promise<Finding> {
     goals: [
       { what: 'p99 latency at half of peak', value: medianOf(({ p99 }) => p99), atMost: 15, unit: 'ms' },
       { what: 'p99.9 latency at half of peak', value: medianOf(({ p999 }) => p999), atMost: 40, unit: 'ms' },
-      { what: 'p99 event loop delay at half of peak, in the worst process', value: Math.max(...processes.map(({ p99 }) => p99)), atMost: 10, unit: 'ms' },
+      {
+        what: 'p99 event loop delay at half of peak, in the worst process',
+        value: Math.max(...processes.map(({ p99 }) => p99)),
+        atMost: 10,
+        unit: 'ms',
+      },
     ],
     table: [
       ['what', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms'],
@@ -89,6 +94,8 @@ interface Latency {
 /** Event loop delays since the last call, by process, without the round robin. */
 async function loopDelays({ cluster }: TriptychServer): Promise<Record<string, LoopDelay>> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
-  const answers = await Promise.all(asked.map(async (process) => [process.name, await ask<LoopDelay>(cluster, process, 'loop-delay', 'POST')]));
+  const answers = await Promise.all(
+    asked.map(async (process) => [process.name, await ask<LoopDelay>(cluster, process, 'loop-delay', 'POST')]),
+  );
   return Object.fromEntries(answers) as Record<string, LoopDelay>;
 }

@@ -30,8 +30,10 @@ beforeAll(async () => {
   const { body } = await cluster.at('a').get('/v1/films?genre=Drama&limit=25').expect(200);
   const films = (body.items as { id: string }[]).map(({ id }) => id);
   await concurrently(USERS, 8, async (user) => {
-    for (const film of films.slice(0, 5)) await cluster.at('b').put(`/v1/users/${user}/bookmarks/${film}`).send({ secondsWatched: 60 }).expect(200);
-    for (const film of films.slice(3, 8)) await cluster.at('c').put(`/v1/users/${user}/ratings/${film}`).send({ stars: 3 }).expect(200);
+    for (const film of films.slice(0, 5))
+      await cluster.at('b').put(`/v1/users/${user}/bookmarks/${film}`).send({ secondsWatched: 60 }).expect(200);
+    for (const film of films.slice(3, 8))
+      await cluster.at('c').put(`/v1/users/${user}/ratings/${film}`).send({ stars: 3 }).expect(200);
     await cluster.at('a').put(`/v1/users/${user}/favorites/${films[9]}`).send({}).expect(200);
   });
   await measure('abc', 5);
@@ -42,7 +44,10 @@ async function measure(zones: string, seconds: number) {
   const { failures, latencies, requests } = await runOpenLoop({
     perSecond: PER_SECOND,
     seconds,
-    next: (index) => ({ method: 'GET', url: `${cluster.gateway(zones.charAt(index % zones.length))}/v1/users/${USERS[index % USERS.length]}/home` }),
+    next: (index) => ({
+      method: 'GET',
+      url: `${cluster.gateway(zones.charAt(index % zones.length))}/v1/users/${USERS[index % USERS.length]}/home`,
+    }),
   });
   const atMs = (percentile: number): number => Math.round(latencies.getValueAtPercentile(percentile) / 100) / 10;
   return { requests, failures, p50: atMs(50), p99: atMs(99), p999: atMs(99.9), max: Math.round(latencies.maxValue / 100) / 10 };
@@ -56,7 +61,10 @@ async function slowDown(): Promise<void> {
     const rule = zone === 'zone-c' ? { peer: '*', fault: slow } : { peer: 'c1', fault: slow };
     const response = await fetch(`http://127.0.0.1:${adminPort}/admin/faults`, {
       method: 'POST',
-      headers: { authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`, 'content-type': 'application/json' },
+      headers: {
+        authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`,
+        'content-type': 'application/json',
+      },
       body: JSON.stringify(rule),
     });
     expect([name, response.status]).toEqual([name, 200]);
@@ -66,7 +74,9 @@ async function slowDown(): Promise<void> {
 async function wholePages(zones: string): Promise<string> {
   let whole = 0;
   for (let index = 0; index < 30; index++) {
-    const page = (await (await fetch(`${cluster.gateway(zones.charAt(index % zones.length))}/v1/users/${USERS[index]}/home`)).json()) as { degraded: unknown[] };
+    const page = (await (
+      await fetch(`${cluster.gateway(zones.charAt(index % zones.length))}/v1/users/${USERS[index]}/home`)
+    ).json()) as { degraded: unknown[] };
     if (page.degraded.length === 0) whole++;
   }
   return `${whole}/30`;

@@ -29,18 +29,26 @@ export async function runLoad({ inFlight, seconds, next }: LoadOptions): Promise
   const endMs = beganMs + seconds * 1_000;
   let requests = 0;
   const failures: string[] = [];
-  await inParallel(inFlight, () => performance.now() < endMs, async (index, agent) => {
-    const sentMs = performance.now();
-    const { failure } = await send(agent, next(index));
-    latencies.recordValue(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)));
-    requests++;
-    if (failure !== null) failures.push(failure);
-  });
+  await inParallel(
+    inFlight,
+    () => performance.now() < endMs,
+    async (index, agent) => {
+      const sentMs = performance.now();
+      const { failure } = await send(agent, next(index));
+      latencies.recordValue(Math.max(1, Math.round((performance.now() - sentMs) * 1_000)));
+      requests++;
+      if (failure !== null) failures.push(failure);
+    },
+  );
   return { requests, failures, seconds: (performance.now() - beganMs) / 1_000, latencies };
 }
 
 /** Runs `task` with the numbers 0, 1, 2 ... while `goesOn`, at most `inFlight` at a time. Stops at the first failure. */
-export async function inParallel(inFlight: number, goesOn: (index: number) => boolean, task: (index: number, agent: Agent) => Promise<void>): Promise<void> {
+export async function inParallel(
+  inFlight: number,
+  goesOn: (index: number) => boolean,
+  task: (index: number, agent: Agent) => Promise<void>,
+): Promise<void> {
   const agent = new Agent({ keepAlive: true, maxSockets: inFlight });
   let next = 0;
   let hasFailed = false;

@@ -148,7 +148,11 @@ async function serveGateway(): Promise<void> {
   const stores = Array.from({ length: nodesPerZone }, (_, ofNode) => connectTo(portOf(zone, ofNode)));
   let turn = 0;
   const ask = (name: Name): Promise<void> => new Promise((resolve) => stores[turn++ % stores.length]!(name, resolve));
-  const items = Array.from({ length: FILMS }, (_, film) => ({ filmId: `film-${film}`, addedAt: new Date(0).toISOString(), addedFrom: { zone: 'zone-a', device: null } }));
+  const items = Array.from({ length: FILMS }, (_, film) => ({
+    filmId: `film-${film}`,
+    addedAt: new Date(0).toISOString(),
+    addedFrom: { zone: 'zone-a', device: null },
+  }));
   const server = fastify();
   server.put('/v1/users/:user/favorites/:film', async () => {
     await ask('PREPARE');

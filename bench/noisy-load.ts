@@ -28,7 +28,9 @@ const IN_FLIGHT_MAX = 200;
 async function load({ urls, headers, perSecond }: NoisyPlan, goesOn: () => boolean, isRefused: () => void): Promise<NoisyResult> {
   const requestOf = (index: number): LoadRequest => {
     const favorites = `${urls[index % urls.length]}/v1/users/noisy/favorites`;
-    return index % 2 === 0 ? { method: 'PUT', url: `${favorites}/film-${index % FILMS}`, headers } : { method: 'GET', url: `${favorites}?limit=50`, headers };
+    return index % 2 === 0
+      ? { method: 'PUT', url: `${favorites}/film-${index % FILMS}`, headers }
+      : { method: 'GET', url: `${favorites}?limit=50`, headers };
   };
   const agent = new Agent({ keepAlive: true });
   const inFlight = new Set<Promise<void>>();
@@ -60,5 +62,10 @@ process.once('disconnect', () => process.exit());
 let isOver = true;
 process.on('message', (message: NoisyPlan | 'end') => {
   isOver = message === 'end';
-  if (message !== 'end') void load(message, () => !isOver, () => process.send!('refused')).then((result) => process.send!(result));
+  if (message !== 'end')
+    void load(
+      message,
+      () => !isOver,
+      () => process.send!('refused'),
+    ).then((result) => process.send!(result));
 });

@@ -40,11 +40,21 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
   const servers: Pick<Server, 'stop'>[] = [];
   try {
     log('starting a cluster with access control');
-    const cluster = await startTriptych({ programs, directory, name: 'Access control', zones, nodesPerZone, auth: true, more: { TRIPTYCH_USER_LIMIT: String(USER_LIMIT) } });
+    const cluster = await startTriptych({
+      programs,
+      directory,
+      name: 'Access control',
+      zones,
+      nodesPerZone,
+      auth: true,
+      more: { TRIPTYCH_USER_LIMIT: String(USER_LIMIT) },
+    });
     servers.push(cluster);
     const hello = await startHello(programs);
     servers.push(hello);
-    const headersOf = async (user: string): Promise<Record<string, string>> => ({ authorization: `Bearer ${await cluster.cluster.tokenFor({ user })}` });
+    const headersOf = async (user: string): Promise<Record<string, string>> => ({
+      authorization: `Bearer ${await cluster.cluster.tokenFor({ user })}`,
+    });
     const headers = await Promise.all(Array.from({ length: users }, (_, user) => headersOf(`user-${user}`)));
     const next = halfAndHalfOf(cluster, users, (user) => headers[user]!);
     const noisyHeaders = await headersOf('noisy');
@@ -52,7 +62,14 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
     // Services have no limit, so a closed loop of theirs is served.
     const serviceHeaders = { authorization: `Bearer ${await cluster.cluster.tokenFor({ user: 'bench', role: 'service' })}` };
     const served = { server: cluster, next: halfAndHalfOf(cluster, users, () => serviceHeaders) };
-    const refused = { server: cluster, next: (index: number): LoadRequest => ({ method: 'GET', url: `${cluster.urls[index % cluster.urls.length]}/v1/users/noisy/favorites`, headers: noisyHeaders }) };
+    const refused = {
+      server: cluster,
+      next: (index: number): LoadRequest => ({
+        method: 'GET',
+        url: `${cluster.urls[index % cluster.urls.length]}/v1/users/noisy/favorites`,
+        headers: noisyHeaders,
+      }),
+    };
     const turnSeconds = seconds / 2;
     const [servedUs, refusedUs]: [number[], number[]] = [[], []];
     log('warming up');
@@ -60,13 +77,23 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
     for (let round = 0; round < rounds; round++) {
       servedUs.push((await measureLoad(served, inFlight, turnSeconds)).cpuUsPerRequest);
       refusedUs.push((await measureLoad(refused, inFlight, turnSeconds)).cpuUsPerRequest);
-      log(`round ${round + 1} of ${rounds}: served ${servedUs.at(-1)!.toFixed(0)} us, refused ${refusedUs.at(-1)!.toFixed(0)} us`);
+      log(
+        `round ${round + 1} of ${rounds}: served ${servedUs.at(-1)!.toFixed(0)} us, refused ${refusedUs.at(-1)!.toFixed(0)} us`,
+      );
     }
 
     const noisy = startNoisyLoad(programs);
     servers.push(noisy);
     const perSecond = TIMES_LIMIT * USER_LIMIT * cluster.urls.length;
-    const turnsOf = (what: string, target: Server | null): Turns => ({ what, target, latencies: build({ highestTrackableValue: 60_000_000 }), requests: 0, failures: [], served: 0, refused: [] });
+    const turnsOf = (what: string, target: Server | null): Turns => ({
+      what,
+      target,
+      latencies: build({ highestTrackableValue: 60_000_000 }),
+      requests: 0,
+      failures: [],
+      served: 0,
+      refused: [],
+    });
     const all = [turnsOf('nobody', null), turnsOf('a bare server', hello), turnsOf('the cluster', cluster)] as const;
     for (let round = 0; round < rounds * TURNS; round++) {
       for (let turn = 0; turn < all.length; turn++) {
@@ -82,7 +109,9 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
         turns.served += result.served;
         turns.refused.push(...result.refused);
       }
-      log(`round ${round + 1} of ${rounds * TURNS}: p50 so far ${all.map((turns) => `${msAt(50, turns).toFixed(1)} ms with noise to ${turns.what}`).join(', ')}`);
+      log(
+        `round ${round + 1} of ${rounds * TURNS}: p50 so far ${all.map((turns) => `${msAt(50, turns).toFixed(1)} ms with noise to ${turns.what}`).join(', ')}`,
+      );
     }
     const [, elsewhere, here] = all;
     const share = median(refusedUs.map((us, round) => us / servedUs[round]!));
@@ -97,11 +126,23 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
       ].join('\n'),
       goals: [
         { what: 'CPU per request refused to a noisy user, relative to one that is served', value: share, atMost: 0.1, unit: '' },
-        { what: `median latency of the others while a user asks ${TIMES_LIMIT} times its limit, relative to the same requests to a bare server`, value: relative(50), atMost: 1.2, unit: '' },
+        {
+          what: `median latency of the others while a user asks ${TIMES_LIMIT} times its limit, relative to the same requests to a bare server`,
+          value: relative(50),
+          atMost: 1.2,
+          unit: '',
+        },
       ],
       table: [
         ['the noisy user asks', 'p50 ms', 'p99 ms', 'failed', 'its requests: served', 'refused'],
-        ...all.map((turns) => [turns.what, msAt(50, turns), msAt(99, turns), `${failuresText(turns.failures)} of ${turns.requests}`, turns.served, failuresText(turns.refused)]),
+        ...all.map((turns) => [
+          turns.what,
+          msAt(50, turns),
+          msAt(99, turns),
+          `${failuresText(turns.failures)} of ${turns.requests}`,
+          turns.served,
+          failuresText(turns.refused),
+        ]),
       ],
     };
   } finally {
@@ -111,7 +152,11 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
 
 const msAt = (percentile: number, { latencies }: Turns): number => latencies.getValueAtPercentile(percentile) / 1_000;
 
-function startNoisyLoad(programs: string): { begin(plan: NoisyPlan): Promise<void>; end(): Promise<NoisyResult>; stop(): Promise<void> } {
+function startNoisyLoad(programs: string): {
+  begin(plan: NoisyPlan): Promise<void>;
+  end(): Promise<NoisyResult>;
+  stop(): Promise<void>;
+} {
   const child = fork(path.join(programs, 'bench', 'noisy-load.js'));
   endWithBench(child);
   const lost = new AbortController();

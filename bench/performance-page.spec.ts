@@ -28,11 +28,27 @@ it('a whole run replaces all figures and nothing else', () => {
 });
 
 it('a part replaces its own section and goals, and says when it was measured', () => {
-  const written = withSingleFigures(page, { goals: `${headings}\n| speed | at most 2 | 3, **missed** |`, sections: ['### Speed\nnew $& speed'], conditions: 'Measured today.' });
-  expect(written).toBe(page.replace('| speed | at most 2 | 1 |', '| speed | at most 2 | 3, **missed** |').replace('old speed', () => 'Measured today.\nnew $& speed'));
+  const written = withSingleFigures(page, {
+    goals: `${headings}\n| speed | at most 2 | 3, **missed** |`,
+    sections: ['### Speed\nnew $& speed'],
+    conditions: 'Measured today.',
+  });
+  expect(written).toBe(
+    page
+      .replace('| speed | at most 2 | 1 |', '| speed | at most 2 | 3, **missed** |')
+      .replace('old speed', () => 'Measured today.\nnew $& speed'),
+  );
 });
 
 it('a part that is new to the page is added after the others', () => {
-  const written = withSingleFigures(page, { goals: `${headings}\n| noise | at most 2 | 1 |`, sections: ['### Noise\nnew noise'], conditions: 'Measured today.' });
-  expect(written).toBe(page.replace('| size | at most 2 | 1 |', '$&\n| noise | at most 2 | 1 |').replace('old size', '$&\n\n### Noise\nMeasured today.\nnew noise'));
+  const written = withSingleFigures(page, {
+    goals: `${headings}\n| noise | at most 2 | 1 |`,
+    sections: ['### Noise\nnew noise'],
+    conditions: 'Measured today.',
+  });
+  expect(written).toBe(
+    page
+      .replace('| size | at most 2 | 1 |', '$&\n| noise | at most 2 | 1 |')
+      .replace('old size', '$&\n\n### Noise\nMeasured today.\nnew noise'),
+  );
 });

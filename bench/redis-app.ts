@@ -35,7 +35,11 @@ server.put<{ Params: Path }>('/v1/users/:user/favorites/:film', async ({ params:
   const addedFrom = { zone: 'zone-a', device: null };
   const writer = await borrow();
   try {
-    const added = writer.multi().zadd(`order:${user}`, 'NX', String(Date.now()), film).hsetnx(`films:${user}`, film, JSON.stringify({ addedAt, addedFrom })).exec();
+    const added = writer
+      .multi()
+      .zadd(`order:${user}`, 'NX', String(Date.now()), film)
+      .hsetnx(`films:${user}`, film, JSON.stringify({ addedAt, addedFrom }))
+      .exec();
     const [, replicas] = await Promise.all([added, writer.wait(1, WAIT_AT_MOST_MS)]);
     if (replicas < 1) return await reply.code(503).send();
   } finally {
@@ -43,11 +47,14 @@ server.put<{ Params: Path }>('/v1/users/:user/favorites/:film', async ({ params:
   }
   return { filmId: film, addedAt, addedFrom };
 });
-server.get<{ Params: Pick<Path, 'user'>; Querystring: { limit?: string } }>('/v1/users/:user/favorites', async ({ params: { user }, query }) => {
-  const films = await reader.zrange(`order:${user}`, '0', String(Number(query.limit ?? 50) - 1));
-  const values = films.length === 0 ? [] : await reader.hmget(`films:${user}`, ...films);
-  return { items: films.map((filmId, index) => ({ filmId, ...(JSON.parse(values[index]!) as object) })), nextCursor: null };
-});
+server.get<{ Params: Pick<Path, 'user'>; Querystring: { limit?: string } }>(
+  '/v1/users/:user/favorites',
+  async ({ params: { user }, query }) => {
+    const films = await reader.zrange(`order:${user}`, '0', String(Number(query.limit ?? 50) - 1));
+    const values = films.length === 0 ? [] : await reader.hmget(`films:${user}`, ...films);
+    return { items: films.map((filmId, index) => ({ filmId, ...(JSON.parse(values[index]!) as object) })), nextCursor: null };
+  },
+);
 
 const address = await server.listen({ host: '127.0.0.1', port: 0 });
 process.stdout.write(`${new URL(address).port}\n`);

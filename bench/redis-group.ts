@@ -24,7 +24,9 @@ export function whyNoRedis(): string | null {
 /** @param appendFsync for all three: `always` syncs before each answer, `everysec` once per second */
 export async function startRedisGroup(directory: string, appendFsync: 'always' | 'everysec'): Promise<RedisGroup> {
   const first = await freePortBlock(HOST, 3);
-  const servers = [0, 1, 2].map((index) => start(path.join(directory, `redis-${index}`), first + index, appendFsync, index === 0 ? null : first));
+  const servers = [0, 1, 2].map((index) =>
+    start(path.join(directory, `redis-${index}`), first + index, appendFsync, index === 0 ? null : first),
+  );
   const stop = async (): Promise<void> => {
     await Promise.all(servers.map((server) => ended(server, () => server.kill('SIGTERM'))));
   };
@@ -39,7 +41,20 @@ export async function startRedisGroup(directory: string, appendFsync: 'always' |
 
 function start(directory: string, port: number, appendFsync: string, master: number | null): ChildProcess {
   mkdirSync(directory, { recursive: true });
-  const settings = ['--port', String(port), '--bind', HOST, '--dir', directory, '--save', '', '--appendonly', 'yes', '--appendfsync', appendFsync];
+  const settings = [
+    '--port',
+    String(port),
+    '--bind',
+    HOST,
+    '--dir',
+    directory,
+    '--save',
+    '',
+    '--appendonly',
+    'yes',
+    '--appendfsync',
+    appendFsync,
+  ];
   const replica = master === null ? [] : ['--replicaof', `${HOST} ${master}`];
   // No time is lost in gathering replicas for a first snapshot; nothing else differs from Debian's defaults.
   const server = spawn('redis-server', [...settings, ...replica, '--repl-diskless-sync-delay', '0'], { stdio: 'ignore' });
@@ -55,7 +70,8 @@ async function untilReplicated(port: number): Promise<void> {
     for (;;) {
       const said = await Promise.race([client.info('replication'), delay(READY_WITHIN_MS, '')]);
       if (said.match(/state=online/g)?.length === 2) return;
-      if (performance.now() > deadlineMs) throw new Error(`two replicas did not follow the Redis master within ${READY_WITHIN_MS / 1_000} s`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`two replicas did not follow the Redis master within ${READY_WITHIN_MS / 1_000} s`);
       await delay(50);
     }
   } finally {

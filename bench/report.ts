@@ -72,7 +72,8 @@ export function median(values: readonly number[]): number {
 
 type Figure = Exclude<keyof Measurement, 'cpuUsByRole' | 'failures' | 'requests'>;
 const of = (row: BenchRow, figure: Figure): number => median(row.rounds.map((round) => round[figure]));
-const cpuOf = (row: BenchRow, role?: string): number => median(row.rounds.map((round) => (role === undefined ? round.cpuUsPerRequest : (round.cpuUsByRole[role] ?? NaN))));
+const cpuOf = (row: BenchRow, role?: string): number =>
+  median(row.rounds.map((round) => (role === undefined ? round.cpuUsPerRequest : (round.cpuUsByRole[role] ?? NaN))));
 const spread = (row: BenchRow): string => {
   const values = row.rounds.map((round) => round.cpuUsPerRequest);
   return `${Math.min(...values).toFixed(0)}-${Math.max(...values).toFixed(0)}`;
@@ -85,7 +86,9 @@ const requestsOf = (row: BenchRow): number => row.rounds.reduce((sum, { requests
 const FAILED_MAX = 0.01;
 
 export const meaningless = (rows: readonly BenchRow[]): string[] =>
-  rows.filter((row) => failuresOf(row).length > FAILED_MAX * requestsOf(row)).map((row) => `${row.name}: too many failed, of ${requestsOf(row)} requests: ${failuresText(failuresOf(row))}`);
+  rows
+    .filter((row) => failuresOf(row).length > FAILED_MAX * requestsOf(row))
+    .map((row) => `${row.name}: too many failed, of ${requestsOf(row)} requests: ${failuresText(failuresOf(row))}`);
 
 /** @param report its first row is the baseline */
 export function tableOf(report: BenchReport): string {
@@ -102,21 +105,33 @@ export function tableOf(report: BenchReport): string {
     ];
     return `| ${cells.join(' | ')} |`;
   });
-  return ['| load | CPU us per request: median (min-max) | times hello | requests/s | p50 ms | p99 ms | p99.9 ms | bytes on the wire | failed |', '|---|---|---|---|---|---|---|---|---|', ...lines].join('\n');
+  return [
+    '| load | CPU us per request: median (min-max) | times hello | requests/s | p50 ms | p99 ms | p99.9 ms | bytes on the wire | failed |',
+    '|---|---|---|---|---|---|---|---|---|',
+    ...lines,
+  ].join('\n');
 }
 
 export function ratiosOf(rows: readonly BenchRow[], goals: readonly Goal[]): GoalFigure[] {
   const rowOf = (name: string): BenchRow | undefined => rows.find((row) => row.name === name);
   return goals.map(({ what, of: over, to, role, atMost }) => {
     const [one, other] = [rowOf(over), rowOf(to)];
-    return { what, value: one === undefined || other === undefined ? null : cpuOf(one, role) / cpuOf(other, role), atMost, unit: '' };
+    return {
+      what,
+      value: one === undefined || other === undefined ? null : cpuOf(one, role) / cpuOf(other, role),
+      atMost,
+      unit: '',
+    };
   });
 }
 
 export function goalTable(goals: readonly GoalFigure[]): string {
   const lines = goals.map(({ what, value, atMost, unit }) => {
     const said = (figure: string): string => (unit === '' ? figure : `${figure} ${unit}`);
-    const measured = value === null ? 'not measured' : `${said(unit === '' ? value.toFixed(2) : rounded(value))}${value <= atMost ? '' : ', **missed**'}`;
+    const measured =
+      value === null
+        ? 'not measured'
+        : `${said(unit === '' ? value.toFixed(2) : rounded(value))}${value <= atMost ? '' : ', **missed**'}`;
     return `| ${what} | at most ${said(String(atMost))} | ${measured} |`;
   });
   return ['| figure | goal | measured |', '|---|---|---|', ...lines].join('\n');
@@ -124,7 +139,8 @@ export function goalTable(goals: readonly GoalFigure[]): string {
 
 export function findingText({ name, how, table }: Finding): string {
   const [heads = [], ...lines] = table;
-  const line = (cells: readonly (string | number)[]): string => `| ${cells.map((cell) => (typeof cell === 'number' ? rounded(cell) : cell)).join(' | ')} |`;
+  const line = (cells: readonly (string | number)[]): string =>
+    `| ${cells.map((cell) => (typeof cell === 'number' ? rounded(cell) : cell)).join(' | ')} |`;
   return [`### ${name}`, how, '', line(heads), `|${'---|'.repeat(heads.length)}`, ...lines.map(line)].join('\n');
 }
 

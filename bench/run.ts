@@ -26,7 +26,16 @@ import { diskPerFavorite } from './disk-per-favorite.js';
 import { halfPeak } from './half-peak.js';
 import { noisyUser } from './noisy-user.js';
 import { withAllFigures, withSingleFigures } from './performance-page.js';
-import { findingText, goalTable, meaningless, ratiosOf, tableOf, type BenchReport, type Finding, type SideBySide } from './report.js';
+import {
+  findingText,
+  goalTable,
+  meaningless,
+  ratiosOf,
+  tableOf,
+  type BenchReport,
+  type Finding,
+  type SideBySide,
+} from './report.js';
 import { RATIOS, sideBySide } from './side-by-side.js';
 import { startTime } from './start-time.js';
 import { whyNoCounters } from './system-counters.js';
@@ -35,8 +44,19 @@ import { users } from './users.js';
 
 const LOAD = 'load';
 /** The parts in order: first those that share a cluster, then those that need the machine for themselves. */
-const SHARED: Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>> = { 'half-peak': halfPeak, 'catch-up': catchUp };
-const ALONE: typeof SHARED = { start: startTime, disk: diskPerFavorite, users, tls, 'noisy-user': noisyUser, backup: backupCost, cassandra: cassandraPeer };
+const SHARED: Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>> = {
+  'half-peak': halfPeak,
+  'catch-up': catchUp,
+};
+const ALONE: typeof SHARED = {
+  start: startTime,
+  disk: diskPerFavorite,
+  users,
+  tls,
+  'noisy-user': noisyUser,
+  backup: backupCost,
+  cassandra: cassandraPeer,
+};
 
 // This file is dist/apps/bench/run.js.
 const programs = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
@@ -46,7 +66,10 @@ const log = (line: string): void => console.log(line);
 /** The file system type that statfs reports for tmpfs. */
 const TMPFS = 0x01021994;
 /** Why syncs would cost nothing here; null when the directory is on a disk. */
-const whyNoSyncs = (): string | null => (statfsSync(tmpdir()).type === TMPFS ? `${tmpdir()} is in memory, where syncs cost nothing; set TMPDIR to a directory on a disk` : null);
+const whyNoSyncs = (): string | null =>
+  statfsSync(tmpdir()).type === TMPFS
+    ? `${tmpdir()} is in memory, where syncs cost nothing; set TMPDIR to a directory on a disk`
+    : null;
 
 /** The options of the command line. Invalid ones print the usage and exit with 2. */
 function optionsOrExit(): BenchOptions {
@@ -157,7 +180,8 @@ function writeParts(report: BenchReport): void {
   rewritePage((page) => withSingleFigures(page, { goals: goalTable(goals), sections: findings.map(findingText), conditions }));
 }
 
-const conditionsOf = ({ command, date, commit }: BenchReport): string => `Measured with \`${command}\` on ${date} at commit ${commit}`;
+const conditionsOf = ({ command, date, commit }: BenchReport): string =>
+  `Measured with \`${command}\` on ${date} at commit ${commit}`;
 const machineOf = ({ cpus, node }: BenchReport): string => `${cpus} cores, Node ${node}`;
 
 function rewritePage(change: (page: string) => string): void {
@@ -169,7 +193,11 @@ const jsonOf = (report: BenchReport): string => `${JSON.stringify(report, null, 
 
 function commit(): string {
   try {
-    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { cwd: root, encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], {
+      cwd: root,
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    }).trim();
   } catch {
     return 'unknown';
   }

@@ -11,7 +11,16 @@ const READY_WITHIN_MS = 120_000;
 export async function startTime({ directory, root, log, size: { starts, ownZones, nodesPerZone } }: Bench): Promise<Finding> {
   const seconds: number[] = [];
   for (let start = 0; start < starts; start++) {
-    seconds.push(await timedStart(root, ['--data', mkdtempSync(path.join(directory, 'start-')), '--zones', String(ownZones), '--nodes-per-zone', String(nodesPerZone)]));
+    seconds.push(
+      await timedStart(root, [
+        '--data',
+        mkdtempSync(path.join(directory, 'start-')),
+        '--zones',
+        String(ownZones),
+        '--nodes-per-zone',
+        String(nodesPerZone),
+      ]),
+    );
     log(`npm start, ${start + 1} of ${starts}: ready after ${seconds.at(-1)!.toFixed(1)} s`);
   }
   return {

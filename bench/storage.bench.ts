@@ -43,12 +43,25 @@ const cpuUs = (since?: NodeJS.CpuUsage) => {
   return user + system;
 };
 
-export async function storageBench({ records, writers = 64 }: { records: number; writers?: number }): Promise<StorageBenchFigures> {
+export async function storageBench({
+  records,
+  writers = 64,
+}: {
+  records: number;
+  writers?: number;
+}): Promise<StorageBenchFigures> {
   const root = fs.mkdtempSync(path.join(tmpdir(), 'triptych-bench-'));
   let directory = path.join(root, 'data');
   const open = (minLogBytes: number) =>
-    openLmdbEngine({ directory, clusterId: 'bench', nodeId: 'a1', clock: systemClock, settings: { checkpoint: { minLogBytes, sizeShare: 0 } } }).engine;
-  const close = (one: StorageEngine) => new Promise<void>((resolve, reject) => one.close((error) => (error ? reject(error) : resolve())));
+    openLmdbEngine({
+      directory,
+      clusterId: 'bench',
+      nodeId: 'a1',
+      clock: systemClock,
+      settings: { checkpoint: { minLogBytes, sizeShare: 0 } },
+    }).engine;
+  const close = (one: StorageEngine) =>
+    new Promise<void>((resolve, reject) => one.close((error) => (error ? reject(error) : resolve())));
   try {
     let engine = open(Infinity);
     let written = 0;
@@ -94,7 +107,8 @@ export async function storageBench({ records, writers = 64 }: { records: number;
     watch();
     const checkpointStartMs = performance.now();
     const putTimesDuring: number[] = [];
-    while (engine.stats().checkpoints === 0) putTimesDuring.push(...(await put(engine, records, records + 10 * writers, writers)));
+    while (engine.stats().checkpoints === 0)
+      putTimesDuring.push(...(await put(engine, records, records + 10 * writers, writers)));
     const checkpointMs = performance.now() - checkpointStartMs;
     isWatching = false;
     await close(engine);
@@ -154,5 +168,6 @@ function quantile(values: number[], share: number): number {
 
 if (process.argv[1]?.endsWith('storage.bench.ts')) {
   const figures = await storageBench({ records: Number(process.argv[2] ?? 200_000), writers: Number(process.argv[3] ?? 64) });
-  for (const [name, value] of Object.entries(figures)) console.log(name.padEnd(26), (value as number).toFixed(value > 100 ? 0 : 2));
+  for (const [name, value] of Object.entries(figures))
+    console.log(name.padEnd(26), (value as number).toFixed(value > 100 ? 0 : 2));
 }

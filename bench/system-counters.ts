@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 
-export const whyNoCounters = (): string | null => (process.platform === 'linux' ? null : 'it reads CPU time, memory and traffic from /proc, which only Linux has');
+export const whyNoCounters = (): string | null =>
+  process.platform === 'linux' ? null : 'it reads CPU time, memory and traffic from /proc, which only Linux has';
 
 /** /proc reports CPU time in hundredths of a second, whatever the kernel's own tick. */
 const TICKS_PER_SECOND = 100;

@@ -62,11 +62,31 @@ export interface TriptychOptions {
 }
 
 /** Like `npm start` but without the round robin: requests go to the gateways in turn. */
-export async function startTriptych({ programs, directory, name, zones = 3, nodesPerZone, durability = 'commit', tls = 'off', auth = false, more }: TriptychOptions): Promise<TriptychServer> {
+export async function startTriptych({
+  programs,
+  directory,
+  name,
+  zones = 3,
+  nodesPerZone,
+  durability = 'commit',
+  tls = 'off',
+  auth = false,
+  more,
+}: TriptychOptions): Promise<TriptychServer> {
   const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn', TRIPTYCH_DURABILITY: durability, ...more };
   const dataDirectory = path.join(directory, name.replace(/\W+/g, '-').toLowerCase());
-  const cluster = await startCluster({ zones, nodesPerZone, port: 0, dataDirectory, entries: entriesIn(programs), environment, tls, auth });
-  const pidsOf = (wanted: string): number[] => cluster.processes.flatMap(({ role, pid }) => (role === wanted && pid !== null ? [pid] : []));
+  const cluster = await startCluster({
+    zones,
+    nodesPerZone,
+    port: 0,
+    dataDirectory,
+    entries: entriesIn(programs),
+    environment,
+    tls,
+    auth,
+  });
+  const pidsOf = (wanted: string): number[] =>
+    cluster.processes.flatMap(({ role, pid }) => (role === wanted && pid !== null ? [pid] : []));
   return {
     name,
     cluster,
@@ -85,7 +105,12 @@ export const throughOneGateway = (server: TriptychServer): Server => ({
 });
 
 /** @param gatewayCount 1 to 3, each for another zone */
-export async function startMessagesAlone(programs: string, directory: string, nodesPerZone: number, gatewayCount = 3): Promise<Server> {
+export async function startMessagesAlone(
+  programs: string,
+  directory: string,
+  nodesPerZone: number,
+  gatewayCount = 3,
+): Promise<Server> {
   const logs = path.join(directory, 'messages-alone');
   mkdirSync(logs, { recursive: true });
   const file = path.join(programs, 'bench', 'messages-alone.js');
@@ -108,10 +133,12 @@ export async function startRedisPeer(programs: string, directory: string, append
   const home = path.join(directory, `redis-${appendFsync}`);
   mkdirSync(home);
   const group = await startRedisGroup(home, appendFsync);
-  const { child, url } = await startProgram(path.join(programs, 'bench', 'redis-app.js'), String(group.port)).catch(async (error: unknown) => {
-    await group.stop();
-    throw error;
-  });
+  const { child, url } = await startProgram(path.join(programs, 'bench', 'redis-app.js'), String(group.port)).catch(
+    async (error: unknown) => {
+      await group.stop();
+      throw error;
+    },
+  );
   return {
     name: `Fastify + Redis, WAIT 1, ${appendFsync}`,
     urls: [url],
@@ -123,9 +150,20 @@ export async function startRedisPeer(programs: string, directory: string, append
   };
 }
 
-export async function startCassandraApp(programs: string, { contactPoints, pids }: Pick<RunningCassandra, 'contactPoints' | 'pids'>): Promise<Server> {
-  const { child, url } = await startProgram(path.join(programs, 'bench', 'cassandra-app.js'), ...contactPoints.map(({ host, port }) => `${host}:${port}`));
-  return { name: 'Fastify + Cassandra', urls: [url], pids: () => ({ server: [child.pid!], cassandra: pids() }), stop: () => endProgram(child) };
+export async function startCassandraApp(
+  programs: string,
+  { contactPoints, pids }: Pick<RunningCassandra, 'contactPoints' | 'pids'>,
+): Promise<Server> {
+  const { child, url } = await startProgram(
+    path.join(programs, 'bench', 'cassandra-app.js'),
+    ...contactPoints.map(({ host, port }) => `${host}:${port}`),
+  );
+  return {
+    name: 'Fastify + Cassandra',
+    urls: [url],
+    pids: () => ({ server: [child.pid!], cassandra: pids() }),
+    stop: () => endProgram(child),
+  };
 }
 
 /** Session token for each user's short list; undefined if the server has no such tokens. */
@@ -134,17 +172,26 @@ export type Filled = readonly (string | undefined)[];
 /** Adds to each list one after another, so that the last token covers the whole list. */
 export async function fillShort(server: Server, users: number): Promise<Filled> {
   const sessionTokens: (string | undefined)[] = [];
-  await inParallel(32, (user) => user < users, async (user, agent) => {
-    for (let film = 0; film < SHORT_LIST; film++) sessionTokens[user] = await put(agent, server, user, `list-${user}/favorites/film-${film}`);
-  });
+  await inParallel(
+    32,
+    (user) => user < users,
+    async (user, agent) => {
+      for (let film = 0; film < SHORT_LIST; film++)
+        sessionTokens[user] = await put(agent, server, user, `list-${user}/favorites/film-${film}`);
+    },
+  );
   return sessionTokens;
 }
 
 /** Fills one long list for every 20 users. */
 export async function fillLong(server: Server, users: number): Promise<void> {
-  await inParallel(32, (index) => index < longLists(users) * LONG_LIST, async (index, agent) => {
-    await put(agent, server, index, `long-${index % longLists(users)}/favorites/film-${index}`);
-  });
+  await inParallel(
+    32,
+    (index) => index < longLists(users) * LONG_LIST,
+    async (index, agent) => {
+      await put(agent, server, index, `long-${index % longLists(users)}/favorites/film-${index}`);
+    },
+  );
 }
 
 /** Adds a film, and repeats it if the server refuses it for a moment. @returns the session token of the answer */
@@ -161,26 +208,36 @@ const longLists = (users: number): number => Math.ceil(users / 20);
 
 let added = 0;
 
-export const add = ({ urls }: Server, users: number) => (index: number): LoadRequest => {
-  const [user, film] = [added % users, Math.floor(added / users)];
-  added++;
-  return { method: 'PUT', url: `${urls[index % urls.length]}/v1/users/adds-${user}/favorites/film-${film}` };
-};
+export const add =
+  ({ urls }: Server, users: number) =>
+  (index: number): LoadRequest => {
+    const [user, film] = [added % users, Math.floor(added / users)];
+    added++;
+    return { method: 'PUT', url: `${urls[index % urls.length]}/v1/users/adds-${user}/favorites/film-${film}` };
+  };
 
-export const list = ({ urls }: Server, users: number, sessionTokens: Filled, level?: 'SESSION') => (index: number): LoadRequest => {
-  const user = index % users;
-  const token = sessionTokens[user];
-  const headers: Record<string, string> = level === undefined ? {} : { consistency: level, ...(token !== undefined && { 'session-token': token }) };
-  // Not through the gateway that filled it.
-  return { method: 'GET', url: `${urls[(user + 1) % urls.length]}/v1/users/list-${user}/favorites?limit=50`, headers };
-};
+export const list =
+  ({ urls }: Server, users: number, sessionTokens: Filled, level?: 'SESSION') =>
+  (index: number): LoadRequest => {
+    const user = index % users;
+    const token = sessionTokens[user];
+    const headers: Record<string, string> =
+      level === undefined ? {} : { consistency: level, ...(token !== undefined && { 'session-token': token }) };
+    // Not through the gateway that filled it.
+    return { method: 'GET', url: `${urls[(user + 1) % urls.length]}/v1/users/list-${user}/favorites?limit=50`, headers };
+  };
 
-export const longList = ({ urls }: Server, users: number) => (index: number): LoadRequest => ({
-  method: 'GET',
-  url: `${urls[index % urls.length]}/v1/users/long-${index % longLists(users)}/favorites?limit=${LONG_LIST}`,
-});
+export const longList =
+  ({ urls }: Server, users: number) =>
+  (index: number): LoadRequest => ({
+    method: 'GET',
+    url: `${urls[index % urls.length]}/v1/users/long-${index % longLists(users)}/favorites?limit=${LONG_LIST}`,
+  });
 
-export const halfAndHalf = (one: Load['next'], other: Load['next']): Load['next'] => (index) => (index % 2 === 0 ? one(index >> 1) : other(index >> 1));
+export const halfAndHalf =
+  (one: Load['next'], other: Load['next']): Load['next'] =>
+  (index) =>
+    index % 2 === 0 ? one(index >> 1) : other(index >> 1);
 
 interface Program {
   readonly child: ChildProcess;

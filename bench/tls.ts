@@ -43,7 +43,9 @@ export async function tls(bench: Bench): Promise<Finding> {
         `for ${users} users; ${inFlight} in flight, ${ratios.length} rounds of ${turnSeconds} s in turn.`,
         `The ratio is the median over the rounds; half of them lie between ${ratios[quarter]!.toFixed(2)} and ${ratios.at(-1 - quarter)!.toFixed(2)}.`,
       ].join('\n'),
-      goals: [{ what: 'CPU per request with TLS between processes, relative to none', value: median(ratios), atMost: 1.05, unit: '' }],
+      goals: [
+        { what: 'CPU per request with TLS between processes, relative to none', value: median(ratios), atMost: 1.05, unit: '' },
+      ],
       table: [
         ['TLS', 'CPU us per request', 'failed'],
         ['off', median(us[0]), failuresText(failures[0])],

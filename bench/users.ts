@@ -37,7 +37,9 @@ export async function users(bench: Bench): Promise<Finding> {
     for (let round = -1; round < rounds; round++) {
       for (const [index, load] of loads.entries()) {
         const { cpuUsPerRequest, failures: failed } = await measureLoad(load, inFlight, round < 0 ? warmSeconds : seconds);
-        log(`${round < 0 ? 'warming up' : `round ${round + 1} of ${rounds}`}: ${load.server.name}: ${cpuUsPerRequest.toFixed(0)} us`);
+        log(
+          `${round < 0 ? 'warming up' : `round ${round + 1} of ${rounds}`}: ${load.server.name}: ${cpuUsPerRequest.toFixed(0)} us`,
+        );
         if (round < 0) continue;
         us[index]!.push(cpuUsPerRequest);
         failures[index]!.push(...failed);
@@ -58,7 +60,12 @@ export async function users(bench: Bench): Promise<Finding> {
       ].join('\n'),
       goals: [
         { what: `CPU per request with ${manyText} users, relative to ${fewText}`, value: many / few, atMost: 1.3, unit: '' },
-        { what: `memory of the largest process, idle, with ${manyText} favorites`, value: Math.max(...Object.values(memory[1]!)), atMost: 150, unit: 'MB' },
+        {
+          what: `memory of the largest process, idle, with ${manyText} favorites`,
+          value: Math.max(...Object.values(memory[1]!)),
+          atMost: 150,
+          unit: 'MB',
+        },
       ],
       table: [
         ['users', 'CPU us per request', 'failed', 'largest gateway MB', 'largest store node MB'],
@@ -72,14 +79,20 @@ export async function users(bench: Bench): Promise<Finding> {
 }
 
 /** Each film is new to its list. @param headersOf the headers of each user's requests. One generator serves all rounds: a new one would choose the same users, whose rows are then in memory. */
-export function halfAndHalfOf({ urls }: Pick<TriptychServer, 'urls'>, count: number, headersOf?: (user: number) => Record<string, string>): (index: number) => LoadRequest {
+export function halfAndHalfOf(
+  { urls }: Pick<TriptychServer, 'urls'>,
+  count: number,
+  headersOf?: (user: number) => Record<string, string>,
+): (index: number) => LoadRequest {
   const random = new SeededRandom(count);
   const added = new Uint32Array(count);
   return (index) => {
     const user = random.below(count);
     const favorites = `${urls[index % urls.length]}/v1/users/user-${user}/favorites`;
     const headers = headersOf?.(user) ?? {};
-    return index % 2 === 0 ? { method: 'PUT', url: `${favorites}/film-${added[user]!++}`, headers } : { method: 'GET', url: `${favorites}?limit=50`, headers };
+    return index % 2 === 0
+      ? { method: 'PUT', url: `${favorites}/film-${added[user]!++}`, headers }
+      : { method: 'GET', url: `${favorites}?limit=50`, headers };
   };
 }
 

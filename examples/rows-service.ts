@@ -19,9 +19,15 @@ import { Injectable, Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { defer, of } from 'rxjs';
 
-answerHelp('Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nHosts the rows of the home page for a cluster of npm start.');
+answerHelp(
+  'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nHosts the rows of the home page for a cluster of npm start.',
+);
 
-const HOLIDAYS = { id: 'holidays', title: 'For the holidays', films: ['die-hard-1988', 'home-alone-1990', 'elf-2003', 'love-actually-2003'] };
+const HOLIDAYS = {
+  id: 'holidays',
+  title: 'For the holidays',
+  films: ['die-hard-1988', 'home-alone-1990', 'elf-2003', 'love-actually-2003'],
+};
 
 @Injectable()
 class HolidayRows implements RowsService {

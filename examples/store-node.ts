@@ -12,7 +12,11 @@ import { firstValueFrom } from 'rxjs';
 answerHelp('Usage: npm run example\nStarts a store node in a temporary directory, writes and reads.');
 
 const directory = mkdtempSync(path.join(tmpdir(), 'store-node-'));
-const running = await startNode({ zone: 'zone-a', directory, tables: [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 1_000 }] });
+const running = await startNode({
+  zone: 'zone-a',
+  directory,
+  tables: [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 1_000 }],
+});
 const { node, context } = running;
 
 // A write is two calls, so that it can be retried and still happen once: the first changes nothing, and returns what the second applies.

@@ -37,7 +37,11 @@ function sourceFiles() {
 
 function hashOfSources() {
   const hash = createHash('sha256');
-  for (const file of sourceFiles()) hash.update(`${file}\0`).update(readFileSync(path.join(root, file))).update('\0');
+  for (const file of sourceFiles())
+    hash
+      .update(`${file}\0`)
+      .update(readFileSync(path.join(root, file)))
+      .update('\0');
   return hash.digest('hex');
 }
 
@@ -50,14 +54,27 @@ function buildRecord(hash) {
 
 /** The programs that exist: output name and source file, both relative. */
 function programs() {
-  const sources = { 'apps/tracing/tracing': 'libs/opentelemetry/src/tracing.ts', 'apps/cassandra/driver': 'libs/cassandra-driver/src/driver.ts', 'apps/sim/run': 'test/simulation/run.ts', 'apps/bench/run': 'bench/run.ts', 'apps/bench/hello': 'bench/hello.ts', 'apps/bench/messages-alone': 'bench/messages-alone.ts', 'apps/bench/noisy-load': 'bench/noisy-load.ts', 'apps/bench/redis-app': 'bench/redis-app.ts', 'apps/bench/cassandra-app': 'bench/cassandra-app.ts', 'apps/bench/fill-store': 'bench/fill-store.ts' };
+  const sources = {
+    'apps/tracing/tracing': 'libs/opentelemetry/src/tracing.ts',
+    'apps/cassandra/driver': 'libs/cassandra-driver/src/driver.ts',
+    'apps/sim/run': 'test/simulation/run.ts',
+    'apps/bench/run': 'bench/run.ts',
+    'apps/bench/hello': 'bench/hello.ts',
+    'apps/bench/messages-alone': 'bench/messages-alone.ts',
+    'apps/bench/noisy-load': 'bench/noisy-load.ts',
+    'apps/bench/redis-app': 'bench/redis-app.ts',
+    'apps/bench/cassandra-app': 'bench/cassandra-app.ts',
+    'apps/bench/fill-store': 'bench/fill-store.ts',
+  };
   sources['apps/cluster/sdk-bucket'] = 'libs/backup/src/storage/s3/sdk-bucket.ts';
   sources['apps/cluster/round-robin'] = 'apps/round-robin/src/main.ts';
-  for (const file of sourceFiles()) if (/^examples\/[^/]+\.ts$/.test(file)) sources[`apps/${file.slice(0, -'.ts'.length)}`] = file;
+  for (const file of sourceFiles())
+    if (/^examples\/[^/]+\.ts$/.test(file)) sources[`apps/${file.slice(0, -'.ts'.length)}`] = file;
   for (const app of readdirSync(path.join(root, 'apps'))) {
     // These run in a browser and are built separately.
     if (app === 'console' || app === 'tv' || app === 'round-robin') continue;
-    for (const name of ['main', 'cli', 'machines', 'generator', 'undo-guard']) sources[`apps/${app}/${name}`] = `apps/${app}/src/${name}.ts`;
+    for (const name of ['main', 'cli', 'machines', 'generator', 'undo-guard'])
+      sources[`apps/${app}/${name}`] = `apps/${app}/src/${name}.ts`;
   }
   return Object.entries(sources).filter(([, source]) => existsSync(path.join(root, source)));
 }
@@ -90,7 +107,8 @@ async function build() {
     process.exitCode = 1;
     return;
   }
-  if (existsSync(path.join(root, 'libs/client'))) (await import('./client-types.mjs')).writeClientTypes(path.join(fresh, 'client'));
+  if (existsSync(path.join(root, 'libs/client')))
+    (await import('./client-types.mjs')).writeClientTypes(path.join(fresh, 'client'));
   if (existsSync(path.join(root, 'apps/gateway'))) copyDocsPages(path.join(fresh, 'apps/gateway/docs'));
   if (existsSync(path.join(root, 'apps/tv'))) (await import('./tv-page.mjs')).writeTvPage(path.join(fresh, 'apps/tv'));
   writeFileSync(path.join(fresh, path.basename(stampFile)), stamp);

@@ -32,9 +32,15 @@ export const NODE_PACKAGES = {
 };
 
 const OPTIONS = [
-  '--ignore-scripts', '--no-audit', '--no-fund', '--no-global', '--package-lock',
+  '--ignore-scripts',
+  '--no-audit',
+  '--no-fund',
+  '--no-global',
+  '--package-lock',
   // Offline, npm's own pauses between its attempts would take a minute.
-  '--fetch-retries=2', '--fetch-retry-mintimeout=500', '--fetch-retry-maxtimeout=2000',
+  '--fetch-retries=2',
+  '--fetch-retry-mintimeout=500',
+  '--fetch-retry-maxtimeout=2000',
 ];
 const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 
@@ -71,15 +77,21 @@ export async function fetchedNode(cache, say = (line) => console.error(line), ru
   const platform = `${process.platform}-${process.arch}`;
   const wanted = NODE_PACKAGES[platform];
   if (wanted === undefined) {
-    throw new SetupRefused(`there is no Node ${NODE_VERSION} for ${platform}, only for ${Object.keys(NODE_PACKAGES).join(', ')}.`);
+    throw new SetupRefused(
+      `there is no Node ${NODE_VERSION} for ${platform}, only for ${Object.keys(NODE_PACKAGES).join(', ')}.`,
+    );
   }
   const home = path.join(cache, `node-${NODE_VERSION}-${platform}`);
   const node = path.join(home, 'bin', 'node');
   if (!existsSync(node)) {
     inCache(cache, () => mkdirSync(cache, { recursive: true }));
-    await alone(`${home}.lock`, async () => {
-      if (!existsSync(node)) await fetchInto(home, wanted, say);
-    }, say);
+    await alone(
+      `${home}.lock`,
+      async () => {
+        if (!existsSync(node)) await fetchInto(home, wanted, say);
+      },
+      say,
+    );
   }
   const asked = spawnSync(node, ['--version'], { encoding: 'utf8' });
   requireSystemLibrary(asked.stderr ?? '');
@@ -132,11 +144,14 @@ async function copyNpmSettings(project) {
 /** Shows how much has arrived: in a terminal on a line that changes, elsewhere now and then. Returns a function that ends it. */
 function showProgress(directory, say) {
   const isTerminal = process.stderr.isTTY === true;
-  const timer = setInterval(() => {
-    const line = `  ${Math.round(sizeOf(directory) / 1e6)} MB of about 220 MB unpacked`;
-    if (isTerminal) process.stderr.write(`\r${line}`);
-    else say(line);
-  }, isTerminal ? PROGRESS_EVERY_MS.terminal : PROGRESS_EVERY_MS.log);
+  const timer = setInterval(
+    () => {
+      const line = `  ${Math.round(sizeOf(directory) / 1e6)} MB of about 220 MB unpacked`;
+      if (isTerminal) process.stderr.write(`\r${line}`);
+      else say(line);
+    },
+    isTerminal ? PROGRESS_EVERY_MS.terminal : PROGRESS_EVERY_MS.log,
+  );
   return () => {
     clearInterval(timer);
     if (isTerminal) process.stderr.write('\r\x1b[K');
@@ -145,7 +160,9 @@ function showProgress(directory, say) {
 
 function sizeOf(directory) {
   try {
-    const sizes = readdirSync(directory, { recursive: true }).map((name) => statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0);
+    const sizes = readdirSync(directory, { recursive: true }).map(
+      (name) => statSync(path.join(directory, name), { throwIfNoEntry: false })?.size ?? 0,
+    );
     return sizes.reduce((sum, size) => sum + size, 0);
   } catch {
     // npm renames folders meanwhile.

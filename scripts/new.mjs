@@ -88,20 +88,27 @@ import { ${camel} } from './${name}.js';`,
  */
 export function writeNew(words, { root, isClone }) {
   const [what, name, ...rest] = words;
-  if (what !== 'endpoint' || name === undefined || rest.length > 0) throw new SetupRefused('Usage: new endpoint NAME, for example: new endpoint top-films');
-  if (!NAME.test(name)) throw new SetupRefused(`${JSON.stringify(name)} cannot be a name: use small letters, digits and hyphens, like top-films`);
+  if (what !== 'endpoint' || name === undefined || rest.length > 0)
+    throw new SetupRefused('Usage: new endpoint NAME, for example: new endpoint top-films');
+  if (!NAME.test(name))
+    throw new SetupRefused(`${JSON.stringify(name)} cannot be a name: use small letters, digits and hyphens, like top-films`);
   if (TAKEN.includes(name)) throw new SetupRefused(`gateways have /v1/users/{userId}/${name} already: choose another name`);
   // With an ending, or a name like "new" or "map" would not compile.
   const camel = `${name.replace(/-(.)/g, (_, letter) => letter.toUpperCase())}Endpoint`;
   const from = (isClone ? inClone : installed)(name, camel);
   const folder = path.join(root, from.folder);
-  const files = { [from.program]: endpointText(name, camel, from).replace('*/\n\n', '*/\n'), [from.test]: testText(name, camel, from) };
+  const files = {
+    [from.program]: endpointText(name, camel, from).replace('*/\n\n', '*/\n'),
+    [from.test]: testText(name, camel, from),
+  };
   const taken = Object.keys(files).find((file) => existsSync(path.join(folder, file)));
   if (taken !== undefined) throw new SetupRefused(`${path.join(from.folder, taken)} exists already`);
   mkdirSync(folder, { recursive: true });
   for (const [file, text] of Object.entries(files)) writeFileSync(path.join(folder, file), text);
   if (isClone) addToList(path.join(folder, LIST), name, camel);
-  const written = Object.keys(files).map((file) => path.join(from.folder, file)).join(' and ');
+  const written = Object.keys(files)
+    .map((file) => path.join(from.folder, file))
+    .join(' and ');
   const [test, run] = isClone
     ? [`npx vitest run ${from.folder}/${name}`, 'npm start']
     : [`npx triptych node --test ${from.folder}/${from.test}`, 'TRIPTYCH_ENDPOINTS=endpoints npx triptych start'];

@@ -1,7 +1,8 @@
 /** What can go wrong before a program starts, each reported in one line. Uses no packages: an installed package runs this too. */
 
 const OLDEST_NODE_MAJOR = 20;
-const NETWORK_FAILURE = /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH|ERR_SOCKET_TIMEOUT|ERR_INVALID_URL)\b/;
+const NETWORK_FAILURE =
+  /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH|ERR_SOCKET_TIMEOUT|ERR_INVALID_URL)\b/;
 
 /** A problem outside the program, reported in one line without a stack. */
 export class SetupRefused extends Error {}
@@ -15,7 +16,9 @@ export function requireSupportedNode(version = process.versions.node) {
 /** Node needs libatomic since version 25. @param said the errors of a Node that did not start @throws SetupRefused if it is missing */
 export function requireSystemLibrary(said) {
   if (!said.includes('libatomic')) return;
-  throw new SetupRefused('The pinned Node needs the system library libatomic.so.1. Install it (apt-get install libatomic1, or dnf install libatomic) and try again.');
+  throw new SetupRefused(
+    'The pinned Node needs the system library libatomic.so.1. Install it (apt-get install libatomic1, or dnf install libatomic) and try again.',
+  );
 }
 
 /** The code of a network failure in npm's messages, or undefined. */

@@ -30,6 +30,12 @@ function commitOf(root, sources) {
 function git(root, ...words) {
   // In a hook, GIT_DIR and others name the repository that the hook runs for.
   const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')));
-  const { status, stdout } = spawnSync('git', words, { cwd: root, env: environment, encoding: 'utf8', timeout: GIT_TIMEOUT_MS, stdio: ['ignore', 'pipe', 'ignore'] });
+  const { status, stdout } = spawnSync('git', words, {
+    cwd: root,
+    env: environment,
+    encoding: 'utf8',
+    timeout: GIT_TIMEOUT_MS,
+    stdio: ['ignore', 'pipe', 'ignore'],
+  });
   return status === 0 ? stdout.trim() : null;
 }

@@ -11,7 +11,12 @@ const [program, ...programArguments] = process.argv.slice(2);
 
 /** Whether the words after `npm run cluster --` are an upgrade to the newest build. */
 function bringsBuild(words) {
-  const { positionals, values } = parseArgs({ args: words, strict: false, allowPositionals: true, options: { data: { type: 'string' }, gone: { type: 'string' } } });
+  const { positionals, values } = parseArgs({
+    args: words,
+    strict: false,
+    allowPositionals: true,
+    options: { data: { type: 'string' }, gone: { type: 'string' } },
+  });
   return positionals[0] === 'upgrade' && values.back === undefined;
 }
 

@@ -76,7 +76,10 @@ export async function setUp() {
       if (isReady()) return;
       console.log('Installing packages; this takes about a minute, and only once ...');
       const beganMs = Date.now();
-      const progress = setInterval(() => console.log(`still installing packages (${Math.round((Date.now() - beganMs) / 1000)} s) ...`), PROGRESS_EVERY_MS);
+      const progress = setInterval(
+        () => console.log(`still installing packages (${Math.round((Date.now() - beganMs) / 1000)} s) ...`),
+        PROGRESS_EVERY_MS,
+      );
       await install().finally(() => clearInterval(progress));
     });
   }

@@ -45,8 +45,10 @@ function run(command, commandArguments, more = {}) {
   });
 }
 
-const check = (command, ...commandArguments) => async () =>
-  (await run(command, commandArguments)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
+const check =
+  (command, ...commandArguments) =>
+  async () =>
+    (await run(command, commandArguments)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
 
 /** Sums up a vitest report. A file that could not be loaded counts as one failure, and so does a run that failed without a failed test. */
 export function tally(report, exitCode) {
@@ -78,7 +80,16 @@ const vitest =
     const file = path.join(reports, 'report.json');
     const exitCode = await run(
       pinnedNode,
-      ['node_modules/vitest/vitest.mjs', 'run', ...folders, '--config', configuration, '--reporter=default', '--reporter=json', `--outputFile.json=${file}`],
+      [
+        'node_modules/vitest/vitest.mjs',
+        'run',
+        ...folders,
+        '--config',
+        configuration,
+        '--reporter=default',
+        '--reporter=json',
+        `--outputFile.json=${file}`,
+      ],
       // With CI set, a missing snapshot fails instead of being written.
       { CI: '1', ...more },
     );
@@ -90,7 +101,14 @@ const vitest =
 /** @typedef {{ name: string, configuration?: string, run(): Promise<{ passed: number, failed: number, failures?: string[] }> }} Stage */
 const tests = (name, configuration, more, folders) => ({ name, configuration, run: vitest(configuration, more, folders) });
 
-const PROPERTY_FOLDERS = ['libs/store/src/core', 'libs/store/src/node', 'libs/list-store/src', 'libs/store-client/src', 'libs/circuit/src', 'libs/wire/src/frame'];
+const PROPERTY_FOLDERS = [
+  'libs/store/src/core',
+  'libs/store/src/node',
+  'libs/list-store/src',
+  'libs/store-client/src',
+  'libs/circuit/src',
+  'libs/wire/src/frame',
+];
 const build = { name: 'build', run: check(pinnedNode, 'scripts/build.mjs') };
 
 /** @type {{ short: Stage[], long: Stage[], mutants: Stage[] }} */
@@ -105,7 +123,12 @@ export const SUITES = {
   ],
   long: [
     build,
-    tests('properties, more runs', 'vitest.config.ts', { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }, PROPERTY_FOLDERS),
+    tests(
+      'properties, more runs',
+      'vitest.config.ts',
+      { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) },
+      PROPERTY_FOLDERS,
+    ),
     tests('long tests', 'vitest.config.long.ts'),
   ],
   mutants: [tests('every planted bug', 'vitest.config.long.ts', { TRIPTYCH_ALL_MUTANTS: '1' }, ['test/mutants'])],

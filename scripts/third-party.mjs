@@ -28,6 +28,9 @@ const notices = [...folders].sort().map((folder) => {
   const directory = path.join(root, folder);
   const { name, version, license } = JSON.parse(readFileSync(path.join(directory, 'package.json'), 'utf8'));
   const texts = readdirSync(directory).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
-  return [`${name} ${version} (${license})`, ...texts.map((file) => readFileSync(path.join(directory, file), 'utf8').trim())].join('\n\n');
+  return [
+    `${name} ${version} (${license})`,
+    ...texts.map((file) => readFileSync(path.join(directory, file), 'utf8').trim()),
+  ].join('\n\n');
 });
 writeFileSync(path.join(root, 'dist/THIRD-PARTY.txt'), `${notices.join(`\n\n${'-'.repeat(80)}\n\n`)}\n`);

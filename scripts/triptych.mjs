@@ -20,13 +20,19 @@ const COMMANDS = {
   store: { program: 'favorites-service/main', watchesUs: true, does: 'runs one store node, for a cluster on several machines' },
   gateway: { program: 'gateway/main', watchesUs: true, does: 'runs one gateway, for a cluster on several machines' },
   backup: { program: 'cluster/machines', words: ['backup'], does: 'backs up a cluster on several machines' },
-  restore: { program: 'cluster/machines', words: ['restore'], does: 'restores a store node of a cluster on several machines from a backup' },
+  restore: {
+    program: 'cluster/machines',
+    words: ['restore'],
+    does: 'restores a store node of a cluster on several machines from a backup',
+  },
   new: { does: 'new endpoint NAME: writes an endpoint of your own, and its test' },
   node: { does: 'runs the Node of these programs, for example to test your endpoints: node --test endpoints/' },
 };
 
 const usage = () => `Usage: triptych COMMAND [options]
-${Object.entries(COMMANDS).map(([name, { does }]) => `  ${name.padEnd(14)}${does}`).join('\n')}
+${Object.entries(COMMANDS)
+  .map(([name, { does }]) => `  ${name.padEnd(14)}${does}`)
+  .join('\n')}
   --version, --help
 
 \`triptych COMMAND --help\` lists its options; ${path.join(root, 'docs', 'OPERATIONS.md')} describes everything.`;
@@ -35,7 +41,8 @@ const [command, ...words] = process.argv.slice(2);
 
 await orRefuse(async () => {
   requireSupportedNode();
-  if (command === '--version' || command === '-v') return console.log(JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')).version);
+  if (command === '--version' || command === '-v')
+    return console.log(JSON.parse(readFileSync(path.join(root, 'package.json'), 'utf8')).version);
   if (command === undefined || command === '--help' || command === '-h' || command === 'help') return console.log(usage());
   if (!Object.hasOwn(COMMANDS, command)) throw new SetupRefused(`there is no command ${JSON.stringify(command)}.\n${usage()}`);
   if (command === 'new') return console.log(writeNew(words, { root: process.cwd(), isClone: false }));
@@ -43,12 +50,17 @@ await orRefuse(async () => {
   const cache = cacheDirectory(process.env);
   const node = await fetchedNode(cache);
   if (command === 'node') return runProgram(node, words, process.env);
-  runProgram(node, [path.join(root, 'dist', 'apps', `${program}.js`), ...first, ...words], {
-    ...process.env,
-    // Named in messages and usage texts.
-    TRIPTYCH_COMMAND: 'npx triptych',
-    TRIPTYCH_CACHE: cache,
-    // Compiled code is shared by all processes, which saves about a third of the CPU of a start.
-    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(cache, 'compiled'),
-  }, watchesUs);
+  runProgram(
+    node,
+    [path.join(root, 'dist', 'apps', `${program}.js`), ...first, ...words],
+    {
+      ...process.env,
+      // Named in messages and usage texts.
+      TRIPTYCH_COMMAND: 'npx triptych',
+      TRIPTYCH_CACHE: cache,
+      // Compiled code is shared by all processes, which saves about a third of the CPU of a start.
+      NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(cache, 'compiled'),
+    },
+    watchesUs,
+  );
 });

@@ -3,7 +3,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
 const fonts = path.join(import.meta.dirname, '../apps/tv/fonts');
-const FACES = [['Barlow Condensed', 600], ['Barlow Semi Condensed', 500]];
+const FACES = [
+  ['Barlow Condensed', 600],
+  ['Barlow Semi Condensed', 500],
+];
 
 /** @param {string} folder has index.html, tv.css and tv.js; only index.html remains */
 export function writeTvPage(folder) {
@@ -14,9 +17,12 @@ export function writeTvPage(folder) {
   };
   const style = FACES.map(fontFace).join('') + take('tv.css');
   const script = take('tv.js');
-  for (const text of [style, script]) if (/<\/(style|script)|<!--/i.test(text)) throw new Error('a tag in the style or script of the TV would end it early');
+  for (const text of [style, script])
+    if (/<\/(style|script)|<!--/i.test(text)) throw new Error('a tag in the style or script of the TV would end it early');
   // Functions, because `$&` in a replacement has a meaning.
-  const page = take('index.html').replace('<style></style>', () => `<style>${style}</style>`).replace('<script></script>', () => `<script>${script}</script>`);
+  const page = take('index.html')
+    .replace('<style></style>', () => `<style>${style}</style>`)
+    .replace('<script></script>', () => `<script>${script}</script>`);
   writeFileSync(path.join(folder, 'index.html'), page);
 }
 

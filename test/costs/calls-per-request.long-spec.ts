@@ -12,7 +12,10 @@ const MOST = { list: 3_000, add: 6_450 };
 const RESTS_WITHIN_MS = 120_000;
 
 let cluster: LocalCluster;
-beforeAll(async () => void (cluster = await localCluster({ nodesPerZone: 1, environment: { ...process.env, NODE_OPTIONS: '--inspect=0' } })));
+beforeAll(
+  async () =>
+    void (cluster = await localCluster({ nodesPerZone: 1, environment: { ...process.env, NODE_OPTIONS: '--inspect=0' } })),
+);
 afterAll(() => cluster?.end());
 
 /** Repeated if it is refused, as on a busy machine. The lowest count of some rounds is that of rounds without refusals. */

@@ -15,7 +15,9 @@ type Debugger = (method: string, parameters?: object) => Promise<unknown>;
 /** The debuggers of all gateways and store nodes. */
 export function debuggersOf({ processes, dataDirectory }: LocalCluster): Promise<readonly Debugger[]> {
   const counted = processes.filter(({ role }) => role === 'gateway' || role === 'store');
-  return Promise.all(counted.map(({ name }) => attach(/ws:\/\/\S+/.exec(readFileSync(path.join(dataDirectory, name, 'log'), 'utf8'))![0])));
+  return Promise.all(
+    counted.map(({ name }) => attach(/ws:\/\/\S+/.exec(readFileSync(path.join(dataDirectory, name, 'log'), 'utf8'))![0])),
+  );
 }
 
 async function attach(address: string): Promise<Debugger> {
@@ -62,7 +64,11 @@ async function ownRate(take: () => Promise<number>): Promise<number> {
   await take();
   const beganMs = performance.now();
   let calls = 0;
-  await eventually(async () => (calls += await take()) >= OWN_CALLS, OWN_CALLS_WITHIN_MS, 'the processes have done enough to count');
+  await eventually(
+    async () => (calls += await take()) >= OWN_CALLS,
+    OWN_CALLS_WITHIN_MS,
+    'the processes have done enough to count',
+  );
   return calls / (performance.now() - beganMs);
 }
 
@@ -70,7 +76,11 @@ async function ownRate(take: () => Promise<number>): Promise<number> {
  * Calls for one request, without those that the processes make by themselves: the fewer of before and after. So what disturbs the count can
  * only raise it. @param request gets 0 to `count` - 1
  */
-export async function callsPerRequest(debuggers: readonly Debugger[], count: number, request: (at: number) => Promise<unknown>): Promise<number> {
+export async function callsPerRequest(
+  debuggers: readonly Debugger[],
+  count: number,
+  request: (at: number) => Promise<unknown>,
+): Promise<number> {
   const take = await counter(debuggers);
   const before = await ownRate(take);
   await take();

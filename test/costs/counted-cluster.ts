@@ -17,7 +17,15 @@ export interface Cost {
   messageBytes: number;
 }
 
-const NOTHING: Cost = { reads: 0, recordsRead: 0, bytesRead: 0, recordsWritten: 0, bytesWritten: 0, messages: 0, messageBytes: 0 };
+const NOTHING: Cost = {
+  reads: 0,
+  recordsRead: 0,
+  bytesRead: 0,
+  recordsWritten: 0,
+  bytesWritten: 0,
+  messages: 0,
+  messageBytes: 0,
+};
 
 export class CountedCluster {
   readonly cluster: TestCluster;
@@ -45,7 +53,8 @@ export class CountedCluster {
   /** Applies deltas at every replica of a user's list, in batches of a thousand. */
   apply(user: string, deltas: readonly Delta[]): void {
     for (let from = 0; from < deltas.length; from += 1_000) {
-      for (const name of this.cluster.replicasOf(user)) this.cluster.node(name).rows.applyAll(favorites(user), deltas.slice(from, from + 1_000), () => {});
+      for (const name of this.cluster.replicasOf(user))
+        this.cluster.node(name).rows.applyAll(favorites(user), deltas.slice(from, from + 1_000), () => {});
       this.cluster.advance(20);
     }
   }

@@ -27,7 +27,13 @@ export class Films {
   }
 
   remove({ item, dot }: Delta): Delta {
-    return { item, dot: { actor: this.#actor, counter: ++this.#counter }, hlc: (this.#hlc += 1_024), supersedes: [dot], version: null };
+    return {
+      item,
+      dot: { actor: this.#actor, counter: ++this.#counter },
+      hlc: (this.#hlc += 1_024),
+      supersedes: [dot],
+      version: null,
+    };
   }
 
   many(count: number): Delta[] {

@@ -10,7 +10,12 @@ const USERS_PER_NODE = 10;
 const WARM_UP_SECONDS = 15;
 
 /** Background traffic: the kinds of requests of each mechanism. */
-export const BACKGROUND = { gossip: ['gossip', 'learn'], 'anti-entropy': ['tree', 'leaves'], heartbeats: ['ping'], witnesses: ['witness'] } as const;
+export const BACKGROUND = {
+  gossip: ['gossip', 'learn'],
+  'anti-entropy': ['tree', 'leaves'],
+  heartbeats: ['ping'],
+  witnesses: ['witness'],
+} as const;
 export type Mechanism = keyof typeof BACKGROUND;
 
 /** Per second, six quiet peers get a heartbeat and six get the log position; requests and answers both count. */
@@ -56,7 +61,10 @@ export class GrowingCluster {
   background(seconds: number): Readonly<Record<Mechanism, Passed>> {
     this.#traffic.reset();
     this.run(seconds);
-    const passed = Object.entries(BACKGROUND).map(([mechanism, kinds]) => [mechanism, each(this.#traffic.of(kinds), this.nodes * seconds)]);
+    const passed = Object.entries(BACKGROUND).map(([mechanism, kinds]) => [
+      mechanism,
+      each(this.#traffic.of(kinds), this.nodes * seconds),
+    ]);
     return Object.fromEntries(passed) as Record<Mechanism, Passed>;
   }
 

@@ -28,7 +28,9 @@ describe('from 6 nodes to 72', () => {
   it('gossip and anti-entropy per node stay constant, except for one bit per member in a digest', () => {
     for (const nodes of NODES) {
       expect(messagesOf('gossip', nodes)).toBeLessThanOrEqual(1.1 * messagesOf('gossip', 6));
-      expect(bytesOf('gossip', nodes)).toBeLessThanOrEqual(1.1 * bytesOf('gossip', 6) + messagesOf('gossip', nodes) * (nodes / 8));
+      expect(bytesOf('gossip', nodes)).toBeLessThanOrEqual(
+        1.1 * bytesOf('gossip', 6) + messagesOf('gossip', nodes) * (nodes / 8),
+      );
       expect(messagesOf('anti-entropy', nodes)).toBeLessThanOrEqual(1.25 * messagesOf('anti-entropy', 6));
       expect(bytesOf('anti-entropy', nodes)).toBeLessThanOrEqual(1.25 * bytesOf('anti-entropy', 6));
     }
@@ -43,7 +45,10 @@ describe('from 6 nodes to 72', () => {
 
   it('heartbeats and witnesses are at most six requests per second each, of under 70 and 90 bytes per message', () => {
     for (const nodes of NODES) {
-      for (const [mechanism, mostBytes] of [['heartbeats', 70], ['witnesses', 90]] as const) {
+      for (const [mechanism, mostBytes] of [
+        ['heartbeats', 70],
+        ['witnesses', 90],
+      ] as const) {
         expect(messagesOf(mechanism, nodes)).toBeLessThanOrEqual(1.1 * MOST_MESSAGES[mechanism]);
         expect(bytesOf(mechanism, nodes) / messagesOf(mechanism, nodes)).toBeLessThan(mostBytes);
       }
@@ -55,9 +60,22 @@ function tableText(): string {
   const columns = ['add', ...MECHANISMS] as const;
   const line = (cells: readonly (string | number)[]): string => `| ${cells.join(' | ')} |`;
   const cell = (messages: number, bytes: number): string => `${messages.toFixed(1)} / ${bytes.toFixed(0)}`;
-  const rows = NODES.map((nodes) => line([nodes, ...columns.map((column) => cell(messagesOf(column, nodes), bytesOf(column, nodes)))]));
-  const estimates = columns.map((column) => cell(at(MOST_NODES, (nodes) => messagesOf(column, nodes)), at(MOST_NODES, (nodes) => bytesOf(column, nodes))));
-  return ['messages / bytes', line(['nodes', ...columns]), `|${'---|'.repeat(columns.length + 1)}`, ...rows, line([`${MOST_NODES}, estimated`, ...estimates])].join('\n');
+  const rows = NODES.map((nodes) =>
+    line([nodes, ...columns.map((column) => cell(messagesOf(column, nodes), bytesOf(column, nodes)))]),
+  );
+  const estimates = columns.map((column) =>
+    cell(
+      at(MOST_NODES, (nodes) => messagesOf(column, nodes)),
+      at(MOST_NODES, (nodes) => bytesOf(column, nodes)),
+    ),
+  );
+  return [
+    'messages / bytes',
+    line(['nodes', ...columns]),
+    `|${'---|'.repeat(columns.length + 1)}`,
+    ...rows,
+    line([`${MOST_NODES}, estimated`, ...estimates]),
+  ].join('\n');
 }
 
 /** Extrapolates by least squares, from clusters with more peers than a node asks per second. */

@@ -25,7 +25,12 @@ const AT_ONCE = 20;
 
 const member: RingMember = { node: nodeId('a1'), zone: zoneId('zone-a'), region: 'r', host: 'h', port: 1, weight: 1 };
 const row = (user: string) => ({ table: 'favorites', row: user });
-const context = (): CallContext => ({ deadlineMs: systemClock.monotonicMs() + 60_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 't' } });
+const context = (): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + 60_000,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 't' },
+});
 
 let directory: string;
 let engine: StorageEngine;
@@ -33,11 +38,28 @@ let node: StoreNode;
 
 beforeAll(() => {
   directory = fs.mkdtempSync(path.join(tmpdir(), 'triptych-costs-'));
-  const opened = openLmdbEngine({ directory: path.join(directory, 'data'), clusterId: 'costs', nodeId: 'a1', clock: systemClock });
+  const opened = openLmdbEngine({
+    directory: path.join(directory, 'data'),
+    clusterId: 'costs',
+    nodeId: 'a1',
+    clock: systemClock,
+  });
   engine = opened.engine;
-  const transport = { call: () => throwError(() => new TriptychError('WIRE_UNREACHABLE', 'there is no other node')), isDown: () => true };
+  const transport = {
+    call: () => throwError(() => new TriptychError('WIRE_UNREACHABLE', 'there is no other node')),
+    isDown: () => true,
+  };
   const view = new ClusterView(member, 'costs', 1);
-  node = new StoreNode({ view, founding: initialMembership([member], 1, 'nothing'), engine, transport, clock: systemClock, random: systemRandom, digestKey: new Uint8Array(16), recovery: opened.recovery });
+  node = new StoreNode({
+    view,
+    founding: initialMembership([member], 1, 'nothing'),
+    engine,
+    transport,
+    clock: systemClock,
+    random: systemRandom,
+    digestKey: new Uint8Array(16),
+    recovery: opened.recovery,
+  });
 });
 afterAll(async () => {
   node.stop();
@@ -47,7 +69,9 @@ afterAll(async () => {
 
 async function apply(user: string, deltas: readonly Delta[]): Promise<void> {
   for (let from = 0; from < deltas.length; from += 1_000) {
-    await new Promise<void>((resolve, reject) => node.rows.applyAll(row(user), deltas.slice(from, from + 1_000), (error) => (error ? reject(error) : resolve())));
+    await new Promise<void>((resolve, reject) =>
+      node.rows.applyAll(row(user), deltas.slice(from, from + 1_000), (error) => (error ? reject(error) : resolve())),
+    );
   }
 }
 
@@ -63,7 +87,11 @@ async function addAndRemove(user: string): Promise<void> {
 }
 
 /** CPU time per operation, us: medians over alternating groups. */
-async function interleaved(groupSize: number, one: () => Promise<unknown>, other: () => Promise<unknown>): Promise<[number, number]> {
+async function interleaved(
+  groupSize: number,
+  one: () => Promise<unknown>,
+  other: () => Promise<unknown>,
+): Promise<[number, number]> {
   const times: [number[], number[]] = [[], []];
   const measure = async (operation: () => Promise<unknown>): Promise<number> => {
     const before = process.cpuUsage();
@@ -83,14 +111,21 @@ async function interleaved(groupSize: number, one: () => Promise<unknown>, other
 }
 
 describe('[T7] on LMDB', () => {
-  it.each([10, 100])('adding a film to a list of 10,000 and removing it costs at most 1.2 times as much as in a list of %i', async (films) => {
-    const user = `short-${films}`;
-    await apply('long', new Films().many(9_900));
-    await apply(user, new Films().many(films));
-    const [long, short] = await interleaved(GROUP_SIZE.writes, () => addAndRemove('long'), () => addAndRemove(user));
-    console.log({ longUs: long, shortUs: short, ratio: long / short });
-    expect(long / short).toBeLessThanOrEqual(TOLERATED);
-  });
+  it.each([10, 100])(
+    'adding a film to a list of 10,000 and removing it costs at most 1.2 times as much as in a list of %i',
+    async (films) => {
+      const user = `short-${films}`;
+      await apply('long', new Films().many(9_900));
+      await apply(user, new Films().many(films));
+      const [long, short] = await interleaved(
+        GROUP_SIZE.writes,
+        () => addAndRemove('long'),
+        () => addAndRemove(user),
+      );
+      console.log({ longUs: long, shortUs: short, ratio: long / short });
+      expect(long / short).toBeLessThanOrEqual(TOLERATED);
+    },
+  );
 
   it('listing 50 films after 100,000 adds and removes costs at most 1.2 times as much as in a new row', async () => {
     const films = new Films();
@@ -100,7 +135,11 @@ describe('[T7] on LMDB', () => {
       await apply('old', [...history, ...history.map((film) => films.remove(film))]);
     }
     for (const user of ['old', 'fresh']) await apply(user, films.many(60));
-    const [old, fresh] = await interleaved(GROUP_SIZE.lists, () => list('old'), () => list('fresh'));
+    const [old, fresh] = await interleaved(
+      GROUP_SIZE.lists,
+      () => list('old'),
+      () => list('fresh'),
+    );
     console.log({ oldUs: old, freshUs: fresh, ratio: old / fresh });
     expect(old / fresh).toBeLessThanOrEqual(TOLERATED);
   });

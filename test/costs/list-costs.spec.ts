@@ -13,7 +13,8 @@ const TOLERATED = 1.2;
 
 const add = (counted: CountedCluster, user: string, film: string): Cost =>
   counted.costOf(() => counted.cluster.add(user, film, { via: counted.cluster.replicasOf(user)[0]!, value: VALUE.toString() }));
-const list = (counted: CountedCluster, user: string): Cost => counted.costOf(() => counted.cluster.list(user, { via: counted.cluster.replicasOf(user)[0]!, limit: 50 }));
+const list = (counted: CountedCluster, user: string): Cost =>
+  counted.costOf(() => counted.cluster.list(user, { via: counted.cluster.replicasOf(user)[0]!, limit: 50 }));
 
 function expectAtMost(cost: Cost, reference: Cost): void {
   if (process.env['TRIPTYCH_PRINT']) console.log({ cost, reference });
@@ -54,7 +55,13 @@ describe('[T7] adding a film', () => {
 
   it('in the middle of the list also costs the same', () => {
     const between = (user: string, after: string): Cost =>
-      counted.costOf(() => counted.cluster.add(user, 'between', { via: counted.cluster.replicasOf(user)[0]!, placement: { after }, value: VALUE.toString() }));
+      counted.costOf(() =>
+        counted.cluster.add(user, 'between', {
+          via: counted.cluster.replicasOf(user)[0]!,
+          placement: { after },
+          value: VALUE.toString(),
+        }),
+      );
     expectAtMost(between('long', 'film-004500'), between('short', 'film-000005'));
   });
 });
@@ -77,7 +84,8 @@ describe('[T7] listing 50 films of a row with 100,000 adds and removes behind it
   });
 
   it('also when the headers have to be read from disk', () => {
-    for (let other = 0; other < 10_000; other++) counted.cluster.node('a1').rows.header({ table: 'favorites', row: `other-${other}` });
+    for (let other = 0; other < 10_000; other++)
+      counted.cluster.node('a1').rows.header({ table: 'favorites', row: `other-${other}` });
     const [old, fresh] = [list(counted, 'old'), list(counted, 'fresh')];
     expect(fresh.recordsRead).toBe(51 + 1);
     expectAtMost(old, fresh);

@@ -29,7 +29,13 @@ const counters = new RequestCounters(systemClock);
 const route = counters.routeOf('GET', '/v1/users/:userId/favorites');
 const levels = new AchievedLevels();
 const calls = new PatternCalls();
-const achieved = { level: 'QUORUM', fallback: false, replicas: [nodeId('a1'), nodeId('b1')], repaired: false, hedged: false } as const;
+const achieved = {
+  level: 'QUORUM',
+  fallback: false,
+  replicas: [nodeId('a1'), nodeId('b1')],
+  repaired: false,
+  hedged: false,
+} as const;
 
 function countRequest(): void {
   const response = new Response();

@@ -59,4 +59,5 @@ export class Traffic {
   }
 }
 
-const headBytes = (context: CallContext): number => writeRequestHead(Buffer.alloc(requestHeadBytes(PATTERNS.peer, context)), 0, PATTERNS.peer, context, 1_000, 1);
+const headBytes = (context: CallContext): number =>
+  writeRequestHead(Buffer.alloc(requestHeadBytes(PATTERNS.peer, context)), 0, PATTERNS.peer, context, 1_000, 1);

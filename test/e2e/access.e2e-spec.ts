@@ -12,23 +12,38 @@ const programs = path.resolve('dist/apps');
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await localCluster({ nodesPerZone: 1, auth: true, environment: { ...process.env, TRIPTYCH_CORS: 'http://127.0.0.1:*' }, console: path.join(programs, 'console'), tv: path.join(programs, 'tv') });
+  cluster = await localCluster({
+    nodesPerZone: 1,
+    auth: true,
+    environment: { ...process.env, TRIPTYCH_CORS: 'http://127.0.0.1:*' },
+    console: path.join(programs, 'console'),
+    tv: path.join(programs, 'tv'),
+  });
 }, 120_000);
 afterAll(() => cluster?.end(), 30_000);
 
 /** Runs a program of the build to its end. */
 async function run(program: string, ...words: string[]): Promise<{ readonly code: number; readonly output: string }> {
-  const child = spawn(process.execPath, [path.join(programs, program), ...words, '--data', cluster.dataDirectory], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(process.execPath, [path.join(programs, program), ...words, '--data', cluster.dataDirectory], {
+    stdio: ['ignore', 'pipe', 'pipe'],
+  });
   let output = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += String(chunk)));
   const [code] = (await once(child, 'close')) as [number];
   return { code, output };
 }
-const headersFor = async (...words: string[]): Promise<{ authorization: string }> => ({ authorization: `Bearer ${(await run('cluster/cli.js', 'token', ...words)).output.trim()}` });
-const statusOf = async (url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<number> => (await fetch(url, { method, headers })).status;
+const headersFor = async (...words: string[]): Promise<{ authorization: string }> => ({
+  authorization: `Bearer ${(await run('cluster/cli.js', 'token', ...words)).output.trim()}`,
+});
+const statusOf = async (url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<number> =>
+  (await fetch(url, { method, headers })).status;
 
 it('serves users their own lists, and services all, through every gateway and the round robin', async () => {
-  const [ann, bob, service] = await Promise.all([headersFor('ann'), headersFor('bob'), headersFor('recommender', '--role', 'service')]);
+  const [ann, bob, service] = await Promise.all([
+    headersFor('ann'),
+    headersFor('bob'),
+    headersFor('recommender', '--role', 'service'),
+  ]);
   expect(await statusOf(`${cluster.gateway('a')}${LIST}/heat-1995`, ann, 'PUT')).toBe(200);
   for (const url of [cluster.gateway('b'), cluster.gateway('c'), cluster.roundRobin]) {
     const statuses = await Promise.all([{}, bob, ann, service].map((headers) => statusOf(url + LIST, headers)));
@@ -67,7 +82,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
       await cards.first().waitFor();
       expect(await cards.evaluateAll((all: any[]) => all.map((card) => card.dataset.film as string))).toContain('heat-1995');
       await stranger.goto(cluster.tvUrl!.replace(/#.*/, ''));
-      await stranger.getByRole('status').filter({ hasText: 'Open this page with the address that the start of the cluster printed' }).waitFor();
+      await stranger
+        .getByRole('status')
+        .filter({ hasText: 'Open this page with the address that the start of the cluster printed' })
+        .waitFor();
     } finally {
       await browser.close();
     }

@@ -17,8 +17,16 @@ let clusters: readonly [OwnCluster, OwnCluster];
 beforeAll(async () => {
   const create = async (clusterId: string): Promise<OwnCluster> => {
     const cluster: OwnCluster = await OwnCluster.create({ clusterId, more: ({ role, name }) => tlsOf(cluster, role, name) });
-    const processes = cluster.members.flatMap(({ node }) => [{ role: 'store', name: node }, { role: 'gateway', name: `gateway-${node}` }]);
-    makeCertificates({ directory: cluster.in('certificates'), clusterId, processes: [...processes, { role: 'backup', name: 'backup' }], nowMs: Date.now() });
+    const processes = cluster.members.flatMap(({ node }) => [
+      { role: 'store', name: node },
+      { role: 'gateway', name: `gateway-${node}` },
+    ]);
+    makeCertificates({
+      directory: cluster.in('certificates'),
+      clusterId,
+      processes: [...processes, { role: 'backup', name: 'backup' }],
+      nowMs: Date.now(),
+    });
     return cluster;
   };
   clusters = await Promise.all([create(CLUSTER_IDS[0]), create(CLUSTER_IDS[1])]);
@@ -27,7 +35,10 @@ afterAll(async () => {
   for (const cluster of clusters) await cluster.end();
 });
 
-const tlsOf = (cluster: OwnCluster, role: string, name: string): Variables => ({ TRIPTYCH_TLS: 'required', TRIPTYCH_TLS_DIR: certificateDirectory(cluster.in('certificates'), { role, name }) });
+const tlsOf = (cluster: OwnCluster, role: string, name: string): Variables => ({
+  TRIPTYCH_TLS: 'required',
+  TRIPTYCH_TLS_DIR: certificateDirectory(cluster.in('certificates'), { role, name }),
+});
 
 it('a cluster on several machines is backed up while it serves, and restored node by node', async () => {
   const [before, after] = clusters;
@@ -38,7 +49,10 @@ it('a cluster on several machines is backed up while it serves, and restored nod
     expect(response.status).toBe(200);
     return response.headers.get('session-token')!;
   };
-  const [command, settings] = [['backup', '--to', backup, '--key', key], { ...before.shared, ...tlsOf(before, 'backup', 'backup') }];
+  const [command, settings] = [
+    ['backup', '--to', backup, '--key', key],
+    { ...before.shared, ...tlsOf(before, 'backup', 'backup') },
+  ];
 
   await before.start();
   const films: string[] = [];
@@ -51,7 +65,13 @@ it('a cluster on several machines is backed up while it serves, and restored nod
   // Requests go on while a continuous backup runs.
   const port = String(await freePortBlock('127.0.0.1', 1));
   const continuous = runMachinesProgram([...command, '--every', '5s'], { ...settings, TRIPTYCH_PORT_METRICS: port });
-  const covered = async (): Promise<boolean> => /covered_timestamp_seconds\{.*\} [1-9]/.test(await fetch(`http://127.0.0.1:${port}/metrics`).then((answer) => answer.text(), () => ''));
+  const covered = async (): Promise<boolean> =>
+    /covered_timestamp_seconds\{.*\} [1-9]/.test(
+      await fetch(`http://127.0.0.1:${port}/metrics`).then(
+        (answer) => answer.text(),
+        () => '',
+      ),
+    );
   while (!(await covered())) await write();
   continuous.child.kill('SIGTERM');
   expect(await continuous).toMatchObject({ stdout: expect.stringContaining('the cluster can be restored to 2') as unknown });
@@ -71,7 +91,8 @@ it('a cluster on several machines is backed up while it serves, and restored nod
   // Devices go on with the tokens that they have.
   await put(after, 'new', { 'session-token': token });
   expect(await after.films(2)).toEqual([...films, 'new']);
-  for (const index of [0, 1, 2]) expect(await after.state(index)).toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
+  for (const index of [0, 1, 2])
+    expect(await after.state(index)).toMatchObject({ store: { damagedRows: 0, slotSync: { waitingSlots: 0 } } });
 });
 
 describe('while a node that has begun to join hangs', () => {
@@ -80,7 +101,10 @@ describe('while a node that has begun to join hangs', () => {
   let metricsPort: number;
   let backup: string;
   const admin = async (node: string, route: string, body?: object): Promise<{ phase?: string }> => {
-    const headers = { authorization: `Bearer ${readFileSync(cluster.in('admin.token'), 'utf8')}`, 'content-type': 'application/json' };
+    const headers = {
+      authorization: `Bearer ${readFileSync(cluster.in('admin.token'), 'utf8')}`,
+      'content-type': 'application/json',
+    };
     const url = `http://127.0.0.1:${cluster.storeVariables(node)['TRIPTYCH_PORT_ADMIN']}/admin/${route}`;
     const response = await fetch(url, { headers, ...(body && { method: 'POST', body: JSON.stringify(body) }) });
     expect(response.status).toBe(200);
@@ -92,14 +116,32 @@ describe('while a node that has begun to join hangs', () => {
 
   beforeAll(async () => {
     metricsPort = await freePortBlock('127.0.0.1', 1);
-    cluster = await OwnCluster.create({ more: ({ name }): Variables => (name === 'a1' ? { TRIPTYCH_PORT_METRICS: String(metricsPort) } : {}) });
+    cluster = await OwnCluster.create({
+      more: ({ name }): Variables => (name === 'a1' ? { TRIPTYCH_PORT_METRICS: String(metricsPort) } : {}),
+    });
     backup = cluster.in('backup');
     await cluster.start();
     await change('PUT', 'alien');
     const port = await freePortBlock('127.0.0.1', 2);
-    const own = { TRIPTYCH_NODE_ID: 'c2', TRIPTYCH_PORT_WIRE: String(port), TRIPTYCH_PORT_ADMIN: String(port + 1), TRIPTYCH_DATA_DIR: cluster.in('data', 'c2') };
-    joiner = spawn(process.execPath, ['dist/apps/favorites-service/main.js'], { env: { ...cluster.storeVariables('c1'), ...own }, stdio: 'ignore' });
-    await eventually(() => fetch(`http://127.0.0.1:${port + 1}/`).then(() => true, () => false), 60_000, 'the new node listens');
+    const own = {
+      TRIPTYCH_NODE_ID: 'c2',
+      TRIPTYCH_PORT_WIRE: String(port),
+      TRIPTYCH_PORT_ADMIN: String(port + 1),
+      TRIPTYCH_DATA_DIR: cluster.in('data', 'c2'),
+    };
+    joiner = spawn(process.execPath, ['dist/apps/favorites-service/main.js'], {
+      env: { ...cluster.storeVariables('c1'), ...own },
+      stdio: 'ignore',
+    });
+    await eventually(
+      () =>
+        fetch(`http://127.0.0.1:${port + 1}/`).then(
+          () => true,
+          () => false,
+        ),
+      60_000,
+      'the new node listens',
+    );
     await admin('a1', 'members', { by: 'test', change: { kind: 'join', member: { ...cluster.members[2], node: 'c2', port } } });
     joiner.kill('SIGSTOP');
   });
@@ -118,15 +160,25 @@ describe('while a node that has begun to join hangs', () => {
     expect(metrics).toContain(`\ntriptych_last_backup_timestamp_seconds ${Date.parse(time) / 1_000}\n`);
     await change('DELETE', 'alien');
     await change('DELETE', 'brazil');
-    await runMachinesProgram(['restore', '--from', backup, '--user', 'ann', '--at', time.replace('T', ' ').replace('Z', '+00')], cluster.shared);
+    await runMachinesProgram(
+      ['restore', '--from', backup, '--user', 'ann', '--at', time.replace('T', ' ').replace('Z', '+00')],
+      cluster.shared,
+    );
     expect(await cluster.films(1)).toEqual(['alien', 'brazil']);
   });
 
   it('a signal ends a backup and a restore that wait, with an error and without scratch files', async () => {
     const temporary = cluster.in('tmp');
     mkdirSync(temporary);
-    const stopped = async (running: ReturnType<typeof runMachinesProgram>, signal: NodeJS.Signals, isWaiting: () => boolean): Promise<unknown> => {
-      const ended = running.then(() => 'exit code 0', (error: unknown) => error);
+    const stopped = async (
+      running: ReturnType<typeof runMachinesProgram>,
+      signal: NodeJS.Signals,
+      isWaiting: () => boolean,
+    ): Promise<unknown> => {
+      const ended = running.then(
+        () => 'exit code 0',
+        (error: unknown) => error,
+      );
       await eventually(isWaiting, 30_000, 'the command is in the middle of its work');
       running.child.kill(signal);
       const sentMs = performance.now();
@@ -138,16 +190,24 @@ describe('while a node that has begun to join hangs', () => {
     for (let run = 0; run < 3; run++) await runMachinesProgram(['backup', '--to', backup], cluster.shared);
     const to = cluster.in('stopped');
     mkdirSync(to);
-    const filesIn = (): string[] => readdirSync(to, { recursive: true, encoding: 'utf8' }).filter((name) => /\.part$|^moment/.test(name));
+    const filesIn = (): string[] =>
+      readdirSync(to, { recursive: true, encoding: 'utf8' }).filter((name) => /\.part$|^moment/.test(name));
     const slow = runMachinesProgram(['backup', '--to', to, '--rate', '0.1'], cluster.shared);
     const isCopying = (): boolean => filesIn().length > 0;
-    expect(await stopped(slow, 'SIGTERM', isCopying)).toMatchObject({ code: 1, stderr: expect.stringContaining('stopped by SIGTERM') as unknown });
+    expect(await stopped(slow, 'SIGTERM', isCopying)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('stopped by SIGTERM') as unknown,
+    });
     expect(filesIn()).toEqual([]);
 
     const hanging = { ...cluster.shared, TRIPTYCH_SEEDS: `127.0.0.1:${await freePortBlock('127.0.0.1', 1)}`, TMPDIR: temporary };
     const restore = runMachinesProgram(['restore', '--from', backup, '--table', 'favorites'], hanging);
-    const hasScratch = (): boolean => readdirSync(temporary).some((name) => readdirSync(path.join(temporary, name)).includes('rows'));
-    expect(await stopped(restore, 'SIGINT', hasScratch)).toMatchObject({ signal: 'SIGINT', stderr: expect.stringContaining('stopped by SIGINT') as unknown });
+    const hasScratch = (): boolean =>
+      readdirSync(temporary).some((name) => readdirSync(path.join(temporary, name)).includes('rows'));
+    expect(await stopped(restore, 'SIGINT', hasScratch)).toMatchObject({
+      signal: 'SIGINT',
+      stderr: expect.stringContaining('stopped by SIGINT') as unknown,
+    });
     expect(readdirSync(temporary)).toEqual([]);
   });
 

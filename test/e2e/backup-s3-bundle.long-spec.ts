@@ -17,7 +17,12 @@ afterAll(() => Promise.all([cluster.end(), server.stop()]));
 
 async function run(program: string, ...words: string[]): Promise<string> {
   const seeds = cluster.members.map(({ host, port }) => `${host}:${port}`).join();
-  const env = { ...server.environment, TRIPTYCH_CLUSTER_ID: CLUSTER_ID, TRIPTYCH_SEEDS: seeds, TRIPTYCH_BACKUP_KEY: cluster.in('key') };
+  const env = {
+    ...server.environment,
+    TRIPTYCH_CLUSTER_ID: CLUSTER_ID,
+    TRIPTYCH_SEEDS: seeds,
+    TRIPTYCH_BACKUP_KEY: cluster.in('key'),
+  };
   return (await promisify(execFile)(process.execPath, [program, ...words], { env })).stdout;
 }
 

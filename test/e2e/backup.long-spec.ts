@@ -35,7 +35,11 @@ class Writer {
   /** Waits until it has written for so long from now on. */
   async writtenFor(durationMs: number): Promise<void> {
     const untilMs = performance.now() + durationMs;
-    await eventually(() => (this.films.at(-1)?.acknowledgedMs ?? 0) >= untilMs, durationMs + 30_000, 'a later film is acknowledged');
+    await eventually(
+      () => (this.films.at(-1)?.acknowledgedMs ?? 0) >= untilMs,
+      durationMs + 30_000,
+      'a later film is acknowledged',
+    );
   }
 
   async #write(): Promise<void> {
@@ -65,7 +69,16 @@ async function undoRemovals(user: string): Promise<void> {
   await cluster!.at('c').put(`/v1/users/${user}/favorites/added-since`).expect(200);
   await backUp();
   const said: string[] = [];
-  const command = ['restore', '--from', backup, '--undo-removals', new Date(fromMs).toISOString(), toTime, '--data', cluster!.dataDirectory];
+  const command = [
+    'restore',
+    '--from',
+    backup,
+    '--undo-removals',
+    new Date(fromMs).toISOString(),
+    toTime,
+    '--data',
+    cluster!.dataDirectory,
+  ];
   expect(await runCommand([...command, '--dry-run'], {}, (line) => said.push(line))).toBe(0);
   expect(said.at(-1)).toBe('10 items would be put back, in 1 list');
   expect(await runCommand(command, {}, (line) => said.push(line))).toBe(0);
@@ -79,66 +92,87 @@ async function restored(atMs: number | null, nodesPerZone: number): Promise<Loca
   return localCluster({ dataDirectory, nodesPerZone });
 }
 
-it('after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes', { timeout: 180_000 }, async () => {
-  cluster = await localCluster();
-  const writers = ['ann', 'bob'].map((user) => new Writer(user));
-  const [ann] = writers as [Writer];
-  await ann.writtenFor(500);
-  await backUp();
-  await ann.writtenFor(2_500);
-  const then = { wallMs: Date.now(), monotonicMs: performance.now() };
-  await ann.writtenFor(2_500);
-  for (const writer of writers) await writer.stop();
-  await cluster.at('a').delete('/v1/users/bob/favorites/film-0000').expect(204);
-  await undoRemovals('bob');
-  await backUp();
-  const lists = await Promise.all(['ann', 'bob'].map((user) => cluster!.films('a', user)));
-  await cluster.end();
+it(
+  'after the loss of all data, lists are as they were at the last backup or at any second before, in a cluster with fewer nodes',
+  { timeout: 180_000 },
+  async () => {
+    cluster = await localCluster();
+    const writers = ['ann', 'bob'].map((user) => new Writer(user));
+    const [ann] = writers as [Writer];
+    await ann.writtenFor(500);
+    await backUp();
+    await ann.writtenFor(2_500);
+    const then = { wallMs: Date.now(), monotonicMs: performance.now() };
+    await ann.writtenFor(2_500);
+    for (const writer of writers) await writer.stop();
+    await cluster.at('a').delete('/v1/users/bob/favorites/film-0000').expect(204);
+    await undoRemovals('bob');
+    await backUp();
+    const lists = await Promise.all(['ann', 'bob'].map((user) => cluster!.films('a', user)));
+    await cluster.end();
 
-  cluster = await restored(null, 1);
-  expect(await Promise.all(['ann', 'bob'].map((user) => cluster!.films('b', user)))).toEqual(lists);
-  // Devices go on with the tokens that they have.
-  const { status, headers } = await cluster.at('c').get('/v1/users/ann/favorites?limit=1').set('Session-Token', ann.token).set('Consistency', 'session');
-  expect([status, headers['session-token']]).toEqual([200, expect.any(String)]);
-  await cluster.at('c').put('/v1/users/ann/favorites/new').set('Session-Token', ann.token).expect(200);
-  expect(await cluster.films('a', 'ann')).toEqual([...lists[0]!, 'new']);
-  for (const store of cluster.processes.filter(({ role }) => role === 'store')) {
-    const state = await adminCall<{ store: object }>(`${cluster.dataDirectory}/admin.token`, store, { method: 'GET', path: 'state', timeoutMs: 5_000 });
-    expect(state.store).toMatchObject({ damagedRows: 0, slotSync: { waitingSlots: 0 } });
-  }
-  await cluster.end();
+    cluster = await restored(null, 1);
+    expect(await Promise.all(['ann', 'bob'].map((user) => cluster!.films('b', user)))).toEqual(lists);
+    // Devices go on with the tokens that they have.
+    const { status, headers } = await cluster
+      .at('c')
+      .get('/v1/users/ann/favorites?limit=1')
+      .set('Session-Token', ann.token)
+      .set('Consistency', 'session');
+    expect([status, headers['session-token']]).toEqual([200, expect.any(String)]);
+    await cluster.at('c').put('/v1/users/ann/favorites/new').set('Session-Token', ann.token).expect(200);
+    expect(await cluster.films('a', 'ann')).toEqual([...lists[0]!, 'new']);
+    for (const store of cluster.processes.filter(({ role }) => role === 'store')) {
+      const state = await adminCall<{ store: object }>(`${cluster.dataDirectory}/admin.token`, store, {
+        method: 'GET',
+        path: 'state',
+        timeoutMs: 5_000,
+      });
+      expect(state.store).toMatchObject({ damagedRows: 0, slotSync: { waitingSlots: 0 } });
+    }
+    await cluster.end();
 
-  cluster = await restored(then.wallMs, 2);
-  for (const [index, user] of ['ann', 'bob'].entries()) {
-    const found = await cluster.films('a', user);
-    const { films } = writers[index]!;
-    const before = films.filter(({ acknowledgedMs }) => acknowledgedMs < then.monotonicMs - 1_000);
-    const after = films.filter(({ sentMs }) => sentMs > then.monotonicMs + 1_000);
-    expect([before.length, after.length].every((count) => count > 10)).toBe(true);
-    expect(found).toEqual(expect.arrayContaining(before.map(({ film }) => film)));
-    expect(found.filter((film) => after.some((one) => one.film === film))).toEqual([]);
-  }
+    cluster = await restored(then.wallMs, 2);
+    for (const [index, user] of ['ann', 'bob'].entries()) {
+      const found = await cluster.films('a', user);
+      const { films } = writers[index]!;
+      const before = films.filter(({ acknowledgedMs }) => acknowledgedMs < then.monotonicMs - 1_000);
+      const after = films.filter(({ sentMs }) => sentMs > then.monotonicMs + 1_000);
+      expect([before.length, after.length].every((count) => count > 10)).toBe(true);
+      expect(found).toEqual(expect.arrayContaining(before.map(({ film }) => film)));
+      expect(found.filter((film) => after.some((one) => one.film === film))).toEqual([]);
+    }
 
-  // The adds and removals that this cluster lacks since then are repeated, and what is removed from it now stays away.
-  await cluster.at('a').delete('/v1/users/ann/favorites/film-0001').expect(204);
-  expect(await runCommand(['restore', '--from', backup, '--table', 'favorites', '--data', cluster.dataDirectory], {}, () => {})).toBe(0);
-  expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
-  expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
+    // The adds and removals that this cluster lacks since then are repeated, and what is removed from it now stays away.
+    await cluster.at('a').delete('/v1/users/ann/favorites/film-0001').expect(204);
+    expect(
+      await runCommand(['restore', '--from', backup, '--table', 'favorites', '--data', cluster.dataDirectory], {}, () => {}),
+    ).toBe(0);
+    expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
+    expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
 
-  // Backups continue while a membership change waits for a node that hangs.
-  const command = (...words: string[]): Promise<number> => runCommand([...words, '--data', cluster!.dataDirectory], {}, () => {});
-  const store = cluster.processes.find(({ name }) => name === 'a1')!;
-  const phase = async (): Promise<string> =>
-    (await adminCall<{ phase: string }>(`${cluster!.dataDirectory}/admin.token`, store, { method: 'GET', path: 'members', timeoutMs: 5_000 })).phase;
-  await command('pause', 'c2');
-  const draining = command('drain', 'c1');
-  await eventually(async () => (await phase()) === 'joint', 30_000, 'the change has begun');
-  const during = path.join(scratch, 'during');
-  expect(await command('backup', '--to', during)).toBe(0);
-  expect(await phase()).toBe('joint');
-  await command('resume', 'c2');
-  await draining;
-  const exported: string[] = [];
-  await runCommand(['export', 'favorites', '--from', during], {}, (line) => exported.push(line));
-  expect(exported).toHaveLength(lists[0]!.length - 1 + lists[1]!.length);
-});
+    // Backups continue while a membership change waits for a node that hangs.
+    const command = (...words: string[]): Promise<number> =>
+      runCommand([...words, '--data', cluster!.dataDirectory], {}, () => {});
+    const store = cluster.processes.find(({ name }) => name === 'a1')!;
+    const phase = async (): Promise<string> =>
+      (
+        await adminCall<{ phase: string }>(`${cluster!.dataDirectory}/admin.token`, store, {
+          method: 'GET',
+          path: 'members',
+          timeoutMs: 5_000,
+        })
+      ).phase;
+    await command('pause', 'c2');
+    const draining = command('drain', 'c1');
+    await eventually(async () => (await phase()) === 'joint', 30_000, 'the change has begun');
+    const during = path.join(scratch, 'during');
+    expect(await command('backup', '--to', during)).toBe(0);
+    expect(await phase()).toBe('joint');
+    await command('resume', 'c2');
+    await draining;
+    const exported: string[] = [];
+    await runCommand(['export', 'favorites', '--from', during], {}, (line) => exported.push(line));
+    expect(exported).toHaveLength(lists[0]!.length - 1 + lists[1]!.length);
+  },
+);

@@ -32,7 +32,9 @@ describe.skipIf(missing !== null)('the bench', () => {
   beforeAll(async () => {
     directory = mkdtempSync(path.join(tmpdir(), 'triptych-bench-spec-'));
     const json = path.join(directory, 'report.json');
-    const { stdout } = await promisify(execFile)(process.execPath, ['--enable-source-maps', program, '--small', '--json', json], { timeout: RUN_MAX_MS });
+    const { stdout } = await promisify(execFile)(process.execPath, ['--enable-source-maps', program, '--small', '--json', json], {
+      timeout: RUN_MAX_MS,
+    });
     said = stdout;
     report = JSON.parse(readFileSync(json, 'utf8')) as BenchReport;
   }, RUN_MAX_MS + 10_000);
@@ -42,23 +44,38 @@ describe.skipIf(missing !== null)('the bench', () => {
     const { rows, skipped, memoryMiB } = report;
     expect(rows.map(({ name }) => name)).toEqual([
       'Fastify hello',
-      ...['add, QUORUM', 'list of 20, QUORUM', 'list of 20, SESSION', 'list of 500, QUORUM', 'mixed'].map((load) => `Triptych: ${load}`),
+      ...['add, QUORUM', 'list of 20, QUORUM', 'list of 20, SESSION', 'list of 500, QUORUM', 'mixed'].map(
+        (load) => `Triptych: ${load}`,
+      ),
       ...['three store nodes', 'three store nodes, periodic'].map((name) => `Triptych, ${name}, one gateway: mixed`),
       'Messages and syncs only: mixed',
       ...(withoutRedis(skipped) ? [] : ['always', 'everysec'].map((sync) => `Fastify + Redis, WAIT 1, ${sync}: mixed`)),
     ]);
     for (const { name, rounds } of rows) {
       expect(rounds, name).toHaveLength(1);
-      const [{ cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest, failures }] = rounds as [(typeof rounds)[number]];
+      const [{ cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest, failures }] = rounds as [
+        (typeof rounds)[number],
+      ];
       expect({ name, failures }).toEqual({ name, failures: [] });
-      for (const figure of [cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest]) expect(figure, name).toBeGreaterThan(0);
+      for (const figure of [cpuUsPerRequest, requestsPerSecond, p50Ms, bytesOnWirePerRequest])
+        expect(figure, name).toBeGreaterThan(0);
     }
     expect(Object.values(memoryMiB['Triptych']!).every((size) => size > 10)).toBe(true);
   });
 
   it('has a figure for every goal, and marks those that are missed', () => {
     const { goals, findings, skipped } = report;
-    expect(findings.map(({ name }) => name)).toEqual(['Latency at half of peak', 'Catching up', 'Start-up', 'Disk space', 'Many users', 'TLS between processes', 'A noisy user', 'Backup and restore', 'Beside Cassandra']);
+    expect(findings.map(({ name }) => name)).toEqual([
+      'Latency at half of peak',
+      'Catching up',
+      'Start-up',
+      'Disk space',
+      'Many users',
+      'TLS between processes',
+      'A noisy user',
+      'Backup and restore',
+      'Beside Cassandra',
+    ]);
     expect(goals).toHaveLength(22);
     for (const { what, value } of goals) {
       // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.
@@ -72,7 +89,10 @@ describe.skipIf(missing !== null)('the bench', () => {
   });
 
   it('stops the cluster that it started when it receives SIGTERM', async () => {
-    const bench = spawn(process.execPath, [program, '--small', '--only', 'start'], { env: { ...process.env, TMPDIR: directory }, stdio: 'ignore' });
+    const bench = spawn(process.execPath, [program, '--small', '--only', 'start'], {
+      env: { ...process.env, TMPDIR: directory },
+      stdio: 'ignore',
+    });
     const supervisor = await eventually('npm start has begun a cluster', () => supervisorBelow(directory), 60_000);
     bench.kill('SIGTERM');
     expect(await eventually('its supervisor is gone', () => !isAlive(supervisor), 30_000)).toBe(true);

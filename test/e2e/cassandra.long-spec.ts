@@ -22,9 +22,23 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   let cells: CqlCells;
   beforeAll(async () => {
     cassandra = await runCassandra();
-    const opened = (session = blockingSession({ contactPoints: cassandra.contactPoints, datacenter: DATACENTER, rack: 'zone-a' }));
-    await createSchema({ execute: async (...words) => opened.execute(...words) }, { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 }, FILM_TABLES);
-    cells = new CqlCells({ execute: (...words) => defer(() => of(opened.execute(...words))), batch: (...words) => defer(() => of(opened.batch(...words))) }, KEYSPACE);
+    const opened = (session = blockingSession({
+      contactPoints: cassandra.contactPoints,
+      datacenter: DATACENTER,
+      rack: 'zone-a',
+    }));
+    await createSchema(
+      { execute: async (...words) => opened.execute(...words) },
+      { keyspace: KEYSPACE, datacenter: DATACENTER, replicationFactor: 1 },
+      FILM_TABLES,
+    );
+    cells = new CqlCells(
+      {
+        execute: (...words) => defer(() => of(opened.execute(...words))),
+        batch: (...words) => defer(() => of(opened.batch(...words))),
+      },
+      KEYSPACE,
+    );
   }, 300_000);
   afterAll(async () => {
     await session?.close();
@@ -33,14 +47,22 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
 
   it('gateways serve the lists in it, and say what they know of an answer', async () => {
     const environment = { ...process.env, TRIPTYCH_CASSANDRA_SCHEMA: 'create', TRIPTYCH_REPLICATION_FACTOR: '1' };
-    const cluster = await localCluster({ zones: 2, nodesPerZone: 1, cassandra: { contactPoints: cassandra!.contactPoints, jars: null }, environment });
+    const cluster = await localCluster({
+      zones: 2,
+      nodesPerZone: 1,
+      cassandra: { contactPoints: cassandra!.contactPoints, jars: null },
+      environment,
+    });
     try {
       expect(cluster.processes.map(({ role }) => role).sort()).toEqual(['gateway', 'gateway', 'round-robin']);
       const film = '/v1/users/ann/favorites/heat-1995';
       const added = await cluster.at('a').put(film).expect(200).expect('Consistency-Achieved', 'quorum; fallback=no');
       expect(added.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a; node=127.0.0.1');
       expect(await cluster.films('b', 'ann')).toEqual(['heat-1995']);
-      expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body).toMatchObject({ count: 1, coverage: 1 });
+      expect((await cluster.at('b').get('/v1/films/heat-1995/favorites-count').expect(200)).body).toMatchObject({
+        count: 1,
+        coverage: 1,
+      });
       await cluster.at('b').delete(film).expect(204);
       expect(await cluster.films('a', 'ann', 'one')).toEqual([]);
     } finally {
@@ -49,26 +71,53 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   });
 
   it('lists are read out of a table of one’s own, whatever the type of its users', async () => {
-    const ask = (query: string, ...parameters: unknown[]): void => void session!.execute({ query, parameters }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
+    const ask = (query: string, ...parameters: unknown[]): void =>
+      void session!.execute({ query, parameters }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
     ask(`CREATE KEYSPACE "Shop" WITH replication = {'class': 'NetworkTopologyStrategy', '${DATACENTER}': 1}`);
     const [{ host, port }] = cassandra!.contactPoints as [{ host: string; port: number }];
-    const context = { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } } as const;
-    const users = { int: ['7', '-8'], bigint: ['9007199254740993'], text: ['ann'], uuid: ['123e4567-e89b-42d3-a456-426614174000'] };
+    const context = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'background',
+      principal: { kind: 'service', name: 'test' },
+    } as const;
+    const users = {
+      int: ['7', '-8'],
+      bigint: ['9007199254740993'],
+      text: ['ann'],
+      uuid: ['123e4567-e89b-42d3-a456-426614174000'],
+    };
     for (const [type, ids] of Object.entries(users)) {
-      ask(`CREATE TABLE "Shop"."Of_${type}" ("Member" ${type}, movie_id text, added_at timestamp, PRIMARY KEY ("Member", movie_id))`);
+      ask(
+        `CREATE TABLE "Shop"."Of_${type}" ("Member" ${type}, movie_id text, added_at timestamp, PRIMARY KEY ("Member", movie_id))`,
+      );
       for (const id of ids) {
         const literal = type === 'text' ? `'${id}'` : id;
-        ask(`INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'alien-1979', '2024-03-01T00:00:00Z')`);
-        ask(`INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'heat-1995', '2024-01-02T03:04:05Z')`);
+        ask(
+          `INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'alien-1979', '2024-03-01T00:00:00Z')`,
+        );
+        ask(
+          `INSERT INTO "Shop"."Of_${type}" ("Member", movie_id, added_at) VALUES (${literal}, 'heat-1995', '2024-01-02T03:04:05Z')`,
+        );
       }
-      const source = await cassandraSource(`cassandra://${host}:${port}/Shop/Of_${type}?datacenter=${DATACENTER}`, { table: 'favorites', nowMs: Date.parse('2026-12-01') }, openCqlSession);
+      const source = await cassandraSource(
+        `cassandra://${host}:${port}/Shop/Of_${type}?datacenter=${DATACENTER}`,
+        { table: 'favorites', nowMs: Date.parse('2026-12-01') },
+        openCqlSession,
+      );
       try {
         const found: string[] = [];
-        for (let part = 0; part < 4; part++) found.push(...(await firstValueFrom(source.scan({ table: 'favorites', part, parts: 4 }, context))).rows.map(({ row }) => row));
+        for (let part = 0; part < 4; part++)
+          found.push(
+            ...(await firstValueFrom(source.scan({ table: 'favorites', part, parts: 4 }, context))).rows.map(({ row }) => row),
+          );
         expect(found.sort()).toEqual([...ids].sort());
         for (const row of ids) {
           const { items } = await firstValueFrom(source.list({ table: 'favorites', row, limit: 10 }, context));
-          expect(items.map(({ item, writtenAtMs }) => [item, new Date(writtenAtMs).toISOString()])).toEqual([['heat-1995', '2024-01-02T03:04:05.000Z'], ['alien-1979', '2024-03-01T00:00:00.000Z']]);
+          expect(items.map(({ item, writtenAtMs }) => [item, new Date(writtenAtMs).toISOString()])).toEqual([
+            ['heat-1995', '2024-01-02T03:04:05.000Z'],
+            ['alien-1979', '2024-03-01T00:00:00.000Z'],
+          ]);
         }
       } finally {
         source.close();

@@ -17,7 +17,9 @@ import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const EXECUTABLE = process.env['TRIPTYCH_CHROMIUM'] ?? '/usr/bin/chromium';
-const NO_BROWSER = existsSync(EXECUTABLE) ? null : `there is no ${EXECUTABLE}: install chromium, or set TRIPTYCH_CHROMIUM to its path`;
+const NO_BROWSER = existsSync(EXECUTABLE)
+  ? null
+  : `there is no ${EXECUTABLE}: install chromium, or set TRIPTYCH_CHROMIUM to its path`;
 const BUNDLE = path.resolve('dist/client/client.js');
 /** The default deadline of a call. */
 const CALL_MS = 10_000;
@@ -25,7 +27,10 @@ const CALL_MS = 10_000;
 let cluster: LocalCluster;
 let gateways: string[];
 beforeAll(async () => {
-  cluster = await localCluster({ nodesPerZone: 1, environment: { ...process.env, TRIPTYCH_FAULTS: 'on', TRIPTYCH_CORS: 'http://127.0.0.1:*' } });
+  cluster = await localCluster({
+    nodesPerZone: 1,
+    environment: { ...process.env, TRIPTYCH_FAULTS: 'on', TRIPTYCH_CORS: 'http://127.0.0.1:*' },
+  });
   gateways = ['a', 'b', 'c'].map((zone) => cluster.gateway(zone));
 });
 afterAll(() => cluster.end());
@@ -36,7 +41,12 @@ it('the first example of docs/CLIENT.md adds a film and shows the list', async (
   expect(example.trim().split('\n').length).toBeLessThanOrEqual(10);
   copyFileSync(BUNDLE, path.join(folder, 'client.js'));
   writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');
-  writeFileSync(path.join(folder, 'example.js'), example.replace(/'@.*\/client'/, "'./client.js'").replace(/http:\/\/127\.0\.0\.1:300(\d)/g, (_, zone) => gateways[Number(zone) - 1]!));
+  writeFileSync(
+    path.join(folder, 'example.js'),
+    example
+      .replace(/'@.*\/client'/, "'./client.js'")
+      .replace(/http:\/\/127\.0\.0\.1:300(\d)/g, (_, zone) => gateways[Number(zone) - 1]!),
+  );
   const program = spawn(process.execPath, ['example.js'], { cwd: folder, stdio: ['ignore', 'pipe', 'inherit'] });
   try {
     let output = '';
@@ -87,7 +97,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   const text = async (id: string) => (await page.locator(`#${id}`).textContent()) ?? '';
 
   beforeAll(async () => {
-    const files: Record<string, readonly [type: string, body: string]> = { '/': ['text/html', pageFor(gateways)], '/client.js': ['text/javascript', readFileSync(BUNDLE, 'utf8')] };
+    const files: Record<string, readonly [type: string, body: string]> = {
+      '/': ['text/html', pageFor(gateways)],
+      '/client.js': ['text/javascript', readFileSync(BUNDLE, 'utf8')],
+    };
     server = createServer(({ url = '' }, response) => {
       const [type, body] = files[url] ?? ['text/plain', ''];
       response.writeHead(url in files ? 200 : 404, { 'content-type': type }).end(body);
@@ -116,14 +129,22 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
     return performance.now() - startMs;
   };
   const everybodySees = (film: string): Promise<void> =>
-    eventually(async () => seenByNode.includes(film) && (await text('list')).split(' ').includes(film), CALL_MS, `everybody sees ${film}`);
+    eventually(
+      async () => seenByNode.includes(film) && (await text('list')).split(' ').includes(film),
+      CALL_MS,
+      `everybody sees ${film}`,
+    );
 
   it.each([
     ['killed', (zone: string) => cluster.kill(zone), (zone: string) => cluster.start(zone)],
     ['cut off', (zone: string) => wire().inject(zone, 'cut'), (zone: string) => wire().heal(zone)],
     ['paused', (zone: string) => cluster.pause(zone), (zone: string) => cluster.resume(zone)],
   ])('adds films and follows the list while its zone is %s', async (what, harm, undo) => {
-    await eventually(async () => (await Promise.all(gateways.map(isReady))).every(Boolean), 30_000, 'the zone of the last test is back');
+    await eventually(
+      async () => (await Promise.all(gateways.map(isReady))).every(Boolean),
+      30_000,
+      'the zone of the last test is back',
+    );
     await eventually(async () => (await text('zone')) !== '', CALL_MS, 'the page follows the list');
     const zone = await text('zone');
     await harm(zone);
@@ -143,7 +164,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   it('takes no connection while it is hidden, and shows what it has missed when it is shown', async () => {
     await eventually(async () => (await text('zone')) !== '', CALL_MS, 'the page follows the list');
     const streams: string[] = [];
-    page.on('request', (request) => void (/\/events$/.test(request.url()) && streams.push(request.headers()['last-event-id'] ?? 'none')));
+    page.on(
+      'request',
+      (request) => void (/\/events$/.test(request.url()) && streams.push(request.headers()['last-event-id'] ?? 'none')),
+    );
     let ended = 0;
     page.on('requestfailed', (request) => void (/\/events$/.test(request.url()) && ended++));
     await page.keyboard.press('F8');
@@ -158,7 +182,11 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   });
 
   let faults: ZoneFaults | undefined;
-  const wire = () => (faults ??= new ZoneFaults({ processes: cluster.processes, adminTokenFile: path.join(cluster.dataDirectory, 'admin.token') }));
+  const wire = () =>
+    (faults ??= new ZoneFaults({
+      processes: cluster.processes,
+      adminTokenFile: path.join(cluster.dataDirectory, 'admin.token'),
+    }));
 
   it('has its session back after a reload', async () => {
     const requests: (string | undefined)[] = [];

@@ -27,7 +27,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
 
   beforeAll(async () => {
     const program = path.resolve('dist/apps/cluster/main.js');
-    cluster = spawn(process.execPath, [program, '--port', '0', '--data', path.join(directory, 'data'), '--faults'], { stdio: ['ignore', 'pipe', 'pipe'] });
+    cluster = spawn(process.execPath, [program, '--port', '0', '--data', path.join(directory, 'data'), '--faults'], {
+      stdio: ['ignore', 'pipe', 'pipe'],
+    });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_TIMEOUT_MS, 'the cluster is ready');
     url = /^Console +(\S+)$/m.exec(output)?.[1] ?? '';
@@ -82,7 +84,19 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     const nodes = page.getByRole('region', { name: 'Store nodes' }).getByRole('rowheader');
     expect(await nodes.allTextContents()).toEqual(['a1 zone-a', 'a2 zone-a', 'b1 zone-b', 'b2 zone-b', 'c1 zone-c', 'c2 zone-c']);
     const tree = await page.getByRole('main').ariaSnapshot();
-    for (const name of ['heading "Triptych" [level=1]', 'status', 'button "Kill zone-a"', 'button "Pause zone-b"', 'button "Slow zone-c"', 'button "Cut zone-a"', 'button "Heal zone-b"', 'textbox "User"', 'combobox "Film"', 'combobox "Through"', 'button "Add"']) {
+    for (const name of [
+      'heading "Triptych" [level=1]',
+      'status',
+      'button "Kill zone-a"',
+      'button "Pause zone-b"',
+      'button "Slow zone-c"',
+      'button "Cut zone-a"',
+      'button "Heal zone-b"',
+      'textbox "User"',
+      'combobox "Film"',
+      'combobox "Through"',
+      'button "Add"',
+    ]) {
       expect(tree).toContain(name);
     }
   });
@@ -94,12 +108,20 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     load = setInterval(() => {
       const [gateway, method] = [gateways[turn % gateways.length]!, turn % 7 === 0 ? 'PUT' : 'GET'];
       const film = method === 'PUT' ? '/heat-1995' : '';
-      fetch(`${gateway}/v1/users/device-${turn++ % 40}/favorites${film}`, { method, signal: AbortSignal.timeout(5_000) }).catch(() => {});
+      fetch(`${gateway}/v1/users/device-${turn++ % 40}/favorites${film}`, { method, signal: AbortSignal.timeout(5_000) }).catch(
+        () => {},
+      );
     }, 60);
     for (const zone of ['zone-a', 'zone-b', 'zone-c']) {
       const figures = page.getByRole('region', { name: zone }).getByRole('definition');
-      await figures.nth(0).filter({ hasText: /^[1-9]/ }).waitFor();
-      await figures.nth(3).filter({ hasText: /^[\d.]+ m?s$/ }).waitFor();
+      await figures
+        .nth(0)
+        .filter({ hasText: /^[1-9]/ })
+        .waitFor();
+      await figures
+        .nth(3)
+        .filter({ hasText: /^[\d.]+ m?s$/ })
+        .waitFor();
       expect(await figures.count()).toBe(4);
     }
   });
@@ -117,13 +139,17 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     const cells = await line.getByRole('cell').allTextContents();
     expect(cells).toHaveLength(3);
     expect(new Set(cells.map((cell) => /^[0-9a-f]{4}:1 /.exec(cell)?.[0])).size).toBe(1);
-    await page.getByRole('status').filter({ hasText: /^Adding fargo-1996 through zone-a took .*: quorum, [23]\/3 replicas in zone-/ }).waitFor();
+    await page
+      .getByRole('status')
+      .filter({ hasText: /^Adding fargo-1996 through zone-a took .*: quorum, [23]\/3 replicas in zone-/ })
+      .waitFor();
     await page.getByRole('listitem').filter({ hasText: 'add fargo-1996 for console-tester through zone-a: 200' }).waitFor();
   });
 
   it('can kill and heal a zone by keyboard, and shows it as dead while the others serve', async () => {
     await page.getByRole('heading', { name: 'Triptych' }).click();
-    const focused = () => page.evaluate(() => (globalThis as any).document.activeElement?.getAttribute('aria-label') as string | null);
+    const focused = () =>
+      page.evaluate(() => (globalThis as any).document.activeElement?.getAttribute('aria-label') as string | null);
     for (let presses = 0; (await focused()) !== 'Kill zone-b'; presses++) {
       expect(presses).toBeLessThan(40);
       await page.keyboard.press('Tab');
@@ -137,7 +163,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await page.getByRole('combobox', { name: 'Film' }).fill('brazil-1985');
     await page.getByRole('combobox', { name: 'Through' }).selectOption('zone-c');
     await page.getByRole('button', { name: 'Add' }).click();
-    await replicas().getByRole('row', { name: /^brazil-1985/ }).filter({ hasText: 'no answer' }).waitFor();
+    await replicas()
+      .getByRole('row', { name: /^brazil-1985/ })
+      .filter({ hasText: 'no answer' })
+      .waitFor();
     await page.emulateMedia({ colorScheme: 'dark' });
     await picture('dark');
     await page.emulateMedia({ colorScheme: 'light' });
@@ -145,7 +174,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await page.getByRole('button', { name: 'Heal zone-b' }).press('Enter');
     await standing('zone-b').filter({ hasText: 'up' }).filter({ hasNotText: 'partly' }).waitFor({ timeout: 120_000 });
     // Hints deliver what it missed.
-    await replicas().getByRole('row', { name: /^brazil-1985/ }).filter({ hasNotText: 'no answer' }).waitFor({ timeout: 120_000 });
+    await replicas()
+      .getByRole('row', { name: /^brazil-1985/ })
+      .filter({ hasNotText: 'no answer' })
+      .waitFor({ timeout: 120_000 });
     await page.getByText('All 3 replicas agree.').waitFor({ timeout: 120_000 });
   });
 

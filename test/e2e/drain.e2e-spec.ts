@@ -12,7 +12,11 @@ it('after SIGTERM a gateway accepts new connections until its notice is over, th
   const gateway = () => cluster.processes.find(({ name }) => name === 'gateway-a')!;
   await cluster.at('a').put('/v1/users/ann/favorites/heat-1995').expect(200);
   process.kill(gateway().pid!, 'SIGTERM');
-  await eventually(async () => (await cluster.at('a').get('/health/ready')).status === 503, 2_000, 'it reports that it is not ready');
+  await eventually(
+    async () => (await cluster.at('a').get('/health/ready')).status === 503,
+    2_000,
+    'it reports that it is not ready',
+  );
   // Supertest opens a connection for each request.
   await cluster.at('a').put('/v1/users/ann/favorites/ran-1985').expect(200);
   await eventually(() => gateway().state === 'exited', 30_000, 'it has ended');

@@ -14,7 +14,16 @@ import { isTurn } from '../support/by-turns.js';
 
 const ALWAYS = ['zone-kill', 'zone-partition'];
 const IN_TURN = [
-  'zone-partition-one-way', 'zone-slow', 'zone-pause', 'gateway-kill', 'node-kill', 'rolling-restart', 'disk-full', 'clock-skew', 'flapping', 'lossy-link',
+  'zone-partition-one-way',
+  'zone-slow',
+  'zone-pause',
+  'gateway-kill',
+  'node-kill',
+  'rolling-restart',
+  'disk-full',
+  'clock-skew',
+  'flapping',
+  'lossy-link',
   'overload',
 ];
 const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => isTurn(index))];
@@ -37,7 +46,11 @@ const directory = kept ?? mkdtempSync(path.join(tmpdir(), 'triptych-drill-all-')
 const reportOf = (drill: string): Report => reports.find((report) => report.drill === drill)!;
 
 beforeAll(async () => {
-  const child = spawn(process.execPath, ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), '--all', ...DRILLS, '--report', directory], { stdio: ['inherit', 'pipe', 'inherit'] });
+  const child = spawn(
+    process.execPath,
+    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), '--all', ...DRILLS, '--report', directory],
+    { stdio: ['inherit', 'pipe', 'inherit'] },
+  );
   child.stdout.on('data', (chunk: Buffer) => {
     output += chunk.toString();
     process.stdout.write(chunk);
@@ -60,13 +73,16 @@ describe('drills', () => {
     expect(output).toMatch(/^ {2}Loaded \d+ films/m);
   });
 
-  it.each(DRILLS)('%s loses no add, brings no film back, leaves replicas equal, makes no false claim and undoes its faults', (drill) => {
-    const { goals, figures, violations, bands } = reportOf(drill);
-    const promises = goals.filter(({ figure }) => PROMISES.test(figure));
-    expect(promises).toHaveLength(10);
-    expect(promises.filter(({ passed }) => !passed)).toEqual([]);
-    expect(violations).toEqual([]);
-    expect(bands.length).toBeGreaterThan(0);
-    expect(figures['operations']).toBeGreaterThan(200);
-  });
+  it.each(DRILLS)(
+    '%s loses no add, brings no film back, leaves replicas equal, makes no false claim and undoes its faults',
+    (drill) => {
+      const { goals, figures, violations, bands } = reportOf(drill);
+      const promises = goals.filter(({ figure }) => PROMISES.test(figure));
+      expect(promises).toHaveLength(10);
+      expect(promises.filter(({ passed }) => !passed)).toEqual([]);
+      expect(violations).toEqual([]);
+      expect(bands.length).toBeGreaterThan(0);
+      expect(figures['operations']).toBeGreaterThan(200);
+    },
+  );
 });

@@ -33,7 +33,11 @@ afterAll(async () => {
 });
 
 function drill(...words: string[]): { child: ChildProcess; said: () => string; code: Promise<number | null> } {
-  const child = spawn(process.execPath, ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), ...words, '--report', scratch], { stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(
+    process.execPath,
+    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), ...words, '--report', scratch],
+    { stdio: ['ignore', 'pipe', 'pipe'] },
+  );
   children.push(child);
   let text = '';
   for (const stream of [child.stdout!, child.stderr!]) stream.on('data', (chunk: Buffer) => (text += chunk.toString()));
@@ -67,9 +71,19 @@ describe('a drill', () => {
     const { said, code } = drill('--data', cluster.dataDirectory, '--script', script, '--slo', goals(), ...LIGHT);
     // If the load generator was delayed on a busy machine, the drill exits with 3, "not measured". It checks the promises all the same.
     expect([0, 3], said()).toContain(await code);
-    const report = JSON.parse(readFileSync(path.join(scratch, 'brief.json'), 'utf8')) as { outcome: string; goals: { figure: string; passed: boolean }[]; violations: unknown[]; bands: { what: string }[]; figures: Record<string, number> };
+    const report = JSON.parse(readFileSync(path.join(scratch, 'brief.json'), 'utf8')) as {
+      outcome: string;
+      goals: { figure: string; passed: boolean }[];
+      violations: unknown[];
+      bands: { what: string }[];
+      figures: Record<string, number>;
+    };
     const missed = report.goals.filter(({ passed }) => !passed).map(({ figure }) => figure);
-    expect([missed, report.violations, report.bands[0]?.what]).toEqual([report.outcome === 'not measured' ? missed.filter((figure) => figure === 'device.failed') : [], [], 'zone-b is killed']);
+    expect([missed, report.violations, report.bands[0]?.what]).toEqual([
+      report.outcome === 'not measured' ? missed.filter((figure) => figure === 'device.failed') : [],
+      [],
+      'zone-b is killed',
+    ]);
     expect(report.figures['operations']).toBeGreaterThan(300);
     expect(readFileSync(path.join(scratch, 'brief.html'), 'utf8')).toContain('</svg>');
     expect(['b1', 'gateway-b'].map(state)).toEqual(['running', 'running']);
@@ -78,7 +92,19 @@ describe('a drill', () => {
   it('finds a lost add that was acknowledged, and exits with 1', async () => {
     const gateways = await Promise.all(['a', 'b', 'c'].map((zone, index) => proxy(cluster.gateway(zone), index === 0)));
     const script = scriptOf('swallowed', 8, { atS: 3, forS: 2, fault: { kind: 'load', factor: 1 } });
-    const { said, code } = drill('--data', cluster.dataDirectory, '--target', gateways.join(','), '--script', script, '--slo', goals(), ...LIGHT, '--seed', '4');
+    const { said, code } = drill(
+      '--data',
+      cluster.dataDirectory,
+      '--target',
+      gateways.join(','),
+      '--script',
+      script,
+      '--slo',
+      goals(),
+      ...LIGHT,
+      '--seed',
+      '4',
+    );
     expect(await code, said()).toBe(1);
     expect(said()).toMatch(/promises\.addsLost +[1-9]\d* +<= 0 +MISSED/);
     expect(said()).toMatch(/BROKEN {2}add-lost: kept-\d+ is missing/);
@@ -96,10 +122,20 @@ describe('a drill', () => {
       { atS: 4, forS: 26, fault: { kind: 'kill', target: 'gateway-b' } },
     );
     const { child, said, code } = drill('--data', cluster.dataDirectory, '--script', script, ...LIGHT);
-    await eventually(async () => state('c1') === 'paused' && state('gateway-b') === 'exited' && (await faultsAt('a1')).length > 0, 60_000, `all is broken\n${said()}`);
+    await eventually(
+      async () => state('c1') === 'paused' && state('gateway-b') === 'exited' && (await faultsAt('a1')).length > 0,
+      60_000,
+      `all is broken\n${said()}`,
+    );
     child.kill(signal);
     expect(await code).toBe(ended);
-    await eventually(async () => ['c1', 'gateway-b', 'a1'].every((name) => state(name) === 'running') && (await faultsAt('a1')).length + (await faultsAt('gateway-a')).length === 0, 30_000, 'all is mended');
+    await eventually(
+      async () =>
+        ['c1', 'gateway-b', 'a1'].every((name) => state(name) === 'running') &&
+        (await faultsAt('a1')).length + (await faultsAt('gateway-a')).length === 0,
+      30_000,
+      'all is mended',
+    );
   });
 });
 
@@ -144,10 +180,13 @@ async function proxy(url: string, isLying: boolean): Promise<string> {
       return;
     }
     const { hostname, port } = new URL(url);
-    const upstream = request({ hostname, port, method: incoming.method!, path: incoming.url!, headers: incoming.headers }, (answer) => {
-      outgoing.writeHead(answer.statusCode!, answer.headers);
-      answer.pipe(outgoing);
-    });
+    const upstream = request(
+      { hostname, port, method: incoming.method!, path: incoming.url!, headers: incoming.headers },
+      (answer) => {
+        outgoing.writeHead(answer.statusCode!, answer.headers);
+        answer.pipe(outgoing);
+      },
+    );
     upstream.on('error', () => outgoing.destroy());
     incoming.pipe(upstream);
   });

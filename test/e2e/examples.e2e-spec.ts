@@ -25,12 +25,24 @@ async function freePort(): Promise<number> {
 
 it('the gateway shows the rows of a Nest microservice, and earlier ones when it is down', async () => {
   const port = await freePort();
-  const cluster = await localCluster({ zones: 1, nodesPerZone: 1, environment: { ...process.env, TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}` } });
+  const cluster = await localCluster({
+    zones: 1,
+    nodesPerZone: 1,
+    environment: { ...process.env, TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}` },
+  });
   const home = async () => (await fetch(`${cluster.gateway('a')}/v1/users/ann/home`)).json() as Promise<any>;
-  const service = spawn(process.execPath, ['dist/apps/examples/rows-service.js'], { cwd: root, env: { ...process.env, TRIPTYCH_DATA: cluster.dataDirectory, PORT: String(port) }, stdio: 'inherit' });
+  const service = spawn(process.execPath, ['dist/apps/examples/rows-service.js'], {
+    cwd: root,
+    env: { ...process.env, TRIPTYCH_DATA: cluster.dataDirectory, PORT: String(port) },
+    stdio: 'inherit',
+  });
   try {
     let page: any;
-    await eventually(async () => (page = await home()).rows?.length > 0 && page.degraded.length === 0, 60_000, 'the home page has rows, and lacks nothing');
+    await eventually(
+      async () => (page = await home()).rows?.length > 0 && page.degraded.length === 0,
+      60_000,
+      'the home page has rows, and lacks nothing',
+    );
     const { rows } = page;
     expect(rows.map(({ title, cells }: any) => [title, cells.map(({ filmId }: any) => filmId)])).toEqual([
       ['For the holidays', ['die-hard-1988', 'home-alone-1990', 'elf-2003', 'love-actually-2003']],

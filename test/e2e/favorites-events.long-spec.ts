@@ -38,10 +38,22 @@ function listen(user: string, zone: string, lastId?: string): EventListener {
   return listener;
 }
 
-const ready = (zone: string) => eventually(async () => (await fetch(`${cluster.gateway(zone)}/health/ready`)).status === 200, 20_000, `the gateway of zone-${zone} is ready`);
-const began = (all: readonly EventListener[], withinMs = 5_000) => eventually(() => all.every(({ events }) => events.length > 0), withinMs, 'the list');
+const ready = (zone: string) =>
+  eventually(
+    async () => (await fetch(`${cluster.gateway(zone)}/health/ready`)).status === 200,
+    20_000,
+    `the gateway of zone-${zone} is ready`,
+  );
+const began = (all: readonly EventListener[], withinMs = 5_000) =>
+  eventually(() => all.every(({ events }) => events.length > 0), withinMs, 'the list');
 
-async function write(method: 'PUT' | 'DELETE' | 'PATCH', zone: string, user: string, film: string, body?: unknown): Promise<void> {
+async function write(
+  method: 'PUT' | 'DELETE' | 'PATCH',
+  zone: string,
+  user: string,
+  film: string,
+  body?: unknown,
+): Promise<void> {
   const response = await fetch(`${cluster.gateway(zone)}/v1/users/${user}/favorites/${film}`, {
     method,
     ...(body !== undefined && { headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) }),
@@ -68,13 +80,19 @@ async function startAgain(node: string): Promise<void> {
   await cluster.start(node);
   const { adminPort } = stores().find(({ name }) => name === node)!;
   await eventually(async () => (await stateAt(adminPort!)).witness.standing !== 'unknown', 10_000, `${node} votes`);
-  await eventually(async () => (await obstacleAmong(stores(), path.join(cluster.dataDirectory, 'admin.token'))) === null, 10_000, `all reach ${node}`);
+  await eventually(
+    async () => (await obstacleAmong(stores(), path.join(cluster.dataDirectory, 'admin.token'))) === null,
+    10_000,
+    `all reach ${node}`,
+  );
 }
 
 /** The number of subscriptions that each store node serves. */
 async function watchesByStore(): Promise<Map<string, number>> {
   const running = stores().filter(({ state }) => state === 'running');
-  return new Map(await Promise.all(running.map(async ({ name, adminPort }) => [name, (await stateAt(adminPort!)).watches.watches] as const)));
+  return new Map(
+    await Promise.all(running.map(async ({ name, adminPort }) => [name, (await stateAt(adminPort!)).watches.watches] as const)),
+  );
 }
 
 /** Subscribes to a list, and finds out which store node serves the subscription. */
@@ -117,7 +135,8 @@ describe('the events of a list', () => {
     }
     const [sent, answered] = [quantiles(fromSending), quantiles(fromAnswer)];
     console.log(`${fromSending.length} events: from PUT ${sent.text}; from its answer ${answered.text}`);
-    for (const listener of subscribers) expect(added(listener)).toEqual(ZONES.flatMap((zone) => Array.from({ length: 30 }, (_, at) => `added film-${zone}-${at}`)));
+    for (const listener of subscribers)
+      expect(added(listener)).toEqual(ZONES.flatMap((zone) => Array.from({ length: 30 }, (_, at) => `added film-${zone}-${at}`)));
     expect(answered.median).toBeLessThanOrEqual(MEDIAN_MS);
     expect(sent.median).toBeLessThanOrEqual(MEDIAN_FROM_SENDING_MS);
     expect(sent.most).toBeLessThanOrEqual(MAX_DELAY_MS);
@@ -155,32 +174,37 @@ describe('the events of a list', () => {
     expect(third.films).toEqual(await cluster.films('a', 'cleo'));
   });
 
-  it.each(['killed', 'paused', 'stopped'] as const)('are neither lost nor repeated when the replica that sends them is %s', async (how) => {
-    const user = `dan-${how}`;
-    const { listener, feeder } = await feederOf(user, 'a');
-    const other = listen(user, 'b');
-    await began([other]);
-    let at = 0;
-    const put = () => write('PUT', ['b', 'c'][at % 2]!, user, `film-${at++}`);
-    for (let turn = 0; turn < 10; turn++) await put();
-    if (how === 'killed') await cluster.kill(feeder);
-    else if (how === 'paused') await cluster.pause(feeder);
-    else await cluster.stop(feeder);
-    const failedMs = performance.now();
-    for (let turn = 0; turn < 20; turn++) await put();
-    await eventually(() => listener.list.size === at, 10_000, 'all films after the failure');
-    const awayMs = performance.now() - failedMs; // includes the time for these writes
-    for (let turn = 0; turn < 5; turn++) await put();
-    await eventually(() => listener.list.size === at && other.list.size === at, 10_000, 'all films');
-    console.log(`${feeder} ${how}: the subscriber had caught up after ${(awayMs / 1000).toFixed(2)} s`);
-    for (const each of [listener, other]) {
-      expect(each.received.filter((event) => event !== 'list').toSorted()).toEqual(Array.from({ length: at }, (_, film) => `added film-${film}`).toSorted());
-      expect(each.ending).toBeNull();
-    }
-    if (how !== 'stopped') expect(awayMs).toBeLessThan(FAILOVER_MS + 20 * 200);
-    if (how === 'paused') await cluster.resume(feeder);
-    else await startAgain(feeder);
-  });
+  it.each(['killed', 'paused', 'stopped'] as const)(
+    'are neither lost nor repeated when the replica that sends them is %s',
+    async (how) => {
+      const user = `dan-${how}`;
+      const { listener, feeder } = await feederOf(user, 'a');
+      const other = listen(user, 'b');
+      await began([other]);
+      let at = 0;
+      const put = () => write('PUT', ['b', 'c'][at % 2]!, user, `film-${at++}`);
+      for (let turn = 0; turn < 10; turn++) await put();
+      if (how === 'killed') await cluster.kill(feeder);
+      else if (how === 'paused') await cluster.pause(feeder);
+      else await cluster.stop(feeder);
+      const failedMs = performance.now();
+      for (let turn = 0; turn < 20; turn++) await put();
+      await eventually(() => listener.list.size === at, 10_000, 'all films after the failure');
+      const awayMs = performance.now() - failedMs; // includes the time for these writes
+      for (let turn = 0; turn < 5; turn++) await put();
+      await eventually(() => listener.list.size === at && other.list.size === at, 10_000, 'all films');
+      console.log(`${feeder} ${how}: the subscriber had caught up after ${(awayMs / 1000).toFixed(2)} s`);
+      for (const each of [listener, other]) {
+        expect(each.received.filter((event) => event !== 'list').toSorted()).toEqual(
+          Array.from({ length: at }, (_, film) => `added film-${film}`).toSorted(),
+        );
+        expect(each.ending).toBeNull();
+      }
+      if (how !== 'stopped') expect(awayMs).toBeLessThan(FAILOVER_MS + 20 * 200);
+      if (how === 'paused') await cluster.resume(feeder);
+      else await startAgain(feeder);
+    },
+  );
 
   it('continue through another zone when a whole zone dies with its gateway', async () => {
     const user = 'eve';
@@ -211,7 +235,10 @@ describe('the events of a list', () => {
     const user = 'fay';
     const first = listen(user, 'c');
     await began([first]);
-    const wire = new ZoneFaults({ processes: cluster.processes, adminTokenFile: path.join(cluster.dataDirectory, 'admin.token') });
+    const wire = new ZoneFaults({
+      processes: cluster.processes,
+      adminTokenFile: path.join(cluster.dataDirectory, 'admin.token'),
+    });
     await wire.inject('zone-c', 'cut');
     const cutMs = performance.now();
     await eventually(() => first.ending !== null, 15_000, 'the end of the stream');

@@ -14,9 +14,14 @@ describe('a cluster of three zones', () => {
 
   it('shows an add through any zone at once in every other, in the same order', async () => {
     for (const [i, zone] of ZONES.entries()) {
-      const added = await cluster.at(zone).put(`/v1/users/ann/favorites/film-${i}`).send({ device: `tv-${zone}` }).expect(200);
+      const added = await cluster
+        .at(zone)
+        .put(`/v1/users/ann/favorites/film-${i}`)
+        .send({ device: `tv-${zone}` })
+        .expect(200);
       expect(added.body).toMatchObject({ filmId: `film-${i}`, addedFrom: { zone: `zone-${zone}`, device: `tv-${zone}` } });
-      for (const other of ZONES) expect(await cluster.films(other, 'ann')).toEqual(ZONES.slice(0, i + 1).map((_, k) => `film-${k}`));
+      for (const other of ZONES)
+        expect(await cluster.films(other, 'ann')).toEqual(ZONES.slice(0, i + 1).map((_, k) => `film-${k}`));
     }
     const list = await cluster.at('b').get('/v1/users/ann/favorites').expect(200);
     expect(list.headers['served-by']).toMatch(/zone-b/);
@@ -28,7 +33,11 @@ describe('a cluster of three zones', () => {
     await concurrently(films, 64, async (film) => {
       const zone = ZONES[Number(film.slice(5)) % 3]!;
       // A gateway that has just started may refuse some of so many requests, so a device retries.
-      await eventually(async () => (await cluster.at(zone).put(`/v1/users/crowd/favorites/${film}`)).status === 200, 10_000, `${film} is added`);
+      await eventually(
+        async () => (await cluster.at(zone).put(`/v1/users/crowd/favorites/${film}`)).status === 200,
+        10_000,
+        `${film} is added`,
+      );
     });
     for (const zone of ZONES) expect((await cluster.films(zone, 'crowd')).toSorted()).toEqual(films);
   });
@@ -37,10 +46,18 @@ describe('a cluster of three zones', () => {
     for (const film of ['x', 'y', 'z']) await cluster.at('a').put(`/v1/users/bob/favorites/${film}`).expect(200);
     await cluster.at('b').delete('/v1/users/bob/favorites/x').expect(204);
     await cluster.at('c').delete('/v1/users/bob/favorites/x').expect(204);
-    await cluster.at('c').patch('/v1/users/bob/favorites/z').send({ position: { before: 'y' } }).expect(200);
+    await cluster
+      .at('c')
+      .patch('/v1/users/bob/favorites/z')
+      .send({ position: { before: 'y' } })
+      .expect(200);
     expect(await cluster.films('a', 'bob')).toEqual(['z', 'y']);
     await cluster.at('b').patch('/v1/users/bob/favorites/x').send({ position: 'first' }).expect(404);
-    await cluster.at('b').patch('/v1/users/bob/favorites/y').send({ position: { after: 'x' } }).expect(409);
+    await cluster
+      .at('b')
+      .patch('/v1/users/bob/favorites/y')
+      .send({ position: { after: 'x' } })
+      .expect(409);
   });
 
   it('serves each level through every zone, and all zones through the round-robin port', async () => {

@@ -28,7 +28,10 @@ async function paged(query: string, limit: number): Promise<Film[]> {
   let turn = 0;
   do {
     const after: string = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-    const { body } = await cluster.at('abc'.charAt(turn++ % 3)).get(`/v1/films?limit=${limit}${query}${after}`).expect(200);
+    const { body } = await cluster
+      .at('abc'.charAt(turn++ % 3))
+      .get(`/v1/films?limit=${limit}${query}${after}`)
+      .expect(200);
     expect(body.items.length).toBeLessThanOrEqual(limit);
     films.push(...(body.items as Film[]));
     cursor = body.nextCursor as string | null;

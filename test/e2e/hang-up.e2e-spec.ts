@@ -26,7 +26,8 @@ beforeAll(async () => {
   cluster = await localCluster();
 });
 beforeEach(async () => {
-  for (const zone of ['a', 'b', 'c']) await eventually(async () => (await fetch(`${cluster.gateway(zone)}/health/ready`)).ok, 30_000, `gateway ${zone} is ready`);
+  for (const zone of ['a', 'b', 'c'])
+    await eventually(async () => (await fetch(`${cluster.gateway(zone)}/health/ready`)).ok, 30_000, `gateway ${zone} is ready`);
   await fetch(`${cluster.gateway('a')}/v1/users/ann/favorites/alien-1979`, { method: 'PUT' });
 });
 afterEach(async () => {
@@ -53,22 +54,37 @@ describe('a device that disconnects', () => {
     await eventually(async () => (await gatewayWork()).length > 0, SOON_MS, 'the request is under way');
     device.destroy();
     const leftMs = performance.now();
-    await eventually(async () => (await working()).length === 0 && (await gatewayWork()).length === 0, SOON_MS, 'no work is left');
+    await eventually(
+      async () => (await working()).length === 0 && (await gatewayWork()).length === 0,
+      SOON_MS,
+      'no work is left',
+    );
     expect(performance.now() - askedMs, 'before the deadline').toBeLessThan(DEADLINE_MS);
     expect(performance.now() - leftMs).toBeLessThan(SOON_MS);
     expect((await cancels()).gateway, 'cancelled by the gateway').toBeGreaterThan(before.gateway);
-    await eventually(async () => (await cancels()).heardByStores > before.heardByStores, SOON_MS, 'a store node received the CANCEL');
+    await eventually(
+      async () => (await cancels()).heardByStores > before.heardByStores,
+      SOON_MS,
+      'a store node received the CANCEL',
+    );
   });
 
   it('cancels the requests of its coordinator to replicas', async () => {
     await hold(READ_PATTERNS, [PATTERNS.peer]);
     const before = await cancels();
-    const asked = await seenAt(() => ask('GET', READS[0]![1]), () => working('made'));
+    const asked = await seenAt(
+      () => ask('GET', READS[0]![1]),
+      () => working('made'),
+    );
     expect(asked[0]).toMatchObject({ pattern: PATTERNS.peer, traceId: TRACE });
     hangUp();
     await eventually(async () => (await working()).length === 0, SOON_MS, 'no work is left');
     // The gateway's CANCEL, and the coordinator's to the replica that it asked.
-    await eventually(async () => (await cancels()).heardByStores >= before.heardByStores + 2, SOON_MS, 'the replica received the CANCEL');
+    await eventually(
+      async () => (await cancels()).heardByStores >= before.heardByStores + 2,
+      SOON_MS,
+      'the replica received the CANCEL',
+    );
     const after = await cancels();
     expect(after.coordinators, 'cancelled at the coordinator').toBeGreaterThan(before.coordinators);
     expect(after.made, 'cancelled by the coordinator').toBeGreaterThan(before.made);
@@ -86,9 +102,16 @@ describe('a device that disconnects', () => {
 
   it('during a write leaves no coordinator waiting, but the write still completes', async () => {
     await hold([], [PATTERNS.peer]);
-    await seenAt(() => ask('PUT', '/v1/users/ann/favorites/brazil-1985'), async () => (await working('served')).filter(({ pattern }) => pattern === PATTERNS.commit));
+    await seenAt(
+      () => ask('PUT', '/v1/users/ann/favorites/brazil-1985'),
+      async () => (await working('served')).filter(({ pattern }) => pattern === PATTERNS.commit),
+    );
     hangUp();
-    await eventually(async () => (await working('served')).length === 0 && (await gatewayWork()).length === 0, SOON_MS, 'no process waits for the write');
+    await eventually(
+      async () => (await working('served')).length === 0 && (await gatewayWork()).length === 0,
+      SOON_MS,
+      'no process waits for the write',
+    );
     await Promise.all(stores().map(({ name }) => admin(name, 'DELETE', 'faults')));
     await eventually(async () => (await cluster.films('b', 'ann')).includes('brazil-1985'), 30_000, 'the write has completed');
     expect(await cluster.films('c', 'ann')).toContain('brazil-1985');
@@ -104,31 +127,47 @@ describe('a request whose deadline passes', () => {
     await eventually(() => answer !== '', DEADLINE_MS + SOON_MS, 'the answer');
     expect(answer).toMatch(/^HTTP\/1.1 50[34]/);
     expect(performance.now() - askedMs).toBeGreaterThan(DEADLINE_MS / 2);
-    await eventually(async () => (await working()).length === 0 && (await gatewayWork()).length === 0, SOON_MS, 'no work is left');
+    await eventually(
+      async () => (await working()).length === 0 && (await gatewayWork()).length === 0,
+      SOON_MS,
+      'no work is left',
+    );
   });
 
   it('passes on the remaining time, which never grows', async () => {
     await hold(READ_PATTERNS, [PATTERNS.peer]);
-    const most = async (calls: Promise<CallInFlight[]>): Promise<number> => Math.max(...(await calls).map(({ timeLeftMs }) => timeLeftMs!));
+    const most = async (calls: Promise<CallInFlight[]>): Promise<number> =>
+      Math.max(...(await calls).map(({ timeLeftMs }) => timeLeftMs!));
     // Checked from the gateway inwards, so each later look can only find less time.
-    const [leastMs] = await seenAt(() => ask('GET', '/v1/users/ann/favorites'), async () => {
-      const [gateway, served, made] = [await most(gatewayWork()), await most(working('served')), await most(working('made'))];
-      return made > 0 && made <= served && served <= gateway ? [made] : [];
-    });
+    const [leastMs] = await seenAt(
+      () => ask('GET', '/v1/users/ann/favorites'),
+      async () => {
+        const [gateway, served, made] = [await most(gatewayWork()), await most(working('served')), await most(working('made'))];
+        return made > 0 && made <= served && served <= gateway ? [made] : [];
+      },
+    );
     expect(leastMs).toBeLessThanOrEqual(DEADLINE_MS);
   });
 
   it('set by the device is answered without the late parts, and leaves no work behind', async () => {
     await hold(READ_PATTERNS, [PATTERNS.peer]);
     let answer = '';
-    await eventually(async () => {
-      answer = '';
-      ask('GET', '/v1/users/ann/home?rows=2&columns=5', 'Deadline-Ms: 150\r\n').on('data', (text: string) => (answer += text));
-      await eventually(() => answer !== '', 150 + SOON_MS, 'the answer');
-      return answer.startsWith('HTTP/1.1 200');
-    }, 10_000, 'a page');
+    await eventually(
+      async () => {
+        answer = '';
+        ask('GET', '/v1/users/ann/home?rows=2&columns=5', 'Deadline-Ms: 150\r\n').on('data', (text: string) => (answer += text));
+        await eventually(() => answer !== '', 150 + SOON_MS, 'the answer');
+        return answer.startsWith('HTTP/1.1 200');
+      },
+      10_000,
+      'a page',
+    );
     expect(answer).toContain('"degraded":[{');
-    await eventually(async () => (await working()).length === 0 && (await gatewayWork()).length === 0, SOON_MS, 'no work is left');
+    await eventually(
+      async () => (await working()).length === 0 && (await gatewayWork()).length === 0,
+      SOON_MS,
+      'no work is left',
+    );
   });
 });
 
@@ -138,19 +177,27 @@ describe('a request whose deadline passes', () => {
  */
 async function hold(everywhere: readonly string[], elsewhere: readonly string[]): Promise<void> {
   const patternsAt = (zone: string | null): readonly string[] => (zone === 'zone-a' ? everywhere : [...everywhere, ...elsewhere]);
-  await Promise.all(stores().flatMap(({ name, zone }) => patternsAt(zone).map((patternPrefix) => admin(name, 'POST', 'faults', { peer: '*', patternPrefix, fault: 'hold' }))));
+  await Promise.all(
+    stores().flatMap(({ name, zone }) =>
+      patternsAt(zone).map((patternPrefix) => admin(name, 'POST', 'faults', { peer: '*', patternPrefix, fault: 'hold' })),
+    ),
+  );
 }
 
 /** Repeats a request until `look` catches calls in flight, and returns them. */
 async function seenAt<T>(request: () => Socket, look: () => Promise<T[]>): Promise<T[]> {
   let seen: T[] = [];
-  await eventually(async () => {
-    hangUp();
-    request();
-    const untilMs = performance.now() + 200;
-    while (seen.length === 0 && performance.now() < untilMs) seen = await look();
-    return seen.length > 0;
-  }, 10_000, 'a request is caught in flight');
+  await eventually(
+    async () => {
+      hangUp();
+      request();
+      const untilMs = performance.now() + 200;
+      while (seen.length === 0 && performance.now() < untilMs) seen = await look();
+      return seen.length > 0;
+    },
+    10_000,
+    'a request is caught in flight',
+  );
   return seen;
 }
 
@@ -163,7 +210,9 @@ function ask(method: string, url: string, headers = ''): Socket {
   const { hostname, port } = new URL(cluster.gateway('a'));
   const device = connect(Number(port), hostname).setEncoding('utf8');
   device.on('error', () => {});
-  device.write(`${method} ${url} HTTP/1.1\r\nHost: x\r\nTraceparent: 00-${TRACE}-00f067aa0ba902b7-01\r\n${headers}Content-Length: 0\r\n\r\n`);
+  device.write(
+    `${method} ${url} HTTP/1.1\r\nHost: x\r\nTraceparent: 00-${TRACE}-00f067aa0ba902b7-01\r\n${headers}Content-Length: 0\r\n\r\n`,
+  );
   devices.push(device);
   return device;
 }
@@ -181,7 +230,9 @@ interface GatewayState {
 /** Calls of this test in flight at the store nodes: those that they serve, and those that they have made. */
 async function working(which?: 'served' | 'made'): Promise<CallInFlight[]> {
   const states = await Promise.all(stores().map(({ name }) => admin<StoreState>(name, 'GET', 'state')));
-  return states.flatMap(({ wire }) => [...(which === 'made' ? [] : wire.served.oldest), ...(which === 'served' ? [] : wire.made.oldest)]).filter(isOurs);
+  return states
+    .flatMap(({ wire }) => [...(which === 'made' ? [] : wire.served.oldest), ...(which === 'served' ? [] : wire.made.oldest)])
+    .filter(isOurs);
 }
 
 async function gatewayWork(): Promise<CallInFlight[]> {
@@ -206,7 +257,10 @@ async function admin<T>(name: string, method: string, route: string, body?: unkn
   if (process === undefined) throw new Error(`there is no ${name}`);
   const response = await fetch(`http://127.0.0.1:${process.adminPort}/admin/${route}`, {
     method,
-    headers: { authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`, ...(body !== undefined && { 'content-type': 'application/json' }) },
+    headers: {
+      authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`,
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
   expect([name, method, route, response.status]).toEqual([name, method, route, 200]);

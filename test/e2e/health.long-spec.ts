@@ -35,7 +35,10 @@ async function allReady(names = STORES): Promise<void> {
 beforeAll(async () => {
   cluster = await OwnCluster.create();
   processes = await WatchedProcesses.of(cluster);
-  for (const [authority, clusterId] of [['ours', 'own'], ['theirs', 'other']] as const) {
+  for (const [authority, clusterId] of [
+    ['ours', 'own'],
+    ['theirs', 'other'],
+  ] as const) {
     makeCertificates({ directory: cluster.in(authority), clusterId, processes: PROCESSES.map(certified), nowMs: Date.now() });
   }
 });
@@ -130,7 +133,10 @@ it('a gateway with another secret file is reported by all gateways, without any 
   writeFileSync(cluster.in('other.secret'), keys[0]!, { mode: 0o600 });
   start('gateway-b', { TRIPTYCH_SECRET_FILE: cluster.in('other.secret') });
   await health('gateway-b').toBe('200');
-  for (const [name, other] of [['gateway-a', /gateway-b/], ['gateway-b', /gateway-a/]] as const) {
+  for (const [name, other] of [
+    ['gateway-a', /gateway-b/],
+    ['gateway-b', /gateway-a/],
+  ] as const) {
     await problems(name).toContainEqual({ kind: 'secret', detail: text(other) });
     await logged(name, 'problem detected').toContainEqual(line({ kind: 'secret' }));
     expect(await processes.metrics(name)).toContain('triptych_problems{kind="secret"} 1');

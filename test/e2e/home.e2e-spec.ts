@@ -31,7 +31,12 @@ interface Page {
   readonly tookMs: number;
   readonly rows: readonly { readonly id: string; readonly degraded: boolean; readonly cells: readonly any[] }[];
   readonly cells: readonly any[];
-  readonly degraded: readonly { readonly part: string; readonly cause: string | null; readonly earlier: boolean; readonly where: readonly string[] }[];
+  readonly degraded: readonly {
+    readonly part: string;
+    readonly cause: string | null;
+    readonly earlier: boolean;
+    readonly where: readonly string[];
+  }[];
 }
 
 async function home(zone: string, user = 'ada'): Promise<Page> {
@@ -46,10 +51,24 @@ async function home(zone: string, user = 'ada'): Promise<Page> {
 /** Expects `degraded` to name exactly the cells and rows that lack something. */
 function expectHonest({ status, rows, degraded }: Page): void {
   expect(status).toBe(200);
-  const marked: string[] = rows.flatMap(({ id, cells }) => cells.flatMap((cell) => cell.degraded.map((part: string) => `${part} ${id}/${cell.filmId}`)));
-  const named = degraded.filter(({ part }) => part !== 'rows' && part !== 'row').flatMap(({ part, where }) => where.map((cell) => `${part} ${cell}`));
+  const marked: string[] = rows.flatMap(({ id, cells }) =>
+    cells.flatMap((cell) => cell.degraded.map((part: string) => `${part} ${id}/${cell.filmId}`)),
+  );
+  const named = degraded
+    .filter(({ part }) => part !== 'rows' && part !== 'row')
+    .flatMap(({ part, where }) => where.map((cell) => `${part} ${cell}`));
   expect(named.toSorted()).toEqual(marked.toSorted());
-  expect(degraded.filter(({ part }) => part === 'row').flatMap(({ where }) => where).toSorted()).toEqual(rows.filter((row) => row.degraded).map(({ id }) => id).toSorted());
+  expect(
+    degraded
+      .filter(({ part }) => part === 'row')
+      .flatMap(({ where }) => where)
+      .toSorted(),
+  ).toEqual(
+    rows
+      .filter((row) => row.degraded)
+      .map(({ id }) => id)
+      .toSorted(),
+  );
 }
 
 const isWhole = ({ cells, degraded }: Page): boolean => cells.length === 150 && degraded.length === 0;
@@ -85,7 +104,10 @@ async function admin(name: string, method: string, route: string, body?: unknown
   const process = cluster.processes.find((one) => one.name === name)!;
   const response = await fetch(`http://127.0.0.1:${process.adminPort}/admin/${route}`, {
     method,
-    headers: { authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`, ...(body !== undefined && { 'content-type': 'application/json' }) },
+    headers: {
+      authorization: `Bearer ${adminToken(path.join(cluster.dataDirectory, 'admin.token'))}`,
+      ...(body !== undefined && { 'content-type': 'application/json' }),
+    },
     ...(body !== undefined && { body: JSON.stringify(body) }),
   });
   expect(response.status).toBe(200);
@@ -95,7 +117,9 @@ async function admin(name: string, method: string, route: string, body?: unknown
 describe('the home page', () => {
   it('shows in every zone what was written through another', async () => {
     // A film without a genre has no similar films, and so no row.
-    const [first, second] = (await wholePage('a', 'a whole page')).cells.filter(({ film }) => film.genre !== null).map(({ filmId }) => filmId);
+    const [first, second] = (await wholePage('a', 'a whole page')).cells
+      .filter(({ film }) => film.genre !== null)
+      .map(({ filmId }) => filmId);
     await cluster.at('a').put(`/v1/users/ada/bookmarks/${first}`).send({ secondsWatched: 600 }).expect(200);
     await cluster.at('b').put(`/v1/users/ada/ratings/${first}`).send({ stars: 4 }).expect(200);
     await cluster.at('c').put(`/v1/users/ada/favorites/${second}`).send({}).expect(200);
@@ -126,7 +150,11 @@ describe('the home page', () => {
       await wholePage(zone, `a whole page through ${zone} without zone-c`);
     }
     await cluster.start('zone-c');
-    await eventually(async () => (await fetch(`${cluster.gateway('c')}/health/ready`)).status === 200, 30_000, 'gateway-c is back');
+    await eventually(
+      async () => (await fetch(`${cluster.gateway('c')}/health/ready`)).status === 200,
+      30_000,
+      'gateway-c is back',
+    );
     await wholePage('c', 'a whole page through zone-c again');
   });
 

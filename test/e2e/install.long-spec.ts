@@ -15,7 +15,8 @@ const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
 
 /** The first example of a library in docs/LIBRARIES.md. */
-const exampleOf = (library: string): string => new RegExp(`^## ${library}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync('docs/LIBRARIES.md', 'utf8'))![1]!;
+const exampleOf = (library: string): string =>
+  new RegExp(`^## ${library}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync('docs/LIBRARIES.md', 'utf8'))![1]!;
 
 let installed: InstalledPackage;
 beforeAll(async () => void (installed = await installPackage()));
@@ -27,14 +28,28 @@ it('installs fast, without telemetry, and leaves the Node of the project alone',
   expect(readdirSync(path.join(packages, '.bin'))).toContain('triptych');
   expect(['.bin/node', 'node', '@scarf'].filter((name) => existsSync(path.join(packages, name)))).toEqual([]);
   const files = readdirSync(path.join(packages, NAME));
-  expect(files.sort()).toEqual(['LICENSE', 'README.md', 'apps', 'data', 'deploy', 'dist', 'docs', 'monitoring', 'package.json', 'scripts']);
+  expect(files.sort()).toEqual([
+    'LICENSE',
+    'README.md',
+    'apps',
+    'data',
+    'deploy',
+    'dist',
+    'docs',
+    'monitoring',
+    'package.json',
+    'scripts',
+  ]);
   expect(readFileSync(path.join(packages, NAME, 'data/NOTICE.md'), 'utf8')).toContain('vega-datasets');
   const help = await installed.run('npx', 'triptych', '--help');
   for (const command of ['start', 'cluster', 'drill']) expect(help).toMatch(new RegExp(`^  ${command} `, 'm'));
 });
 
 it('fetches the Node of its programs with the first command, and only then', async () => {
-  const [first, second] = [await installed.run('npx', 'triptych', 'start', '--help'), await installed.run('npx', 'triptych', 'start', '--help')];
+  const [first, second] = [
+    await installed.run('npx', 'triptych', 'start', '--help'),
+    await installed.run('npx', 'triptych', 'start', '--help'),
+  ];
   expect(first).toMatch(/^Fetching Node \d/m);
   expect(second).toMatch(/^usage: npx triptych start/);
 });
@@ -42,18 +57,25 @@ it('fetches the Node of its programs with the first command, and only then', asy
 it.each([
   ['Store', 'milk: two litres\n'],
   ['Circuit', 'films: closed > open\n'],
-])('has the library %s: its example in docs/LIBRARIES.md compiles and runs, and an older Node is told what it needs', async (library, printed) => {
-  installed.write(`${library}.ts`, exampleOf(library));
-  await installed.compile(`${library}.ts`);
-  expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);
-  const [major] = (await installed.run('node', '--version')).slice(1).split('.');
-  if (Number(major) < 24) await expect(installed.run('node', `${library}.js`)).rejects.toThrow(/needs Node 24 or newer, and this is Node \d/);
-});
+])(
+  'has the library %s: its example in docs/LIBRARIES.md compiles and runs, and an older Node is told what it needs',
+  async (library, printed) => {
+    installed.write(`${library}.ts`, exampleOf(library));
+    await installed.compile(`${library}.ts`);
+    expect(await installed.run(process.execPath, `${library}.js`)).toBe(printed);
+    const [major] = (await installed.run('node', '--version')).slice(1).split('.');
+    if (Number(major) < 24)
+      await expect(installed.run('node', `${library}.js`)).rejects.toThrow(/needs Node 24 or newer, and this is Node \d/);
+  },
+);
 
 it.runIf(isTurn(2))('installs the same from a git URL', async () => {
   const fromGit = await installPackage('git');
   try {
-    const files = (from: InstalledPackage) => readdirSync(path.join(from.project, 'node_modules', NAME), { recursive: true, encoding: 'utf8' }).toSorted((a, b) => (a < b ? -1 : 1));
+    const files = (from: InstalledPackage) =>
+      readdirSync(path.join(from.project, 'node_modules', NAME), { recursive: true, encoding: 'utf8' }).toSorted((a, b) =>
+        a < b ? -1 : 1,
+      );
     expect(files(fromGit)).toEqual(files(installed));
     expect(await fromGit.run('npx', 'triptych', '--help')).toContain('triptych COMMAND');
   } finally {
@@ -68,7 +90,18 @@ it('runs a cluster that a program uses through two zones, with a service and an 
   expect(await installed.run('npx', 'triptych', 'node', '--test', 'endpoints/top-films.test.mts')).toMatch(/^. pass 1$/m);
   installed.write('endpoints/next-film.ts', exampleOf('Gateway'));
   await installed.compile('endpoints/next-film.ts');
-  const cluster = installed.start({ TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}`, TRIPTYCH_ENDPOINTS: 'endpoints' }, 'npx', 'triptych', 'start', '--port', '0', '--zones', '2', '--nodes-per-zone', '1');
+  const cluster = installed.start(
+    { TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}`, TRIPTYCH_ENDPOINTS: 'endpoints' },
+    'npx',
+    'triptych',
+    'start',
+    '--port',
+    '0',
+    '--zones',
+    '2',
+    '--nodes-per-zone',
+    '1',
+  );
   const ended = once(cluster, 'close');
   let service: ChildProcess | null = null;
   let output = '';
@@ -76,27 +109,39 @@ it('runs a cluster that a program uses through two zones, with a service and an 
   try {
     installed.write('service.ts', exampleOf('Services').replace('4100', String(port)));
     await installed.compile('service.ts');
-    await eventually(() => existsSync(path.join(installed.project, '.triptych/cluster.json')), START_MS, 'the cluster has a name');
+    await eventually(
+      () => existsSync(path.join(installed.project, '.triptych/cluster.json')),
+      START_MS,
+      'the cluster has a name',
+    );
     service = installed.start({}, process.execPath, 'service.js');
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_MS, 'the cluster is ready');
     const { processes } = JSON.parse(await installed.run('npx', 'triptych', 'cluster', 'status', '--json')) as ClusterRecord;
     const gateways = processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`);
-    installed.write('two-zones.ts', `
+    installed.write(
+      'two-zones.ts',
+      `
       import { createClient, type Favorite } from '${NAME}/client';
       const [first, second] = process.argv.slice(2).map((gateway) => createClient({ gateways: [gateway], user: 'ann' }));
       await first!.favorites.add('inception-2010');
       const films: readonly Favorite[] = await second!.favorites.all();
       console.log(films.map(({ filmId }) => filmId).join());
-    `);
+    `,
+    );
     await installed.compile('two-zones.ts');
     expect(await installed.run('node', 'two-zones.js', ...gateways)).toBe('inception-2010\n');
     expect((await fetch(`${gateways[0]}/docs/swagger-ui.css`)).status).toBe(200);
     const next = await Promise.all(['ann', 'nobody'].map((user) => fetch(`${gateways[1]}/v1/users/${user}/next-film`)));
     expect(next.map(({ status }) => status)).toEqual([200, 404]);
     expect(await next[0]!.json()).toMatchObject({ filmId: 'inception-2010' });
-    expect(await (await fetch(`${gateways[1]}/v1/users/ann/top-films`)).json()).toMatchObject({ films: [{ title: 'Inception' }], degraded: false });
+    expect(await (await fetch(`${gateways[1]}/v1/users/ann/top-films`)).json()).toMatchObject({
+      films: [{ title: 'Inception' }],
+      degraded: false,
+    });
     expect(await (await fetch(`${gateways[0]}/docs/json`)).text()).toContain('/v1/users/{userId}/next-film');
-    const home = (await (await fetch(`${gateways[0]}/v1/users/ann/home`)).json()) as { readonly rows: readonly { readonly title: string }[] };
+    const home = (await (await fetch(`${gateways[0]}/v1/users/ann/home`)).json()) as {
+      readonly rows: readonly { readonly title: string }[];
+    };
     expect(home.rows.map(({ title }) => title)).toEqual(['For the holidays']);
   } finally {
     service?.kill();

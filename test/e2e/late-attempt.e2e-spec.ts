@@ -75,7 +75,11 @@ describe('a coordinator killed after its own durable write, before the others re
     expect(await held(COORDINATOR, user.name)).toBe(false);
 
     // Without the token it was a second operation. The first was never acknowledged nor removed, so the film appears, once.
-    await eventually(async () => (await cluster.films('a', other.name)).includes(FILM), 60_000, 'the add that was not retried appears');
+    await eventually(
+      async () => (await cluster.films('a', other.name)).includes(FILM),
+      60_000,
+      'the add that was not retried appears',
+    );
     await everywhere(other, [FILM]);
     expect((await ask('a', 'DELETE', other.name)).status).toBe(204);
     await everywhere(other, []);
@@ -144,7 +148,10 @@ async function untilDelivered(act: (user: User) => Promise<string[]>): Promise<v
     const before = await Promise.all(user.others.map(appliesHeard));
     await liftAll();
     const arrived = async () => (await Promise.all(user.others.map(appliesHeard))).every((count, i) => count > before[i]!);
-    const isDelivered = await eventually(arrived, 3_000, 'the late sends arrive').then(() => true, () => false);
+    const isDelivered = await eventually(arrived, 3_000, 'the late sends arrive').then(
+      () => true,
+      () => false,
+    );
     await everywhere(user, films);
     expect(await held(COORDINATOR, user.name)).toBe(films.length > 0);
     if (isDelivered) return;
@@ -157,7 +164,11 @@ async function everywhere({ name }: User, films: string[]): Promise<void> {
   for (const level of LEVELS) {
     for (const zone of ['a', 'b', 'c']) {
       // A gateway that was cut off may not have reconnected yet.
-      await eventually(() => ask(zone, 'GET', name, null, level).then(({ status }) => status === 200), 20_000, `zone-${zone} serves at ${level}`);
+      await eventually(
+        () => ask(zone, 'GET', name, null, level).then(({ status }) => status === 200),
+        20_000,
+        `zone-${zone} serves at ${level}`,
+      );
       expect([level, zone, await cluster.films(zone, name, level)]).toEqual([level, zone, films]);
     }
   }
@@ -169,16 +180,23 @@ async function heldBack(operation: Operation, ...of: User[]): Promise<(string | 
   const writes = await Promise.all(
     of.map(async ({ name }) => {
       const row = { table: 'favorites', row: name };
-      const { delta, item: result } = await call<PrepareReply>(COORDINATOR, PATTERNS.prepare, { ...row, item: FILM, operation, level: 'QUORUM' });
+      const { delta, item: result } = await call<PrepareReply>(COORDINATOR, PATTERNS.prepare, {
+        ...row,
+        item: FILM,
+        operation,
+        level: 'QUORUM',
+      });
       if (delta === null) throw new Error('there is something to write');
       return { ...row, item: FILM, operation, delta, result };
     }),
   );
   await admin(COORDINATOR, 'POST', 'faults', HOLD_SENDS);
   const before = await sends();
-  for (const { table, row, delta } of writes) void call(COORDINATOR, PATTERNS.commit, { table, row, delta, level: 'QUORUM' }).catch(() => {});
+  for (const { table, row, delta } of writes)
+    void call(COORDINATOR, PATTERNS.commit, { table, row, delta, level: 'QUORUM' }).catch(() => {});
   // A node only shows what is on its disk.
-  const isDurable = async () => (await Promise.all(of.map(({ name }) => held(COORDINATOR, name)))).every((isThere) => isThere === (operation.kind === 'add'));
+  const isDurable = async () =>
+    (await Promise.all(of.map(({ name }) => held(COORDINATOR, name)))).every((isThere) => isThere === (operation.kind === 'add'));
   await eventually(isDurable, 10_000, 'all is durable at a1');
   expect(await sends()).toBeGreaterThanOrEqual(before + 2 * of.length);
   return writes.map((pending) => sealRetryToken(pending, 'anonymous', secrets));
@@ -209,7 +227,8 @@ async function admin(name: string, method: string, route: string, body?: unknown
 const sends = async (): Promise<number> => (await admin(COORDINATOR, 'GET', 'state')).store.asked.apply;
 
 /** How many operations from a1 a node has received. */
-const appliesHeard = async (name: string): Promise<number> => (await admin(name, 'GET', 'state')).wire.heard[COORDINATOR]?.apply ?? 0;
+const appliesHeard = async (name: string): Promise<number> =>
+  (await admin(name, 'GET', 'state')).wire.heard[COORDINATOR]?.apply ?? 0;
 
 /** Whether a node itself has the film. Asks it directly, not through a gateway. */
 async function held(name: string, user: string): Promise<boolean> {
@@ -245,7 +264,14 @@ async function call<Reply>(name: string, pattern: string, payload: unknown): Pro
   if (client === undefined) {
     const { host, port } = processOf(name);
     const identity = { clusterId: cluster.clusterId, name: 'late-attempt-test', role: 'test', schemaHash: schemaHash() };
-    client = new WireClient({ address: { host, port }, peer: name, identity, network: tcpNetwork(), clock: systemClock, random: systemRandom });
+    client = new WireClient({
+      address: { host, port },
+      peer: name,
+      identity,
+      network: tcpNetwork(),
+      clock: systemClock,
+      random: systemRandom,
+    });
     clients.set(name, client);
   }
   const connected = client;

@@ -53,7 +53,8 @@ class Devices {
       const other = 'abc'[(turn + 1) % 3]!;
       const body = await this.#ask('GET', other, user, 'favorites?limit=500');
       if (body === null || !this.films.has(name)) continue;
-      if (body.includes(`"${film}"`) !== isAdd) this.failures.push(`GET through ${other}: ${name} is ${isAdd ? 'missing' : 'back'}`);
+      if (body.includes(`"${film}"`) !== isAdd)
+        this.failures.push(`GET through ${other}: ${name} is ${isAdd ? 'missing' : 'back'}`);
     }
   }
 
@@ -70,7 +71,10 @@ class Devices {
       const response = await fetch(`${cluster.gateway(through)}/v1/users/${user}/${path}`, {
         method,
         ...(method === 'PUT' && { body: '{"position":"first"}' }),
-        headers: { ...(method === 'PUT' && { 'content-type': 'application/json' }), ...(token !== null && { 'retry-token': token }) },
+        headers: {
+          ...(method === 'PUT' && { 'content-type': 'application/json' }),
+          ...(token !== null && { 'retry-token': token }),
+        },
       });
       const text = await response.text();
       if (response.ok) return text;
@@ -84,7 +88,8 @@ class Devices {
 
 it('[M22] a node is added, another removed, a third replaced under load: nothing is lost and no request fails', async () => {
   const lines: string[] = [];
-  const command = async (...words: string[]): Promise<number> => runCommand([...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
+  const command = async (...words: string[]): Promise<number> =>
+    runCommand([...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
   const devices = new Devices();
   devices.start();
   try {
@@ -140,7 +145,14 @@ it('[M22] a changed cluster restarts with its present members and history, on ot
   const { dataDirectory } = cluster;
   await cluster.end({ keepData: true });
   cluster = await localCluster({ dataDirectory });
-  expect(cluster.processes.filter(({ role }) => role === 'store').map(({ name }) => name)).toEqual(['a1', 'a2', 'b1', 'c2', 'b3', 'c3']);
+  expect(cluster.processes.filter(({ role }) => role === 'store').map(({ name }) => name)).toEqual([
+    'a1',
+    'a2',
+    'b1',
+    'c2',
+    'b3',
+    'c3',
+  ]);
   expect(await cluster.films('b', user)).toEqual(films);
   const { epoch, history } = await cluster.members();
   expect([epoch, history.length]).toEqual([9, 5]);
@@ -176,5 +188,7 @@ it('[M22] a remove that was interrupted by stopping the cluster is completed by 
 });
 
 it('[M22] a change is refused, with the reason, if the cluster could then no longer survive losing a zone', async () => {
-  await expect(runCommand(['remove', 'b1', '--data', cluster.dataDirectory], {}, () => {})).rejects.toThrow(/could not keep the data: losing one zone can leave 1 of 3 copies/);
+  await expect(runCommand(['remove', 'b1', '--data', cluster.dataDirectory], {}, () => {})).rejects.toThrow(
+    /could not keep the data: losing one zone can leave 1 of 3 copies/,
+  );
 });

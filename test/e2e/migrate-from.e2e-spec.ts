@@ -17,15 +17,23 @@ describe('migrate from', () => {
   afterAll(async () => cluster?.end());
 
   const begin = (...words: string[]) => {
-    const child = spawn(process.execPath, [path.resolve('dist/apps/migrate/main.js'), 'from', ...words, '--data', cluster.dataDirectory], { stdio: ['ignore', 'pipe', 'pipe'] });
+    const child = spawn(
+      process.execPath,
+      [path.resolve('dist/apps/migrate/main.js'), 'from', ...words, '--data', cluster.dataDirectory],
+      { stdio: ['ignore', 'pipe', 'pipe'] },
+    );
     const said: string[] = [];
-    for (const stream of [child.stdout!, child.stderr!]) stream.on('data', (bytes: Buffer) => void said.push(...String(bytes).trim().split('\n')));
+    for (const stream of [child.stdout!, child.stderr!])
+      stream.on('data', (bytes: Buffer) => void said.push(...String(bytes).trim().split('\n')));
     return { child, said, ended: once(child, 'close').then(([code]) => code as number | null) };
   };
 
   it('adds the lists of a file', async () => {
     const file = path.join(cluster.dataDirectory, 'lists.csv');
-    writeFileSync(file, 'Member ID;Movie;Added At\nann;alien-1979;05.01.2024 13:04\nann;heat-1995;06.01.2024 20:15\nbob;heat-1995;16.01.2024 20:15\n');
+    writeFileSync(
+      file,
+      'Member ID;Movie;Added At\nann;alien-1979;05.01.2024 13:04\nann;heat-1995;06.01.2024 20:15\nbob;heat-1995;16.01.2024 20:15\n',
+    );
     const refused = begin(file, '--follow');
     expect(await refused.ended).toBe(1);
     expect(refused.said).toEqual(['triptych: --follow is for Redis and Cassandra: a file is copied once']);
@@ -41,12 +49,23 @@ describe('migrate from', () => {
     try {
       await redis.rpush('favorites:cleo', 'alien-1979');
       await redis.rpush('favorites:dan', 'alien-1979', 'heat-1995');
-      const { child, said, ended } = begin(`redis://127.0.0.1:${server.port}`, '--key', 'favorites:{user}', '--undated', '2024-12-31', '--follow');
+      const { child, said, ended } = begin(
+        `redis://127.0.0.1:${server.port}`,
+        '--key',
+        'favorites:{user}',
+        '--undated',
+        '2024-12-31',
+        '--follow',
+      );
       await eventually(() => said.some((line) => line.startsWith('copied: everything')), 30_000, 'the lists are copied');
       expect(said).toContain('2 lists, 2 changed, 2 copied with 3 differences');
       await redis.del('favorites:cleo');
       await redis.rpush('favorites:dan', 'brazil');
-      await eventually(async () => (await cluster.films('a', 'cleo')).length === 0 && (await cluster.films('a', 'dan')).length === 3, 30_000, 'the changes are copied');
+      await eventually(
+        async () => (await cluster.films('a', 'cleo')).length === 0 && (await cluster.films('a', 'dan')).length === 3,
+        30_000,
+        'the changes are copied',
+      );
       child.kill('SIGTERM');
       expect(await ended, said.join('\n')).toBe(0);
     } finally {

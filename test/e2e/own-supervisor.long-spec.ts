@@ -13,11 +13,13 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.end());
 
-const copy = (from: string, to: string): void => cpSync(cluster.in(from), cluster.in(to), { recursive: true, preserveTimestamps: true });
+const copy = (from: string, to: string): void =>
+  cpSync(cluster.in(from), cluster.in(to), { recursive: true, preserveTimestamps: true });
 
 it('gateways and store nodes run with environment variables alone, and copies of their stopped directories are a backup', async () => {
   await cluster.start();
-  for (const film of ['heat', 'ran']) expect((await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT' })).status).toBe(200);
+  for (const film of ['heat', 'ran'])
+    expect((await fetch(`${cluster.gateway(0)}/v1/users/ann/favorites/${film}`, { method: 'PUT' })).status).toBe(200);
   expect(await cluster.films(1)).toEqual(['heat', 'ran']);
   await cluster.stop();
 
@@ -31,5 +33,7 @@ it('gateways and store nodes run with environment variables alone, and copies of
   await cluster.start();
   await eventually(async () => Array.isArray(await cluster.films(0)), 60_000, 'the lists can be read again');
   for (const index of [0, 1, 2]) expect(await cluster.films(index)).toEqual(['heat', 'ran']);
-  await expect.poll(() => cluster.state(0), { timeout: 60_000 }).toMatchObject({ storage: { state: 'open' }, store: { slotSync: { waitingSlots: 0 }, damagedRows: 0 } });
+  await expect
+    .poll(() => cluster.state(0), { timeout: 60_000 })
+    .toMatchObject({ storage: { state: 'open' }, store: { slotSync: { waitingSlots: 0 }, damagedRows: 0 } });
 });

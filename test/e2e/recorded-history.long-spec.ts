@@ -45,7 +45,11 @@ async function expectPromisesKept(trouble: (devices: RecordedDevices) => Promise
   await recovered();
   await devices.readAll('afterwards', 'QUORUM');
   expect(checkHistory(devices.operations), `seed ${seed}`).toEqual([]);
-  await eventually(async () => isOneEverywhere(await devices.readAll('each zone', 'ONE')), 30_000, 'every zone alone shows the same lists');
+  await eventually(
+    async () => isOneEverywhere(await devices.readAll('each zone', 'ONE')),
+    30_000,
+    'every zone alone shows the same lists',
+  );
   const counts = Object.groupBy(devices.operations, ({ outcome }) => outcome);
   expect(counts.acknowledged?.length ?? 0).toBeGreaterThan(100);
 }
@@ -56,16 +60,29 @@ async function recovered(): Promise<void> {
     if (state === 'exited') await cluster.start(name);
   }
   for (const gateway of gateways()) {
-    await eventually(async () => (await fetch(`${gateway}/health/ready`).catch(() => null))?.status === 200, 30_000, `${gateway} is ready`);
+    await eventually(
+      async () => (await fetch(`${gateway}/health/ready`).catch(() => null))?.status === 200,
+      30_000,
+      `${gateway} is ready`,
+    );
   }
   for (const zone of ['a', 'b', 'c']) {
-    await eventually(async () => (await cluster.at(zone).get('/v1/users/probe/favorites').set('Consistency', 'all')).status === 200, 30_000, `all replicas answer ${zone}`);
+    await eventually(
+      async () => (await cluster.at(zone).get('/v1/users/probe/favorites').set('Consistency', 'all')).status === 200,
+      30_000,
+      `all replicas answer ${zone}`,
+    );
   }
 }
 
 /** Whether lists read at ONE through each zone are equal. Each zone answers from its own replica. */
 function isOneEverywhere(lists: ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>): boolean {
-  const replicas = new Map([...lists].map(([user, byGateway]) => [user, new Map([...byGateway].map(([gateway, films]) => [gateway, { digest: films.join(), films }]))]));
+  const replicas = new Map(
+    [...lists].map(([user, byGateway]) => [
+      user,
+      new Map([...byGateway].map(([gateway, films]) => [gateway, { digest: films.join(), films }])),
+    ]),
+  );
   return checkConvergence(replicas).length === 0;
 }
 
@@ -85,15 +102,18 @@ describe('a cluster of real processes keeps every promise', () => {
   });
 
   it('while processes or whole zones are paused and resumed', { timeout: 120_000 }, async () => {
-    await expectPromisesKept(async (devices) => {
-      for (let round = 0; round < 4; round++) {
-        const name = random.pick([...names('store'), ...ZONES]);
-        await cluster.pause(name);
-        await devices.answered(some());
-        await cluster.resume(name);
-        await devices.answered(10);
-      }
-    }, ['cay', 'dan']);
+    await expectPromisesKept(
+      async (devices) => {
+        for (let round = 0; round < 4; round++) {
+          const name = random.pick([...names('store'), ...ZONES]);
+          await cluster.pause(name);
+          await devices.answered(some());
+          await cluster.resume(name);
+          await devices.answered(10);
+        }
+      },
+      ['cay', 'dan'],
+    );
   });
 
   it('during a rolling restart', { timeout: 120_000 }, async () => {

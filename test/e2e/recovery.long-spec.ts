@@ -11,10 +11,12 @@ let cluster: OwnCluster;
 let processes: WatchedProcesses;
 let backup: string;
 
-const stateOf = async (name: string) => (await processes.admin(name, 'GET', 'state')) as { problems: { kind: string }[]; restorePoint: string };
+const stateOf = async (name: string) =>
+  (await processes.admin(name, 'GET', 'state')) as { problems: { kind: string }[]; restorePoint: string };
 const line = (fields: object): unknown => expect.objectContaining(fields);
 const text = (pattern: RegExp): unknown => expect.stringMatching(pattern);
-const favoritesOf = (user: string): string => `http://127.0.0.1:${processes.port('gateway-a', 'HTTP')}/v1/users/${user}/favorites`;
+const favoritesOf = (user: string): string =>
+  `http://127.0.0.1:${processes.port('gateway-a', 'HTTP')}/v1/users/${user}/favorites`;
 const change = (wanted: object) => processes.admin('a1', 'POST', 'members', { by: 'ann', change: wanted });
 const backUp = () => runMachinesProgram(['backup', '--to', backup], cluster.shared);
 
@@ -58,7 +60,9 @@ it('a node cannot join under a wrong address, so the cluster still survives the 
 
 it('the loss of two disks is reported in the log, the state and the metrics, until it is dismissed, and a backup repairs it', async () => {
   await write('PUT', 'removed');
-  await expect.poll(() => processes.admin('a1', 'GET', 'rows/favorites/ann'), SOON).toMatchObject({ items: [{ item: 'removed' }] });
+  await expect
+    .poll(() => processes.admin('a1', 'GET', 'rows/favorites/ann'), SOON)
+    .toMatchObject({ items: [{ item: 'removed' }] });
   await processes.stop('a1');
   await write('PUT', 'added');
   await write('DELETE', 'removed');

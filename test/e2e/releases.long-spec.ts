@@ -63,7 +63,11 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
   beforeAll(async () => {
     scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-releases-'));
     former = await buildRelease(RELEASE, path.join(scratch, 'sources'));
-    identity = { clusterId: 'releases', secretFile: path.join(scratch, 'secret'), adminTokenFile: path.join(scratch, 'admin.token') };
+    identity = {
+      clusterId: 'releases',
+      secretFile: path.join(scratch, 'secret'),
+      adminTokenFile: path.join(scratch, 'admin.token'),
+    };
     const secrets = [identity.secretFile, identity.adminTokenFile];
     for (const file of secrets) fs.writeFileSync(file, randomBytes(32).toString('hex'), { mode: 0o600 });
     const layout = { zones: ZONES.length, nodesPerZone: 1 };
@@ -89,7 +93,11 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
       processesOf(zone).map((planned) => {
         const environment = environmentOf(planned, plan, identity, process.env);
         const logFile = path.join(scratch, planned.name, 'log');
-        const child = new SupervisedProcess(planned, { entry: entriesIn(programs)[planned.role], environment, logFile }, () => {});
+        const child = new SupervisedProcess(
+          planned,
+          { entry: entriesIn(programs)[planned.role], environment, logFile },
+          () => {},
+        );
         running.set(planned.name, child);
         return child.start(START_TIMEOUT_MS);
       }),
@@ -106,7 +114,9 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     const hasCaughtUp = async (): Promise<boolean> => {
       if ((await stateOf(node)).store.slotSync.waitingSlots > 0) return false;
       const states = await Promise.all(others.map(stateOf));
-      return states.every(({ peers, store }) => peers[node]?.state === 'up' && (store.hints.targets[node]?.waitingCount ?? 0) === 0);
+      return states.every(
+        ({ peers, store }) => peers[node]?.state === 'up' && (store.hints.targets[node]?.waitingCount ?? 0) === 0,
+      );
     };
     // At the first start, others may not listen yet.
     await eventually(() => hasCaughtUp().catch(() => false), START_TIMEOUT_MS, `${node} has caught up`);
@@ -119,7 +129,10 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     const unsure = await at('a').put(`${list}/${FILMS[0]}`).set('Consistency', 'all');
     running.get('c1')!.resume();
     await caughtUp('c1');
-    const removed = await at('b').delete(`${list}/${FILMS[0]}`).set('Session-Token', unsure.headers['session-token']!).expect(204);
+    const removed = await at('b')
+      .delete(`${list}/${FILMS[0]}`)
+      .set('Session-Token', unsure.headers['session-token']!)
+      .expect(204);
     const { body } = await at('c').get(`${list}?limit=2`).expect(200);
     return { ...body, retryToken: unsure.headers['retry-token']!, sessionToken: removed.headers['session-token']! };
   }
@@ -147,7 +160,14 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     { what: 'go back zone after zone', to: () => former, users: ['cay', 'dan'] },
   ])('$what without a failed request', { timeout: 180_000 }, async ({ to, users }) => {
     const gateways = ZONES.map(gateway);
-    const devices = new RecordedDevices({ gateways, users, films: FILMS, devices: DEVICES, random: new SeededRandom(seed), attempts: 2 });
+    const devices = new RecordedDevices({
+      gateways,
+      users,
+      films: FILMS,
+      devices: DEVICES,
+      random: new SeededRandom(seed),
+      attempts: 2,
+    });
     const list = `/v1/users/${users.join('-')}/favorites`;
     const unfinished = await begin(list);
     devices.start();
@@ -162,7 +182,12 @@ describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and
     if (to() !== today) return;
     // What only today's gateways know must not end the way back.
     const change = { set: { 'read-level': 'quorum, one' }, by: 'ann' };
-    const made = await adminCall<{ version: number }>(identity.adminTokenFile, running.get('gateway-a')!.record, { method: 'POST', path: 'settings', body: change, timeoutMs: 10_000 });
+    const made = await adminCall<{ version: number }>(identity.adminTokenFile, running.get('gateway-a')!.record, {
+      method: 'POST',
+      path: 'settings',
+      body: change,
+      timeoutMs: 10_000,
+    });
     expect(made.version).toBe(1);
   });
 });

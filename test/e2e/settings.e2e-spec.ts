@@ -12,19 +12,27 @@ const USERS = Array.from({ length: 40 }, (_, number) => `user-${number}`);
 let cluster: LocalCluster;
 let lines: string[] = [];
 beforeAll(async () => {
-  const environment = { ...process.env, TRIPTYCH_LOG_LEVEL: 'info', TRIPTYCH_FAULTS: 'on', TRIPTYCH_ENDPOINTS: path.resolve('test/support/experiment-endpoint.ts') };
+  const environment = {
+    ...process.env,
+    TRIPTYCH_LOG_LEVEL: 'info',
+    TRIPTYCH_FAULTS: 'on',
+    TRIPTYCH_ENDPOINTS: path.resolve('test/support/experiment-endpoint.ts'),
+  };
   cluster = await localCluster({ nodesPerZone: 1, environment });
 });
 beforeEach(() => void (lines = []));
 afterAll(() => cluster.end());
 
-const settings = (...words: string[]) => runCommand(['settings', ...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
+const settings = (...words: string[]) =>
+  runCommand(['settings', ...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
 const levelAt = async (zone: string): Promise<string> => {
   const { headers } = await cluster.at(zone).get('/v1/users/ann/favorites').expect(200);
   return headers['consistency-achieved']!.split(';')[0]!;
 };
 const takingPart = async (zone: string): Promise<string[]> => {
-  const answers = await Promise.all(USERS.map((user) => cluster.at(zone).get(`/v1/users/${user}/takes-part/new-rows`).expect(200)));
+  const answers = await Promise.all(
+    USERS.map((user) => cluster.at(zone).get(`/v1/users/${user}/takes-part/new-rows`).expect(200)),
+  );
   return USERS.filter((_, at) => answers[at]!.body === true);
 };
 
@@ -35,7 +43,9 @@ describe('settings at run time', () => {
     let answered = 0;
     const devices = ZONES.map(async (zone) => {
       while (!isOver) {
-        const { status, text } = await cluster.at(zone)[answered % 2 === 0 ? 'get' : 'put'](`/v1/users/ann/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
+        const { status, text } = await cluster
+          .at(zone)
+          [answered % 2 === 0 ? 'get' : 'put'](`/v1/users/ann/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
         if (status !== 200) failures.push(`${zone}: ${status} ${text}`);
         answered++;
       }
@@ -45,7 +55,9 @@ describe('settings at run time', () => {
     // The command waits for the gateways, so nothing is awaited here.
     expect(await Promise.all(ZONES.map(levelAt))).toEqual(['one', 'one', 'one']);
     expect(lines.slice(0, 2)).toEqual(['read-level: unset -> one', 'experiment.new-rows: unset -> 30%']);
-    expect(Number(/^version 1 of the settings is in force at gateway-a, gateway-b, gateway-c after (\S+) s$/.exec(lines[2]!)?.[1])).toBeLessThan(1);
+    expect(
+      Number(/^version 1 of the settings is in force at gateway-a, gateway-b, gateway-c after (\S+) s$/.exec(lines[2]!)?.[1]),
+    ).toBeLessThan(1);
     const own = await cluster.at('a').get('/v1/users/ann/favorites').set('Consistency', 'all').expect(200);
     expect(own.headers['consistency-achieved']).toMatch(/^all;/);
 
@@ -79,7 +91,10 @@ describe('settings at run time', () => {
   });
 
   it('limit the requests of each address, and lift the limit', async () => {
-    const statuses = async (): Promise<number[]> => (await Promise.all(Array.from({ length: 20 }, () => cluster.at('b').get('/v1/users/ann/favorites')))).map(({ status }) => status);
+    const statuses = async (): Promise<number[]> =>
+      (await Promise.all(Array.from({ length: 20 }, () => cluster.at('b').get('/v1/users/ann/favorites')))).map(
+        ({ status }) => status,
+      );
     await eventually(async () => (await statuses()).every((status) => status === 200), 10_000, 'all zones answer again');
     await settings('address-limit=2');
     expect(new Set(await statuses())).toEqual(new Set([200, 429]));
@@ -99,9 +114,15 @@ describe('settings at run time', () => {
 
     lines = [];
     await settings('--history', '--json');
-    const { version, history } = JSON.parse(lines.join('\n')) as { version: number; history: { version: number; by: string; reason?: string; settings: object[] }[] };
+    const { version, history } = JSON.parse(lines.join('\n')) as {
+      version: number;
+      history: { version: number; by: string; reason?: string; settings: object[] }[];
+    };
     expect(history.map((change) => change.version)).toEqual(Array.from({ length: version }, (_, at) => at + 1));
-    expect(history.at(-2)).toMatchObject({ reason: 'zone-c is down', settings: [{ name: 'read-level', from: 'one', to: 'two' }] });
+    expect(history.at(-2)).toMatchObject({
+      reason: 'zone-c is down',
+      settings: [{ name: 'read-level', from: 'one', to: 'two' }],
+    });
     lines = [];
     await settings('read-level', '--at', between);
     expect(lines[1]).toMatch(/^read-level +two +changed +20\S+Z +\S.* zone-c is down$/);
@@ -114,5 +135,7 @@ describe('settings at run time', () => {
 async function faults(method: 'POST' | 'DELETE', body?: object): Promise<void> {
   const tokenFile = path.join(cluster.dataDirectory, 'admin.token');
   const stores = cluster.processes.filter(({ role }) => role === 'store');
-  await Promise.all(stores.map((store) => adminCall(tokenFile, store, { method, path: 'faults', timeoutMs: 5_000, ...(body && { body }) })));
+  await Promise.all(
+    stores.map((store) => adminCall(tokenFile, store, { method, path: 'faults', timeoutMs: 5_000, ...(body && { body }) })),
+  );
 }

@@ -28,7 +28,9 @@ async function turnTls(mode: string): Promise<string | undefined> {
 /** What gateways and store nodes say of TLS. */
 async function tlsStates(): Promise<unknown[]> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
-  const states = asked.map((one) => adminCall<{ tls: unknown }>(`${cluster.dataDirectory}/admin.token`, one, { method: 'GET', path: 'state', timeoutMs: 5_000 }));
+  const states = asked.map((one) =>
+    adminCall<{ tls: unknown }>(`${cluster.dataDirectory}/admin.token`, one, { method: 'GET', path: 'state', timeoutMs: 5_000 }),
+  );
   return (await Promise.all(states)).map(({ tls }) => tls);
 }
 
@@ -42,7 +44,14 @@ function clientOver(network: WireNetwork): WireClient {
 async function ringOver(network: WireNetwork): Promise<unknown> {
   const client = clientOver(network);
   try {
-    return await firstValueFrom(client.call('store.ring', null, { deadlineMs: systemClock.monotonicMs() + 5_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'test' } }));
+    return await firstValueFrom(
+      client.call('store.ring', null, {
+        deadlineMs: systemClock.monotonicMs() + 5_000,
+        traceId: 't',
+        priority: 'read',
+        principal: { kind: 'service', name: 'test' },
+      }),
+    );
   } finally {
     client.close();
   }
@@ -53,39 +62,48 @@ function strangerAt(port: number): Promise<number> {
   const beganMs = performance.now();
   return new Promise((resolve) => {
     const socket = connect(port, '127.0.0.1', () => socket.write('GET / HTTP/1.1\r\n\r\n'));
-    socket.on('error', () => {}).resume().on('close', () => resolve(performance.now() - beganMs));
+    socket
+      .on('error', () => {})
+      .resume()
+      .on('close', () => resolve(performance.now() - beganMs));
   });
 }
 
-it.runIf(isTurn(1))('TLS is turned on and off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused', async () => {
-  const seed = Math.floor(performance.timeOrigin) % 1_000_000;
-  const devices = new RecordedDevices({
-    gateways: ZONES.map((zone) => cluster.gateway(zone)),
-    users: ['ann', 'bob'],
-    films: ['alien-1979', 'brazil-1985', 'contact-1997'],
-    devices: [{ level: 'QUORUM', keepsToken: false }, { level: 'SESSION', keepsToken: true }],
-    random: new SeededRandom(seed),
-    attempts: 2,
-  });
-  expect(await tlsStates()).toEqual(Array(6).fill(null));
-  expect(await ringOver(tcpNetwork())).toMatchObject({ members: expect.any(Array) });
-  devices.start();
-  await devices.answered(20);
+it.runIf(isTurn(1))(
+  'TLS is turned on and off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused',
+  async () => {
+    const seed = Math.floor(performance.timeOrigin) % 1_000_000;
+    const devices = new RecordedDevices({
+      gateways: ZONES.map((zone) => cluster.gateway(zone)),
+      users: ['ann', 'bob'],
+      films: ['alien-1979', 'brazil-1985', 'contact-1997'],
+      devices: [
+        { level: 'QUORUM', keepsToken: false },
+        { level: 'SESSION', keepsToken: true },
+      ],
+      random: new SeededRandom(seed),
+      attempts: 2,
+    });
+    expect(await tlsStates()).toEqual(Array(6).fill(null));
+    expect(await ringOver(tcpNetwork())).toMatchObject({ members: expect.any(Array) });
+    devices.start();
+    await devices.answered(20);
 
-  const program = clientOver(tcpNetwork());
-  program.connect();
-  await expect(turnTls('required')).rejects.toThrow(/^a1 has 1 connection without TLS/);
-  program.close();
-  expect(await turnTls('required')).toBe('done: TLS between processes is required');
-  expect(await tlsStates()).toEqual(Array(6).fill(expect.objectContaining({ mode: 'required', unprotectedConnections: 0 })));
-  await devices.answered(20);
-  await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
-  expect(await ringOver(cluster.network())).toMatchObject({ members: expect.any(Array) });
-  expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
+    const program = clientOver(tcpNetwork());
+    program.connect();
+    await expect(turnTls('required')).rejects.toThrow(/^a1 has 1 connection without TLS/);
+    program.close();
+    expect(await turnTls('required')).toBe('done: TLS between processes is required');
+    expect(await tlsStates()).toEqual(Array(6).fill(expect.objectContaining({ mode: 'required', unprotectedConnections: 0 })));
+    await devices.answered(20);
+    await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
+    expect(await ringOver(cluster.network())).toMatchObject({ members: expect.any(Array) });
+    expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
 
-  expect(await turnTls('off')).toBe('done: TLS between processes is off');
-  expect(await tlsStates()).toEqual(Array(6).fill(null));
-  await devices.answered(20);
-  await devices.stop();
-  expect(devices.givenUp, `seed ${seed}`).toEqual([]);
-});
+    expect(await turnTls('off')).toBe('done: TLS between processes is off');
+    expect(await tlsStates()).toEqual(Array(6).fill(null));
+    await devices.answered(20);
+    await devices.stop();
+    expect(devices.givenUp, `seed ${seed}`).toEqual([]);
+  },
+);

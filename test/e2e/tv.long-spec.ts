@@ -62,11 +62,13 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
 
   const row = (page: Page, name: string) => page.getByRole('row', { name, exact: true });
   const cards = (page: Page, name: string) => row(page, name).getByRole('gridcell');
-  const titles = (page: Page, name: string) => cards(page, name).evaluateAll((all: any[]) => all.map((card) => card.dataset.film as string));
-  const focused = (page: Page) => page.evaluate(() => {
-    const { textContent, dataset } = (globalThis as any).document.activeElement;
-    return [textContent, dataset.film ?? dataset.button] as string[];
-  });
+  const titles = (page: Page, name: string) =>
+    cards(page, name).evaluateAll((all: any[]) => all.map((card) => card.dataset.film as string));
+  const focused = (page: Page) =>
+    page.evaluate(() => {
+      const { textContent, dataset } = (globalThis as any).document.activeElement;
+      return [textContent, dataset.film ?? dataset.button] as string[];
+    });
   async function press(...keys: string[]): Promise<void> {
     for (const key of keys) await tv.keyboard.press(key);
   }
@@ -128,7 +130,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
 
   it('finds a film although its title is mistyped', async () => {
     await tv.keyboard.type('casablnca');
-    await row(tv, 'Films like “casablnca”').getByRole('gridcell', { name: /^Casablanca, / }).waitFor();
+    await row(tv, 'Films like “casablnca”')
+      .getByRole('gridcell', { name: /^Casablanca, / })
+      .waitFor();
     await press('ArrowDown', 'Enter', 'Enter', 'Escape', 'ArrowDown');
     expect((await titles(tv, 'My list'))[0]).toBe('casablanca-1941');
     expect(pageErrors).toEqual([]);

@@ -21,7 +21,8 @@ let cluster: LocalCluster;
 beforeAll(async () => {
   scratch = mkdtempSync(path.join(tmpdir(), 'triptych-upgrade-'));
   next = path.join(scratch, 'dist');
-  for (const app of ['gateway', 'favorites-service', 'cluster']) cpSync(path.join(FIRST, 'apps', app), path.join(next, 'apps', app), { recursive: true });
+  for (const app of ['gateway', 'favorites-service', 'cluster'])
+    cpSync(path.join(FIRST, 'apps', app), path.join(next, 'apps', app), { recursive: true });
   writeFileSync(path.join(next, 'build.json'), JSON.stringify({ release: NEXT }));
   symlinkSync(path.resolve('node_modules'), path.join(scratch, 'node_modules'));
   cluster = await localCluster({ nodesPerZone: 1, build: FIRST });
@@ -41,7 +42,9 @@ async function command(...words: string[]): Promise<string[]> {
 async function releases(): Promise<Set<unknown>> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
   const tokenFile = path.join(cluster.dataDirectory, 'admin.token');
-  const states = await Promise.all(asked.map((one) => adminCall<{ release: string }>(tokenFile, one, { method: 'GET', path: 'state', timeoutMs: 5_000 })));
+  const states = await Promise.all(
+    asked.map((one) => adminCall<{ release: string }>(tokenFile, one, { method: 'GET', path: 'state', timeoutMs: 5_000 })),
+  );
   expect(states).toHaveLength(2 * ZONES.length);
   return new Set(states.map(({ release }) => release));
 }
@@ -54,7 +57,11 @@ it('an upgrade and the way back lose nothing, and fail no request of a device th
     gateways: ZONES.map((zone) => cluster.gateway(zone)),
     users: ['ann', 'bob'],
     films: ['alien-1979', 'brazil-1985', 'contact-1997'],
-    devices: [{ level: 'QUORUM', keepsToken: false }, { level: 'SESSION', keepsToken: true }, { level: 'SESSION', keepsToken: true }],
+    devices: [
+      { level: 'QUORUM', keepsToken: false },
+      { level: 'SESSION', keepsToken: true },
+      { level: 'SESSION', keepsToken: true },
+    ],
     random: new SeededRandom(seed),
     attempts: 2,
   });

@@ -26,10 +26,23 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a web page of another origin', (
 
   beforeAll(async () => {
     const program = path.resolve('dist/apps/cluster/main.js');
-    const flags = ['--port', '0', '--data', path.join(directory, 'data'), '--zones', '1', '--nodes-per-zone', '1', '--console', 'off'];
+    const flags = [
+      '--port',
+      '0',
+      '--data',
+      path.join(directory, 'data'),
+      '--zones',
+      '1',
+      '--nodes-per-zone',
+      '1',
+      '--console',
+      'off',
+    ];
     cluster = spawn(process.execPath, [program, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
-    site = createServer((_, response) => response.writeHead(200, { 'Content-Type': 'text/html' }).end('<!doctype html><title>A TV app</title>'));
+    site = createServer((_, response) =>
+      response.writeHead(200, { 'Content-Type': 'text/html' }).end('<!doctype html><title>A TV app</title>'),
+    );
     await once(site.listen(0, '127.0.0.1'), 'listening');
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_TIMEOUT_MS, 'the cluster is ready');
     gateway = /^Gateways +(\S+)/m.exec(output)![1]!;
@@ -49,7 +62,10 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a web page of another origin', (
   }, 60_000);
 
   /** Runs `fetch` in the page. The headers are those that the page can read. */
-  const fetched = (url: string, init: { readonly method?: string; readonly headers?: Record<string, string>; readonly body?: string }) =>
+  const fetched = (
+    url: string,
+    init: { readonly method?: string; readonly headers?: Record<string, string>; readonly body?: string },
+  ) =>
     page.evaluate(
       async ([at, options]) => {
         const answer = await fetch(at, options);
@@ -63,12 +79,16 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a web page of another origin', (
       const list = `${url}/v1/users/ann/favorites`;
       const added = await fetched(`${list}/heat-1995`, {
         method: 'PUT',
-        headers: { 'Content-Type': 'application/json', 'Consistency': 'quorum', 'X-Request-Id': 'mine' },
+        headers: { 'Content-Type': 'application/json', Consistency: 'quorum', 'X-Request-Id': 'mine' },
         body: '{"device":"TV"}',
       });
       expect([added.status, added.headers['trace-id']]).toEqual([200, 'mine']);
-      const read = await fetched(list, { headers: { 'Session-Token': added.headers['session-token']!, 'Consistency': 'session' } });
-      expect([read.status, read.body.items[0].filmId, read.headers['consistency-achieved']]).toEqual([200, 'heat-1995', expect.stringMatching(/^session/)]);
+      const read = await fetched(list, { headers: { 'Session-Token': added.headers['session-token']!, Consistency: 'session' } });
+      expect([read.status, read.body.items[0].filmId, read.headers['consistency-achieved']]).toEqual([
+        200,
+        'heat-1995',
+        expect.stringMatching(/^session/),
+      ]);
     }
   });
 

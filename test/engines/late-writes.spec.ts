@@ -48,14 +48,31 @@ describe.each([
   const run = <T>({ clock }: Scene, call: (context: CallContext) => Observable<T>): { value?: T; error?: WriteFailure } => {
     const heard: { value?: T; error?: WriteFailure } = {};
     let isOver = false;
-    const context: CallContext = { deadlineMs: clock.monotonicMs() + 1_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } };
-    call(context).subscribe({ next: (value) => void (heard.value = value), error: (error) => ((heard.error = error), (isOver = true)), complete: () => void (isOver = true) });
+    const context: CallContext = {
+      deadlineMs: clock.monotonicMs() + 1_000,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'ann' },
+    };
+    call(context).subscribe({
+      next: (value) => void (heard.value = value),
+      error: (error) => ((heard.error = error), (isOver = true)),
+      complete: () => void (isOver = true),
+    });
     clock.runUntil(() => isOver, 10_000);
     return heard;
   };
   const write = (scene: Scene, store: ListStore, operation: Operation, pending?: PendingWrite) =>
-    run(scene, (context) => store.write({ table: 'favorites', row: 'ann', item: 'film', operation, level: 'QUORUM', ...(pending && { pending }) }, context));
-  const listed = (scene: Scene): string[] => run(scene, (context) => scene.right.list({ table: 'favorites', row: 'ann', limit: 10 }, context)).value!.items.map(({ item }) => item);
+    run(scene, (context) =>
+      store.write(
+        { table: 'favorites', row: 'ann', item: 'film', operation, level: 'QUORUM', ...(pending && { pending }) },
+        context,
+      ),
+    );
+  const listed = (scene: Scene): string[] =>
+    run(scene, (context) => scene.right.list({ table: 'favorites', row: 'ann', limit: 10 }, context)).value!.items.map(
+      ({ item }) => item,
+    );
 
   it('writes that see each other have the effect of the last one', () => {
     const scene = open();

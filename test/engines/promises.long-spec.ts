@@ -37,7 +37,15 @@ async function cassandra(): Promise<Engine> {
   };
   const nodes = await runCassandra({ nodeCount: 3, settings });
   const session = await openCqlSession({ contactPoints: nodes.contactPoints, datacenter: DATACENTER, rack: 'zone-a' });
-  const connection = connectCassandraStore({ open: async () => session, contactPoints: nodes.contactPoints, datacenter: DATACENTER, rack: 'zone-a', keyspace: 'triptych', replicationFactor: 3, createsSchema: true });
+  const connection = connectCassandraStore({
+    open: async () => session,
+    contactPoints: nodes.contactPoints,
+    datacenter: DATACENTER,
+    rack: 'zone-a',
+    keyspace: 'triptych',
+    replicationFactor: 3,
+    createsSchema: true,
+  });
   await whenReady(connection, 180_000).catch(async (error: unknown) => {
     connection.close();
     await nodes.end();
@@ -52,10 +60,12 @@ async function cassandra(): Promise<Engine> {
       await untilReadable(connection.store, which);
     },
     forgetRemovals: async () => {
-      const ask = (query: string) => session.execute({ query, parameters: [] }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
+      const ask = (query: string) =>
+        session.execute({ query, parameters: [] }, { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000 });
       // As if ten days had passed, the default. Cassandra counts whole seconds.
       await ask('ALTER TABLE triptych.favorites WITH gc_grace_seconds = 1');
-      const secondsAtNode = async (): Promise<number> => Math.floor(Number((await ask('SELECT toUnixTimestamp(now()) AS now FROM system.local')).rows[0]!['now']) / 1_000);
+      const secondsAtNode = async (): Promise<number> =>
+        Math.floor(Number((await ask('SELECT toUnixTimestamp(now()) AS now FROM system.local')).rows[0]!['now']) / 1_000);
       const removedBefore = await secondsAtNode();
       await eventually(async () => (await secondsAtNode()) > removedBefore + 1, 30_000, 'the tombstones have expired');
     },
@@ -87,14 +97,29 @@ async function triptych(): Promise<Engine> {
   };
 }
 
-const context = (timeoutMs = 5_000): CallContext => ({ deadlineMs: systemClock.monotonicMs() + timeoutMs, traceId: 'engines', priority: 'write', principal: { kind: 'service', name: 'test' } });
+const context = (timeoutMs = 5_000): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + timeoutMs,
+  traceId: 'engines',
+  priority: 'write',
+  principal: { kind: 'service', name: 'test' },
+});
 const ADD: Operation = { kind: 'add', value: Uint8Array.of(1) };
 const listOf = (row: string) => ({ table: 'favorites', row }) as const;
-const write = (store: ListStore, row: string, item: string, operation: Operation = ADD) => lastValueFrom(store.write({ ...listOf(row), item, operation, level: 'QUORUM' }, context()));
-const films = async (store: ListStore, row: string, level: 'QUORUM' | 'ALL' = 'QUORUM') => (await lastValueFrom(store.list({ ...listOf(row), limit: 500, level }, context()))).items.map(({ item }) => item);
+const write = (store: ListStore, row: string, item: string, operation: Operation = ADD) =>
+  lastValueFrom(store.write({ ...listOf(row), item, operation, level: 'QUORUM' }, context()));
+const films = async (store: ListStore, row: string, level: 'QUORUM' | 'ALL' = 'QUORUM') =>
+  (await lastValueFrom(store.list({ ...listOf(row), limit: 500, level }, context()))).items.map(({ item }) => item);
 
 async function untilReadable(store: ListStore, started: 'last' | 'others'): Promise<void> {
-  await eventually(() => films(store, 'nobody', started === 'last' ? 'ALL' : 'QUORUM').then(() => true, () => false), 120_000, 'enough nodes answer');
+  await eventually(
+    () =>
+      films(store, 'nobody', started === 'last' ? 'ALL' : 'QUORUM').then(
+        () => true,
+        () => false,
+      ),
+    120_000,
+    'enough nodes answer',
+  );
 }
 
 describe.runIf(isTurn(1)).each([
@@ -117,26 +142,41 @@ describe.runIf(isTurn(1)).each([
     expect(await films(engine.store, 'ann')).toEqual(['kept', 'added']);
   });
 
-  it.skipIf(isMissing)(`a film that was removed ${isCassandra ? 'comes back' : 'stays away'} when a node returns after the tombstones expired, if there are any`, async () => {
-    await engine.forgetRemovals();
-    await engine.start('last');
-    expect((await films(engine.store, 'ann', 'ALL')).includes('removed')).toBe(isCassandra);
-  });
+  it.skipIf(isMissing)(
+    `a film that was removed ${isCassandra ? 'comes back' : 'stays away'} when a node returns after the tombstones expired, if there are any`,
+    async () => {
+      await engine.forgetRemovals();
+      await engine.start('last');
+      expect((await films(engine.store, 'ann', 'ALL')).includes('removed')).toBe(isCassandra);
+    },
+  );
 
-  it.skipIf(isMissing)(`${isCassandra ? 'the last adds that were acknowledged are lost' : 'every acknowledged add is kept'} when all nodes are killed at once`, async () => {
-    const acknowledged: string[] = [];
-    const kills: Promise<void>[] = [];
-    const names = Array.from({ length: 2_000 }, (_, at) => `film-${at}`);
-    await concurrently(names, 16, async (film) => {
-      if (kills.length > 0) return;
-      await write(engine.store, `user-${film}`, film).then(() => acknowledged.push(film), () => {});
-      if (acknowledged.length >= 400 && kills.length === 0) kills.push(engine.kill('all'));
-    });
-    await Promise.all(kills);
-    await engine.start('others');
-    const lost: string[] = [];
-    await concurrently(acknowledged, 8, async (film) => void ((await films(engine.store, `user-${film}`)).length === 0 && lost.push(film)));
-    console.log(`${isCassandra ? 'Cassandra' : 'the own engine'}: ${lost.length} of ${acknowledged.length} acknowledged adds lost`);
-    expect(lost.length > 0).toBe(isCassandra);
-  });
+  it.skipIf(isMissing)(
+    `${isCassandra ? 'the last adds that were acknowledged are lost' : 'every acknowledged add is kept'} when all nodes are killed at once`,
+    async () => {
+      const acknowledged: string[] = [];
+      const kills: Promise<void>[] = [];
+      const names = Array.from({ length: 2_000 }, (_, at) => `film-${at}`);
+      await concurrently(names, 16, async (film) => {
+        if (kills.length > 0) return;
+        await write(engine.store, `user-${film}`, film).then(
+          () => acknowledged.push(film),
+          () => {},
+        );
+        if (acknowledged.length >= 400 && kills.length === 0) kills.push(engine.kill('all'));
+      });
+      await Promise.all(kills);
+      await engine.start('others');
+      const lost: string[] = [];
+      await concurrently(
+        acknowledged,
+        8,
+        async (film) => void ((await films(engine.store, `user-${film}`)).length === 0 && lost.push(film)),
+      );
+      console.log(
+        `${isCassandra ? 'Cassandra' : 'the own engine'}: ${lost.length} of ${acknowledged.length} acknowledged adds lost`,
+      );
+      expect(lost.length > 0).toBe(isCassandra);
+    },
+  );
 });

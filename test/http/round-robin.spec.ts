@@ -41,7 +41,9 @@ it.each([
   ['4 MB on a connection that ends then', 4_000_000, 'Connection: close\r\n'],
 ])('a body of %s gets 413, read by a client that sends all of it first', async (_, bytes, header) => {
   client.pause();
-  client.write(`PUT ${LIST}/heat-1995 HTTP/1.1\r\nHost: x\r\n${header}Content-Type: application/json\r\nContent-Length: ${bytes}\r\n\r\n`);
+  client.write(
+    `PUT ${LIST}/heat-1995 HTTP/1.1\r\nHost: x\r\n${header}Content-Type: application/json\r\nContent-Length: ${bytes}\r\n\r\n`,
+  );
   await new Promise((sent) => client.write('x'.repeat(bytes), sent));
   client.resume();
   await until(() => received.endsWith('}'));

@@ -51,7 +51,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     breaks: 'B2: what was removed before the moment stays away',
     file: 'libs/store/src/node/backup/merge-rows.ts',
     find: 'return { snapshot: snapshotOf(header, items), isDamaged: header.isDamaged };',
-    replace: 'return { snapshot: snapshotOf(knowledgeOfIntact([...items.values()].flat()), items), isDamaged: header.isDamaged };',
+    replace:
+      'return { snapshot: snapshotOf(knowledgeOfIntact([...items.values()].flat()), items), isDamaged: header.isDamaged };',
     foundBy: RESTORED_SEEDS,
   },
   {
@@ -59,7 +60,8 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     breaks: 'B4: a restored node mints no dot that the lost one had minted after the moment',
     file: 'libs/store/src/node/node-parts.ts',
     find: 'const minter = new DotMinter(random);',
-    replace: 'const minter = new DotMinter({ fraction: () => random.fraction(), bytes: (count) => Buffer.from(view.self.padEnd(count)) });',
+    replace:
+      'const minter = new DotMinter({ fraction: () => random.fraction(), bytes: (count) => Buffer.from(view.self.padEnd(count)) });',
     foundBy: RESTORED_SEEDS,
   },
   {

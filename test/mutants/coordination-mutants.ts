@@ -26,7 +26,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     breaks: 'F4: a remove undoes every add acknowledged before it, even one that its coordinator missed',
     file: COORDINATOR,
     find: '    // SESSION lets a read rest',
-    replace: '      if (operation.kind === \'remove\') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION lets a read rest',
+    replace:
+      "      if (operation.kind === 'remove') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION lets a read rest",
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -50,8 +51,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'vote-back-at-once',
     breaks: 'F9: a damaged row gets its vote back only after the writes that were in flight at the loss',
     file: 'libs/store/src/node/repair/row-rebuild.ts',
-    find: 'notBeforeMs: this.ports.clock.monotonicMs() + LONGEST_WRITE_MS });\n    this.#schedule(LONGEST_WRITE_MS);',
-    replace: 'notBeforeMs: this.ports.clock.monotonicMs() });\n    this.#schedule(0);',
+    find: 'this.#waiting.set(rowId(key), {\n      key: { table: key.table, row: key.row },\n      notBeforeMs: this.ports.clock.monotonicMs() + LONGEST_WRITE_MS,\n    });\n    this.#schedule(LONGEST_WRITE_MS);',
+    replace:
+      'this.#waiting.set(rowId(key), { key: { table: key.table, row: key.row }, notBeforeMs: this.ports.clock.monotonicMs() });\n    this.#schedule(0);',
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -130,8 +132,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'move-undone-by-a-pending-add',
     breaks: 'F13: a position also applies to a pending add that arrives after the move',
     file: SUPERSEDED,
-    find: 'unseen(pending.dots, read));',
-    replace: '[]);',
+    find: 'unseen(pending.dots, read),',
+    replace: '[],',
     foundBy: UNCERTAIN_SPEC,
   },
   {
@@ -163,7 +165,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     breaks: 'an add is acknowledged only if a quorum has the film, not just its coordinator',
     file: PREPARATION,
     find: 'return { delta: null, item: found };',
-    replace: 'return { delta: null, item: found };\n      if (shown !== null && operation.placement === undefined && !isPending) return { delta: null, item: asItem(shown) };',
+    replace:
+      'return { delta: null, item: found };\n      if (shown !== null && operation.placement === undefined && !isPending) return { delta: null, item: asItem(shown) };',
     foundBy: COORDINATOR_SPEC,
   },
   {
@@ -187,15 +190,16 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     breaks: 'a quorum read answers only when a quorum has the state that it shows',
     file: REPAIR,
     find: '    this.#left = this.peers.length;\n    const mine = this.rows.header(this.key);\n    for (const peer of this.peers) this.#pushTo(peer, mine);',
-    replace: '    const mine = this.rows.header(this.key);\n    this.#left = this.peers.length + 1;\n    for (const peer of this.peers) this.#pushTo(peer, mine);\n    const { settle } = this;\n    settle({ kind: \'repaired\', value: this.#value, isEqual: true });',
+    replace:
+      "    const mine = this.rows.header(this.key);\n    this.#left = this.peers.length + 1;\n    for (const peer of this.peers) this.#pushTo(peer, mine);\n    const { settle } = this;\n    settle({ kind: 'repaired', value: this.#value, isEqual: true });",
     foundBy: COORDINATOR_SPEC,
   },
   {
     name: 'rebuilt-from-one',
     breaks: 'F9: a replica that lost data is rebuilt from N - W + 1 others',
     file: REBUILD,
-    find: 'const sourcesNeeded = view.replicationFactor - replicasRequired(\'QUORUM\', view.replicationFactor) + 1;',
-    replace: 'const sourcesNeeded = Math.min(1, replicasRequired(\'QUORUM\', view.replicationFactor));',
+    find: "const sourcesNeeded = view.replicationFactor - replicasRequired('QUORUM', view.replicationFactor) + 1;",
+    replace: "const sourcesNeeded = Math.min(1, replicasRequired('QUORUM', view.replicationFactor));",
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {
@@ -210,8 +214,8 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'many-adds-acknowledged-by-one',
     breaks: 'adding many films in one request needs as many acknowledgements as a single add',
     file: COORDINATOR,
-    find: 'deltas.map((bytes) => decodeRequestDelta(bytes)), level, null,',
-    replace: "deltas.map((bytes) => decodeRequestDelta(bytes)), 'ONE', null,",
+    find: 'level,\n      null,',
+    replace: "'ONE',\n      null,",
     foundBy: 'test/simulation/many-adds.spec.ts',
   },
   {

@@ -81,8 +81,9 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'linearizable-write-dated-by-the-clock',
     breaks: 'F16: an operation that follows another in real time has a later date',
     file: PREPARATION,
-    find: 'const date = readsItemFirst(terms) ?',
-    replace: 'const date = pending === null ?',
+    find: 'const date = readsItemFirst(terms)\n      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n      : asked;',
+    replace:
+      'const date =\n      pending === null ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER))) : asked;',
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {
@@ -97,8 +98,9 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'set-dated-by-the-clock',
     breaks: 'F20: a set value has a later date than the one it overwrites, or an older value could reappear',
     file: PREPARATION,
-    find: 'const date = readsItemFirst(terms) ?',
-    replace: "const date = terms.level === 'LINEARIZABLE' ?",
+    find: 'const date = readsItemFirst(terms)\n      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n      : asked;',
+    replace:
+      "const date =\n      terms.level === 'LINEARIZABLE'\n        ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n        : asked;",
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {
@@ -114,7 +116,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     breaks: 'L9: a read returns the items of the state that its quorum agreed on',
     file: 'libs/store/src/node/replication/coordinator.ts',
     find: 'const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));',
-    replace: 'const early = request.items.map((item) => this.ports.rows.item(request, item));\n      const readValue = (): (Item | null)[] => early;',
+    replace:
+      'const early = request.items.map((item) => this.ports.rows.item(request, item));\n      const readValue = (): (Item | null)[] => early;',
     foundBy: GET_SPEC,
   },
   {
@@ -145,8 +148,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'session-without-token-reads-one',
     breaks: 'L: a SESSION read without a token is a quorum read',
     file: 'libs/store/src/core/quorum/consistency-level.ts',
-    find: 'if (level === \'SESSION\' && seen.forgotten === \'nothing\' && !seen.context.isEmpty) return 1;',
-    replace: 'if (level === \'SESSION\' && seen.forgotten === \'nothing\') return 1;',
+    find: "if (level === 'SESSION' && seen.forgotten === 'nothing' && !seen.context.isEmpty) return 1;",
+    replace: "if (level === 'SESSION' && seen.forgotten === 'nothing') return 1;",
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {
@@ -169,8 +172,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'voteless-push-counts',
     breaks: 'F9: a replica without a vote does not count in read repair either',
     file: 'libs/store/src/node/repair/read-repair.ts',
-    find: 'if (reply.kind !== \'pushed\' || !reply.vote) return',
-    replace: 'if (reply.kind !== \'pushed\') return',
+    find: "if (reply.kind !== 'pushed' || !reply.vote) return",
+    replace: "if (reply.kind !== 'pushed') return",
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {
@@ -202,14 +205,14 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     breaks: 'F12, F17: a hint counts only when it is on disk',
     file: 'libs/store/src/node/replication/hint-queue.ts',
     find: '? void waiting.others.push(settle) :',
-    replace: '? settle(\'held\') :',
+    replace: "? settle('held') :",
     foundBy: 'libs/store/src/node/replication/sloppy-quorum.spec.ts',
   },
   {
     name: 'dropped-hint-counts',
     breaks: 'F17: a dropped hint does not count',
     file: 'libs/store/src/node/replication/hinted-handoff.ts',
-    find: 'settle(outcome !== \'dropped\');',
+    find: "settle(outcome !== 'dropped');",
     replace: 'settle(true);',
     foundBy: 'libs/store/src/node/replication/sloppy-quorum.spec.ts',
   },

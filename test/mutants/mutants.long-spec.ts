@@ -23,7 +23,14 @@ const SELECTED: Selection =
     : selectMutants(MUTANTS, recentChanges(), dayOfYear(new Date()));
 
 interface Report {
-  readonly testResults: readonly { readonly message: string; readonly assertionResults: readonly { readonly status: string; readonly fullName: string; readonly failureMessages: readonly string[] }[] }[];
+  readonly testResults: readonly {
+    readonly message: string;
+    readonly assertionResults: readonly {
+      readonly status: string;
+      readonly fullName: string;
+      readonly failureMessages: readonly string[];
+    }[];
+  }[];
 }
 interface Finding {
   /** Null where the bug survived. */
@@ -36,13 +43,36 @@ interface Finding {
 const TIMED_OUT = /^TestTimeoutError: /;
 
 /** Runs a test file with the bug planted. Returns the first test that failed, or the seed and its rule, and the output. */
-function runWith(mutant: Mutant, testFile: string, more: Record<string, string> = {}): Promise<{ failed: string | null; output: string }> {
+function runWith(
+  mutant: Mutant,
+  testFile: string,
+  more: Record<string, string> = {},
+): Promise<{ failed: string | null; output: string }> {
   const folder = mkdtempSync(path.join(tmpdir(), 'triptych-mutant-'));
   const reportFile = path.join(folder, 'report.json');
-  const child = spawn(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', '--config', 'vitest.config.mutant.ts', '--reporter=default', '--reporter=json', `--outputFile.json=${reportFile}`], {
-    env: { ...process.env, TRIPTYCH_MUTANT: mutant.name, TRIPTYCH_MUTANT_FOUND_BY: testFile, ...more, TRIPTYCH_PROPERTY_FACTOR: '', VITEST: undefined },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+  const child = spawn(
+    process.execPath,
+    [
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      '--config',
+      'vitest.config.mutant.ts',
+      '--reporter=default',
+      '--reporter=json',
+      `--outputFile.json=${reportFile}`,
+    ],
+    {
+      env: {
+        ...process.env,
+        TRIPTYCH_MUTANT: mutant.name,
+        TRIPTYCH_MUTANT_FOUND_BY: testFile,
+        ...more,
+        TRIPTYCH_PROPERTY_FACTOR: '',
+        VITEST: undefined,
+      },
+      stdio: ['ignore', 'pipe', 'pipe'],
+    },
+  );
   let output = '';
   child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
   child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
@@ -52,8 +82,12 @@ function runWith(mutant: Mutant, testFile: string, more: Record<string, string> 
       const report = existsSync(reportFile) ? (JSON.parse(readFileSync(reportFile, 'utf8')) as Report) : null;
       rmSync(folder, { recursive: true });
       const tests = report?.testResults.flatMap((file) => file.assertionResults) ?? [];
-      const first = tests.find(({ status, failureMessages }) => status === 'failed' && !failureMessages.every((message) => TIMED_OUT.test(message)));
-      const seed = first?.failureMessages.map((message) => /seed \d+: [a-z-]+/.exec(message)?.[0]).find((found) => found !== undefined);
+      const first = tests.find(
+        ({ status, failureMessages }) => status === 'failed' && !failureMessages.every((message) => TIMED_OUT.test(message)),
+      );
+      const seed = first?.failureMessages
+        .map((message) => /seed \d+: [a-z-]+/.exec(message)?.[0])
+        .find((found) => found !== undefined);
       resolve({ failed: first === undefined ? null : testFile === SEEDS ? (seed ?? null) : first.fullName.trim(), output });
     }),
   );
@@ -86,7 +120,8 @@ describe('planted bugs', () => {
   beforeAll(() => console.log(SELECTED.summary));
 
   it('each change exactly one place in the source', () => {
-    for (const { name, file, find: text } of MUTANTS) expect([name, readFileSync(file, 'utf8').split(text).length - 1]).toEqual([name, 1]);
+    for (const { name, file, find: text } of MUTANTS)
+      expect([name, readFileSync(file, 'utf8').split(text).length - 1]).toEqual([name, 1]);
     expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
     expect(MUTANTS.length).toBeGreaterThanOrEqual(30);
   });

@@ -31,7 +31,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     breaks: 'a hint has the same dot as its write, so both are one operation',
     file: 'libs/store/src/node/replication/quorum-write.ts',
     find: 'storeHint(node, this.key, delta, bytes[at]!)',
-    replace: 'storeHint(node, this.key, delta, encodeDelta({ ...delta, dot: { ...delta.dot, counter: delta.dot.counter + 1_000 } }))',
+    replace:
+      'storeHint(node, this.key, delta, encodeDelta({ ...delta, dot: { ...delta.dot, counter: delta.dot.counter + 1_000 } }))',
     foundBy: HANDOFF_SPEC,
   },
   {
@@ -78,7 +79,7 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'one-hint-per-attempt',
     breaks: 'retries of a write share one hint, so they cause no more writes to disk',
     file: 'libs/store/src/node/replication/hint-queue.ts',
-    find: '    if (kept !== undefined) return settle(isForSameRow(hint, kept) ? \'duplicate\' : \'dropped\');\n',
+    find: "    if (kept !== undefined) return settle(isForSameRow(hint, kept) ? 'duplicate' : 'dropped');\n",
     replace: '',
     foundBy: HANDOFF_SPEC,
   },
@@ -95,7 +96,8 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     breaks: 'C9: the tree changes only if the digest of a row changes',
     file: ROWS,
     find: '      this.#drafts.release(key, draft);\n      return settle();\n    }\n    if (this.#drafts.writesInFlight',
-    replace: '      this.#drafts.release(key, draft);\n      this.#drafts.onDurable(key, EMPTY_HEADER, before);\n      return settle();\n    }\n    if (this.#drafts.writesInFlight',
+    replace:
+      '      this.#drafts.release(key, draft);\n      this.#drafts.onDurable(key, EMPTY_HEADER, before);\n      return settle();\n    }\n    if (this.#drafts.writesInFlight',
     foundBy: TREE_SPEC,
   },
   {
@@ -126,16 +128,16 @@ export const REPAIR_MUTANTS: readonly Mutant[] = [
     name: 'repair-misses-removals',
     breaks: 'anti-entropy delivers a missed removal without a read',
     file: 'libs/store/src/node/rows/row-differences.ts',
-    find: '{ kind: \'deltas\', deltas, isPartial: false }',
-    replace: '{ kind: \'deltas\', deltas: deltas.filter((delta) => delta.version !== null), isPartial: false }',
+    find: "{ kind: 'deltas', deltas, isPartial: false }",
+    replace: "{ kind: 'deltas', deltas: deltas.filter((delta) => delta.version !== null), isPartial: false }",
     foundBy: ANTI_ENTROPY_SPEC,
   },
   {
     name: 'lost-record-sent-as-removal',
     breaks: 'F9: an item whose record is lost at one replica is not removed at the others',
     file: 'libs/store/src/node/rows/row-differences.ts',
-    find: 'if (items !== itemCount) throw',
-    replace: 'if (items > itemCount) throw',
+    find: 'if (items !== itemCount)',
+    replace: 'if (items > itemCount)',
     foundBy: 'test/papers/corruption.spec.ts',
   },
   {

@@ -71,7 +71,8 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     breaks: 'a removal undoes the versions that it names, whatever the clocks say',
     file: MAP,
     find: 'const kept = versions.filter((version) => !delta.supersedes.some((dot) => sameDot(dot, version.dot)));',
-    replace: 'const kept = versions.filter((version) => version.hlc > delta.hlc || !delta.supersedes.some((dot) => sameDot(dot, version.dot)));',
+    replace:
+      'const kept = versions.filter((version) => version.hlc > delta.hlc || !delta.supersedes.some((dot) => sameDot(dot, version.dot)));',
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {
@@ -87,14 +88,15 @@ export const ROW_MUTANTS: readonly Mutant[] = [
     breaks: 'a merge takes only versions that this replica has not seen before',
     file: MAP,
     find: 'const news = arriving.filter((version) => !hasSeen(mine, version.dot));',
-    replace: 'const news = arriving.filter((version) => !held.some((own) => sameDot(own.dot, version.dot)) && mine !== undefined);',
+    replace:
+      'const news = arriving.filter((version) => !held.some((own) => sameDot(own.dot, version.dot)) && mine !== undefined);',
     foundBy: 'test/simulation/scenarios.spec.ts',
   },
   {
     name: 'shown-by-arrival',
     breaks: 'all replicas show the same one of several concurrent values',
     file: MAP,
-    find: 'if (cell === null || (siblings === \'latest\') === isLater(version, cell)) cell = version;',
+    find: "if (cell === null || (siblings === 'latest') === isLater(version, cell)) cell = version;",
     replace: 'cell = version;',
     foundBy: 'test/simulation/scenarios.spec.ts',
   },

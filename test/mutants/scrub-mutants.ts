@@ -30,8 +30,8 @@ export const SCRUB_MUTANTS: readonly Mutant[] = [
     name: 'scrubs-counts-alone',
     breaks: 'V: the scrubber recomputes the digest',
     file: 'libs/store/src/node/repair/row-check.ts',
-    find: 'header.itemCount === this.#found.itemCount && sameBytes(header.versionsHash, this.#found.versionsHash)',
-    replace: 'header.itemCount === this.#found.itemCount',
+    find: 'const isWhole =\n      header !== null &&\n      !this.#found.isDamaged &&\n      header.itemCount === this.#found.itemCount &&\n      sameBytes(header.versionsHash, this.#found.versionsHash);',
+    replace: 'const isWhole = header !== null && !this.#found.isDamaged && header.itemCount === this.#found.itemCount;',
     foundBy: 'libs/store/src/node/repair/scrubber.spec.ts',
   },
   {

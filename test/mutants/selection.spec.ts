@@ -11,7 +11,8 @@ const mutant = (number: number): Mutant => ({
   foundBy: `source-${number}.spec.ts`,
 });
 const ALL = Array.from({ length: 9 }, (_, number) => mutant(number));
-const namesOn = (day: number, ...files: string[]): string[] => selectMutants(ALL, { since: 'abc1234', files }, day).mutants.map(({ name }) => name);
+const namesOn = (day: number, ...files: string[]): string[] =>
+  selectMutants(ALL, { since: 'abc1234', files }, day).mutants.map(({ name }) => name);
 
 describe('the planted bugs of one run', () => {
   it('are a third of all if no file changed, and every bug within three days', () => {
@@ -29,7 +30,9 @@ describe('the planted bugs of one run', () => {
 
   it('are counted and explained', () => {
     const { summary } = selectMutants(ALL, { since: 'abc1234', files: ['source-0.ts', 'source-1.ts'] }, 1);
-    expect(summary).toBe('planting 4 of 9 bugs: 2 in files changed since abc1234, and 2 of the others, a third by the day of the year (1)');
+    expect(summary).toBe(
+      'planting 4 of 9 bugs: 2 in files changed since abc1234, and 2 of the others, a third by the day of the year (1)',
+    );
   });
 });
 

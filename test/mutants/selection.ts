@@ -31,7 +31,10 @@ export function selectMutants(all: readonly Mutant[], changes: Changes | null, d
   const mutants = all.filter((mutant, index) => isChanged(mutant) || index % 3 === dayOfYear % 3);
   const changedCount = all.filter(isChanged).length;
   const others = `${mutants.length - changedCount} of the others, a third by the day of the year (${dayOfYear})`;
-  return { mutants, summary: `planting ${mutants.length} of ${all.length} bugs: ${changedCount} in files changed since ${changes.since}, and ${others}` };
+  return {
+    mutants,
+    summary: `planting ${mutants.length} of ${all.length} bugs: ${changedCount} in files changed since ${changes.since}, and ${others}`,
+  };
 }
 
 export const dayOfYear = (now: Date): number => Math.floor((now.getTime() - Date.UTC(now.getUTCFullYear(), 0, 1)) / DAY_MS) + 1;

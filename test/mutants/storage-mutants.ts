@@ -1,5 +1,16 @@
 /** Bugs in the storage engine and in the records of rows. */
-import { COORDINATOR_SPEC, ENGINE_SPEC, LOG, LOG_SPEC, ROW_BATCH, ROW_DRAFTS, ROW_RECORDS, ROWS, ROWS_SPEC, type Mutant } from './mutant.js';
+import {
+  COORDINATOR_SPEC,
+  ENGINE_SPEC,
+  LOG,
+  LOG_SPEC,
+  ROW_BATCH,
+  ROW_DRAFTS,
+  ROW_RECORDS,
+  ROWS,
+  ROWS_SPEC,
+  type Mutant,
+} from './mutant.js';
 
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
@@ -79,15 +90,16 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     breaks: 'C8: the context is written to disk together with its versions',
     file: ROW_BATCH,
     find: 'encodeHeader(whole, inline.bytes)',
-    replace: 'encodeHeader({ ...whole, context: header.context.minus(header.context), voided: header.voided.minus(header.voided) }, inline.bytes)',
+    replace:
+      'encodeHeader({ ...whole, context: header.context.minus(header.context), voided: header.voided.minus(header.voided) }, inline.bytes)',
     foundBy: ROWS_SPEC,
   },
   {
     name: 'small-row-gone-unnoticed',
     breaks: 'F8: a small row that lost its only record counts as damaged, not as never written',
     file: ROW_RECORDS,
-    find: 'if (this.engine.get(tokenIndexKey(key)) !== undefined) throw',
-    replace: 'if (key === undefined) throw',
+    find: "if (this.engine.get(tokenIndexKey(key)) !== undefined)\n      throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');",
+    replace: "if (key === undefined) throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');",
     foundBy: ROWS_SPEC,
   },
   {
@@ -182,7 +194,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'order-keeps-the-old-place',
     breaks: 'a film appears only once in the order of its list',
     file: ROW_BATCH,
-    find: 'if (before !== null && before.position !== shown?.position) mutations.push({ key: keys.order(before.position, item), value: null });',
+    find: 'if (before !== null && before.position !== shown?.position)\n      mutations.push({ key: keys.order(before.position, item), value: null });',
     replace: 'if (before !== null && shown === null) mutations.push({ key: keys.order(before.position, item), value: null });',
     foundBy: ROWS_SPEC,
   },

@@ -46,11 +46,19 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
 
   beforeAll(async () => {
     cluster = await localCluster({ environment: { ...process.env, TRIPTYCH_LOG_LEVEL: 'warn' } });
-    for (const { pid } of cluster.processes) if (pid !== null) execFileSync('taskset', ['-a', '-c', '-p', CLUSTER_CORE, String(pid)]);
-    const lists = Array.from({ length: USERS * FILMS }, (_, index) => `/v1/users/flood-${index % USERS}/favorites/film-${Math.floor(index / USERS)}`);
+    for (const { pid } of cluster.processes)
+      if (pid !== null) execFileSync('taskset', ['-a', '-c', '-p', CLUSTER_CORE, String(pid)]);
+    const lists = Array.from(
+      { length: USERS * FILMS },
+      (_, index) => `/v1/users/flood-${index % USERS}/favorites/film-${Math.floor(index / USERS)}`,
+    );
     await concurrently(lists, 24, async (list) => {
       // A gateway that has just started is slow and refuses requests, so retry.
-      await eventually(async () => (await fetch(cluster.gateway(ZONES[list.length % 3]!) + list, { method: 'PUT' })).status === 200, 10_000, `${list} is added`);
+      await eventually(
+        async () => (await fetch(cluster.gateway(ZONES[list.length % 3]!) + list, { method: 'PUT' })).status === 200,
+        10_000,
+        `${list} is added`,
+      );
     });
     await load({ kind: 'closed', devices: 24, seconds: 5 });
     peak = await measurePeak();
@@ -65,15 +73,21 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     const before = await load(normal);
     const countsBefore = await gatewayCounts();
     const during = await floodOf(times * peak.perSecond);
-    const counts = Object.entries(await gatewayCounts()).map(([name, count]) => `${name} ${name.startsWith('limit') ? count : count - countsBefore[name]!}`);
+    const counts = Object.entries(await gatewayCounts()).map(
+      ([name, count]) => `${name} ${name.startsWith('limit') ? count : count - countsBefore[name]!}`,
+    );
     const after = await load({ ...normal, seconds: RECOVERY_SECONDS });
     const [peakBefore, peakNow] = [peak, (peak = await measurePeak())];
     const goodput = during.perCpuSecond / ((peakBefore.perCpuSecond + peakNow.perCpuSecond) / 2);
     const recoverySeconds = recoveryOf(after.report);
     for (const [what, served] of Object.entries({ before, during, after })) say(`${times} times: ${what}`, served);
     console.log(`${times} times: gateways during the flood: ${counts.join(', ')}`);
-    console.log(`${times} times: goodput ${percent(goodput)} of the peak per second of CPU, ${percent(during.perSecond / peakBefore.perSecond)} by the clock; normal service after ${recoverySeconds} s`);
-    expect(during.report.sent / during.report.seconds, 'the flood was as large as it should be').toBeGreaterThan(0.95 * times * peakBefore.perSecond);
+    console.log(
+      `${times} times: goodput ${percent(goodput)} of the peak per second of CPU, ${percent(during.perSecond / peakBefore.perSecond)} by the clock; normal service after ${recoverySeconds} s`,
+    );
+    expect(during.report.sent / during.report.seconds, 'the flood was as large as it should be').toBeGreaterThan(
+      0.95 * times * peakBefore.perSecond,
+    );
     expect(goodput).toBeGreaterThanOrEqual(share);
     expect(recoverySeconds).toBeLessThanOrEqual(5);
   });
@@ -101,7 +115,11 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     const generator = path.resolve('test/overload/generator.ts');
     const cpu = (): number => sumOfCpu(cluster.processes.flatMap(({ pid }) => pid ?? []));
     const before = cpu();
-    const { stdout } = await promisify(execFile)('taskset', ['-c', LOAD_CORE, process.execPath, generator, JSON.stringify(orders)], { maxBuffer: 1 << 26 });
+    const { stdout } = await promisify(execFile)(
+      'taskset',
+      ['-c', LOAD_CORE, process.execPath, generator, JSON.stringify(orders)],
+      { maxBuffer: 1 << 26 },
+    );
     const cpuSeconds = (cpu() - before) / 1e6;
     const report = JSON.parse(stdout) as PhaseReport;
     return { report, cpuSeconds, perSecond: report.good / report.seconds, perCpuSecond: report.good / cpuSeconds };
@@ -115,14 +133,20 @@ describe.skipIf(missing !== null)('a cluster on one core, flooded from another',
     for (const { role, zone, adminPort } of cluster.processes) {
       if (role !== 'gateway') continue;
       const response = await fetch(`http://127.0.0.1:${adminPort}/admin/state`, { headers: { authorization } });
-      const { admission, requests } = (await response.json()) as { admission: GatewayAdmissionState; requests: { abandoned: number } };
+      const { admission, requests } = (await response.json()) as {
+        admission: GatewayAdmissionState;
+        requests: { abandoned: number };
+      };
       add('abandoned', requests.abandoned);
       add(`limit of ${zone}`, admission.limit);
       for (const { admitted, refused } of Object.values(admission.lines)) {
         add('admitted', admitted);
         for (const [why, count] of Object.entries(refused)) add(why, count);
       }
-      add('late', Object.values(admission.refusedLate).reduce((sum, count) => sum + count));
+      add(
+        'late',
+        Object.values(admission.refusedLate).reduce((sum, count) => sum + count),
+      );
     }
     return counts;
   }
@@ -134,10 +158,20 @@ function recoveryOf({ quarters }: PhaseReport): number {
   return (last + 1) / 4;
 }
 
-function say(what: string, { report: { sent, seconds, byStatus, p50Ms, p99Ms, refusedP50Ms, connections, latestMs }, cpuSeconds, perSecond, perCpuSecond }: Served): void {
+function say(
+  what: string,
+  {
+    report: { sent, seconds, byStatus, p50Ms, p99Ms, refusedP50Ms, connections, latestMs },
+    cpuSeconds,
+    perSecond,
+    perCpuSecond,
+  }: Served,
+): void {
   const answers = Object.entries(byStatus).map(([status, count]) => `${status}: ${count}`);
   const good = `${perSecond.toFixed(0)}/s good (p50 ${p50Ms} ms, p99 ${p99Ms} ms), ${perCpuSecond.toFixed(0)} per CPU second (${percent(cpuSeconds / seconds)} of a core)`;
-  console.log(`${what}: ${(sent / seconds).toFixed(0)}/s sent, ${good}; refused after ${refusedP50Ms} ms; ${answers.join(', ')}; ${connections} connections, generator late by ${latestMs} ms`);
+  console.log(
+    `${what}: ${(sent / seconds).toFixed(0)}/s sent, ${good}; refused after ${refusedP50Ms} ms; ${answers.join(', ')}; ${connections} connections, generator late by ${latestMs} ms`,
+  );
 }
 
 const percent = (share: number): string => `${(100 * share).toFixed(0)}%`;

@@ -23,10 +23,14 @@ const gateways = (): string[] => ['a', 'b', 'c'].map((zone) => cluster.gateway(z
 async function expectServed(what: string, urls: readonly string[]): Promise<void> {
   const phase = { kind: 'open', ratePerSecond: 500, seconds: SECONDS } as const;
   const orders: Orders = { gateways: urls.map((url) => new URL(url).host), prefix: 'first', users: 200, phase };
-  const { stdout } = await promisify(execFile)(process.execPath, [path.resolve('test/overload/generator.ts'), JSON.stringify(orders)]);
+  const { stdout } = await promisify(execFile)(process.execPath, [
+    path.resolve('test/overload/generator.ts'),
+    JSON.stringify(orders),
+  ]);
   const { quarters, byStatus, refusedP50Ms, sent } = JSON.parse(stdout) as PhaseReport;
   const shares = Array.from({ length: SECONDS }, (_, second) => {
-    const sum = (key: 'good' | 'sent'): number => quarters.slice(4 * second, 4 * second + 4).reduce((all, each) => all + each[key], 0);
+    const sum = (key: 'good' | 'sent'): number =>
+      quarters.slice(4 * second, 4 * second + 4).reduce((all, each) => all + each[key], 0);
     return Math.round((100 * sum('good')) / sum('sent'));
   });
   console.log(`${what}: ${shares.join('%, ')}% succeeded; statuses ${JSON.stringify(byStatus)}; 503 after ${refusedP50Ms} ms`);

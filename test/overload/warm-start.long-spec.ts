@@ -39,13 +39,16 @@ async function storedLists(): Promise<string[]> {
     await eventually(() => client.ready(), 10_000, 'the ring is known');
     const principal = { kind: 'service', name: 'spec' } as const;
     const context = { deadlineMs: systemClock.monotonicMs() + 10_000, traceId: 'spec', priority: 'read', principal } as const;
-    return (await lastValueFrom(client.store.scan({ table: 'favorites', part: 0, parts: 1 }, context))).rows.map(({ row }) => row);
+    return (await lastValueFrom(client.store.scan({ table: 'favorites', part: 0, parts: 1 }, context))).rows.map(
+      ({ row }) => row,
+    );
   } finally {
     client.close();
   }
 }
 
-const metricsOf = async (name: string): Promise<string> => (await fetch(`http://127.0.0.1:${named(name).metricsPort}/metrics`)).text();
+const metricsOf = async (name: string): Promise<string> =>
+  (await fetch(`http://127.0.0.1:${named(name).metricsPort}/metrics`)).text();
 
 it('every process has served adds and lists when the cluster is ready, without a trace in lists or request metrics', async () => {
   await expectWarm(['a1', 'b1', 'c1', 'gateway-a', 'gateway-b', 'gateway-c', 'round-robin'], 1);

@@ -16,12 +16,18 @@ const LOSSES: Readonly<Record<string, (cluster: TestCluster, zone: string) => vo
   'all its processes are killed': (cluster, zone) => nodesIn(cluster, zone).forEach((name) => cluster.crash(name)),
   'its power fails': (cluster, zone) => nodesIn(cluster, zone).forEach((name) => cluster.powerLoss(name)),
   'it is cut off from the others': (cluster, zone) => {
-    const others = [...cluster.nodes.filter((name) => !name.startsWith(zone)), ...ZONES.filter((other) => other !== zone).map((other) => `gateway-${other}`)];
+    const others = [
+      ...cluster.nodes.filter((name) => !name.startsWith(zone)),
+      ...ZONES.filter((other) => other !== zone).map((other) => `gateway-${other}`),
+    ];
     cut(cluster, nodesIn(cluster, zone), others);
     cut(cluster, others, nodesIn(cluster, zone));
   },
   'it receives messages but cannot send any': (cluster, zone) => {
-    const others = [...cluster.nodes.filter((name) => !name.startsWith(zone)), ...ZONES.filter((other) => other !== zone).map((other) => `gateway-${other}`)];
+    const others = [
+      ...cluster.nodes.filter((name) => !name.startsWith(zone)),
+      ...ZONES.filter((other) => other !== zone).map((other) => `gateway-${other}`),
+    ];
     cut(cluster, nodesIn(cluster, zone), others);
   },
 };
@@ -34,7 +40,10 @@ describe('always writeable (Dynamo, 2.3)', () => {
       cluster.advance(500);
       const films = new Map<string, string[]>(users(4).map((user) => [user, []]));
       for (const zone of ZONES) {
-        const [first, second] = ZONES.filter((other) => other !== zone).map((other) => gateways.get(other)!) as [Gateway, Gateway];
+        const [first, second] = ZONES.filter((other) => other !== zone).map((other) => gateways.get(other)!) as [
+          Gateway,
+          Gateway,
+        ];
         lose(cluster, zone);
         for (let i = 0; i < ADDS; i++) {
           const [user, film] = [`user-${i % 4}`, `without-${zone}-${i}`];
@@ -46,7 +55,8 @@ describe('always writeable (Dynamo, 2.3)', () => {
         for (const name of cluster.nodes) if (!cluster.isUp(name)) cluster.start(name);
         cluster.advance(12_000);
         expect(areEqual(cluster, users(4))).toBe(true);
-        for (const [user, added] of films) for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user).toSorted()).toEqual(added.toSorted());
+        for (const [user, added] of films)
+          for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user).toSorted()).toEqual(added.toSorted());
       }
       for (const gateway of gateways.values()) gateway.stop();
     });

@@ -28,7 +28,9 @@ describe('appending a movie to the favorites list (five NoSQL questions, questio
     const cluster = testCluster({ seed: 3 });
     const films = Array.from({ length: 1_000 }, (_, i) => film(i));
     const prepares = films.map((name, i) => cluster.prepare('ann', name, addOf(), { via: cluster.nodes[i % 3]! }));
-    const commits = prepares.map((prepare, i) => cluster.commit('ann', ended(cluster, prepare).delta!, { via: cluster.nodes[i % 3]! }));
+    const commits = prepares.map((prepare, i) =>
+      cluster.commit('ann', ended(cluster, prepare).delta!, { via: cluster.nodes[i % 3]! }),
+    );
     for (const commit of commits) ended(cluster, commit);
     for (const via of cluster.nodes) {
       const first = cluster.page('ann', { via });
@@ -58,7 +60,9 @@ describe('appending a movie to the favorites list (five NoSQL questions, questio
     const cluster = testCluster();
     const uuids = ['3f333df6-90a4-4fda-8dd3-9485d27cee36', '6ecd8c99-4036-403d-bf84-cf8400f67836'];
     for (const uuid of uuids) cluster.add('ann', uuid, { value: 'the same film' });
-    expect(cluster.page('ann').items.map(({ item, value }) => [item, Buffer.from(value).toString()])).toEqual(uuids.map((uuid) => [uuid, 'the same film']));
+    expect(cluster.page('ann').items.map(({ item, value }) => [item, Buffer.from(value).toString()])).toEqual(
+      uuids.map((uuid) => [uuid, 'the same film']),
+    );
   });
 
   it('"what limits exist on the size of the value": 8 KiB here; a larger one is refused with a 4xx, before it has any effect', () => {
@@ -85,21 +89,38 @@ describe('appending a movie to the favorites list (five NoSQL questions, questio
 describe('queries by attribute (five NoSQL questions, question 3)', () => {
   it('"are queries by attribute/value supported": filtering a list by genre or device, page by page, finds the same films as a full scan', () => {
     const cluster = testCluster();
-    const [genres, devices] = [['drama', 'comedy', 'western'], ['tv', 'phone']];
+    const [genres, devices] = [
+      ['drama', 'comedy', 'western'],
+      ['tv', 'phone'],
+    ];
     const attributesOf = (i: number): Record<string, string> => ({ genre: genres[i % 3]!, device: devices[i % 2]! });
-    for (let i = 0; i < 40; i++) cluster.add('ann', film(i), { via: cluster.nodes[i % 3]!, value: `\u0001${JSON.stringify(attributesOf(i))}` });
+    for (let i = 0; i < 40; i++)
+      cluster.add('ann', film(i), { via: cluster.nodes[i % 3]!, value: `\u0001${JSON.stringify(attributesOf(i))}` });
     for (let i = 0; i < 40; i += 7) cluster.remove('ann', film(i), { via: 'b1' });
     const whole = cluster.list('ann');
-    const asked: Record<string, string>[] = [{ genre: 'comedy' }, { device: 'tv' }, { genre: 'drama', device: 'phone' }, { genre: 'none' }];
+    const asked: Record<string, string>[] = [
+      { genre: 'comedy' },
+      { device: 'tv' },
+      { genre: 'drama', device: 'phone' },
+      { genre: 'none' },
+    ];
     for (const where of asked) {
       const found: string[] = [];
-      for (let after: ListReply['lookedTo'] = undefined, more = true; more; ) {
-        const page: ListReply = cluster.run(cluster.node('c1').list({ table: 'favorites', row: 'ann', limit: 4, level: 'QUORUM', where, ...(after && { after }) }, cluster.context()));
+      for (let after: ListReply['lookedTo'] = undefined, more = true; more;) {
+        const page: ListReply = cluster.run(
+          cluster
+            .node('c1')
+            .list(
+              { table: 'favorites', row: 'ann', limit: 4, level: 'QUORUM', where, ...(after && { after }) },
+              cluster.context(),
+            ),
+        );
         found.push(...page.items.map(({ item }) => item));
         after = page.lookedTo;
         more = page.more;
       }
-      const matches = (name: string): boolean => Object.entries(where).every(([attribute, value]) => attributesOf(Number(name.slice(-4)))[attribute] === value);
+      const matches = (name: string): boolean =>
+        Object.entries(where).every(([attribute, value]) => attributesOf(Number(name.slice(-4)))[attribute] === value);
       expect(found).toEqual(whole.filter(matches));
     }
   });

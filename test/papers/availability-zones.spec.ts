@@ -23,11 +23,26 @@ interface Condition {
 
 const CONDITIONS: readonly Condition[] = [
   { name: 'without faults', begin: () => {} },
-  { name: 'with zone c dead', begin: (cluster) => nodesIn(cluster, 'c').forEach((name) => cluster.crash(name)), zones: ['a', 'b'] },
-  { name: 'with zone a and its gateway cut off', begin: (cluster) => nodesIn(cluster, 'a').forEach((name) => cluster.isolate(name)), zones: ['b', 'c'] },
-  { name: 'with 100 ms between any two nodes', begin: ({ network }) => void (network.quality = { latencyMs: [90, 110], loss: 0, duplication: 0 }) },
+  {
+    name: 'with zone c dead',
+    begin: (cluster) => nodesIn(cluster, 'c').forEach((name) => cluster.crash(name)),
+    zones: ['a', 'b'],
+  },
+  {
+    name: 'with zone a and its gateway cut off',
+    begin: (cluster) => nodesIn(cluster, 'a').forEach((name) => cluster.isolate(name)),
+    zones: ['b', 'c'],
+  },
+  {
+    name: 'with 100 ms between any two nodes',
+    begin: ({ network }) => void (network.quality = { latencyMs: [90, 110], loss: 0, duplication: 0 }),
+  },
   { name: 'with clocks an hour apart', begin: (cluster) => (cluster.skew('a1', HOUR_MS), cluster.skew('b2', -HOUR_MS)) },
-  { name: 'while every node is restarted in turn', begin: () => {}, before: (cluster, pair) => pair % 2 === 0 && cluster.restart(cluster.nodes[(pair / 2) % 6]!) },
+  {
+    name: 'while every node is restarted in turn',
+    begin: () => {},
+    before: (cluster, pair) => pair % 2 === 0 && cluster.restart(cluster.nodes[(pair / 2) % 6]!),
+  },
 ];
 
 describe('the use case (five NoSQL questions)', () => {
@@ -79,7 +94,11 @@ describe('availability zones (five NoSQL questions, question 1)', () => {
     }
   });
 
-  for (const [level, replicas] of [['ONE', 1], ['QUORUM', 2], ['ALL', 3]] as const satisfies readonly [ConsistencyLevel, number][]) {
+  for (const [level, replicas] of [
+    ['ONE', 1],
+    ['QUORUM', 2],
+    ['ALL', 3],
+  ] as const satisfies readonly [ConsistencyLevel, number][]) {
     it(`"a ConsistencyLevel parameter controlling how many replicas across how many zones must reply": ${replicas} at ${level}, and the reply names them`, () => {
       const cluster = testCluster();
       const read = cluster.page('ann', { via: 'a1', level });

@@ -10,7 +10,7 @@ import { LastWriterWins } from './last-writer-wins.js';
 import { areEqual, NO_HINTS } from './schedule.js';
 
 const DAY_MS = 24 * 3_600_000;
-const JUMPS = { 'ahead': 30 * DAY_MS, 'behind': -30 * DAY_MS };
+const JUMPS = { ahead: 30 * DAY_MS, behind: -30 * DAY_MS };
 
 /** Expects these films on every replica, and in a quorum read through each. */
 function expectEverywhere(cluster: TestCluster, films: readonly string[]): void {

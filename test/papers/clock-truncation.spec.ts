@@ -75,7 +75,8 @@ describe('clock truncation (Dynamo, 4.4; Olety, part 5)', () => {
     cluster.start('c1');
     expect(cluster.locally('c1', 'ann')).toEqual(['x']);
     cluster.advance(20_000);
-    for (const name of cluster.nodes) expect(cluster.locally(name, 'ann').sort()).toEqual(Array.from({ length: INCARNATIONS }, (_, i) => `film-${i}`).sort());
+    for (const name of cluster.nodes)
+      expect(cluster.locally(name, 'ann').sort()).toEqual(Array.from({ length: INCARNATIONS }, (_, i) => `film-${i}`).sort());
     const header = cluster.node('c1').rows.header(favorites('ann'));
     expect(header.context.actorCount).toBe(INCARNATIONS + 2);
     expect(contextBytes(header) / header.context.actorCount).toBeLessThan(13);
@@ -91,7 +92,11 @@ describe('clock truncation (Dynamo, 4.4; Olety, part 5)', () => {
       coordinator.apply(add);
       here.apply(number === 1_000 ? coordinator.remove('x') : coordinator.add(`film-${number}`));
     }
-    for (const [to, from] of [[here, away], [away, here]] as const) to.merge(from.snapshotFor(to.knowledge));
+    for (const [to, from] of [
+      [here, away],
+      [away, here],
+    ] as const)
+      to.merge(from.snapshotFor(to.knowledge));
     for (const row of [here, away]) {
       expect(row.versions('x')).toEqual([]);
       expect(row.live()).toHaveLength(998);

@@ -38,7 +38,9 @@ function expectNothingDamaged(cluster: TestCluster, damaged: string): void {
     for (const via of cluster.nodes) {
       const seen = codeOf(() => {
         const { items } = cluster.page('ann', { via, level });
-        expect(items.map(({ item, value }) => [item, Buffer.from(value).toString()])).toEqual(FILMS.map((film) => [film, `value of ${film}`]));
+        expect(items.map(({ item, value }) => [item, Buffer.from(value).toString()])).toEqual(
+          FILMS.map((film) => [film, `value of ${film}`]),
+        );
       });
       // The damaged node may refuse. All others must answer.
       expect(seen).toBe(via === damaged && seen !== 'none' ? 'STORE_ROW_DAMAGED' : 'none');
@@ -58,7 +60,11 @@ describe('corruption (five NoSQL questions, question 4)', () => {
   it('with checksums, a bit flipped in any record of a replica affects no reply, and the list is repaired', () => {
     const random = new SeededRandom(11);
     // A small list is a single record. A larger one has a header, and for each film a cell and an order entry.
-    const records = [INLINE_ROW_BYTES, 0].flatMap((inlineRowBytes) => clusterWithList({ inlineRowBytes }).recordsOf('b1', 'ann').map((_, i) => ({ inlineRowBytes, i })));
+    const records = [INLINE_ROW_BYTES, 0].flatMap((inlineRowBytes) =>
+      clusterWithList({ inlineRowBytes })
+        .recordsOf('b1', 'ann')
+        .map((_, i) => ({ inlineRowBytes, i })),
+    );
     expect(records).toHaveLength(1 + 1 + 2 * FILMS.length);
     for (const { inlineRowBytes, i } of records) {
       const cluster = clusterWithList({ inlineRowBytes });

@@ -14,7 +14,12 @@ const NEW = 'n'.repeat(LARGE);
 
 /** The value of the film at one node. */
 function valueAt(cluster: TestCluster, via: string): 'old' | 'new' | 'none' | 'a mix' {
-  const { items: [item] } = ended(cluster, cluster.begin(cluster.node(via).get({ table: 'favorites', row: 'ann', items: ['x'], level: 'ONE' }, cluster.context())));
+  const {
+    items: [item],
+  } = ended(
+    cluster,
+    cluster.begin(cluster.node(via).get({ table: 'favorites', row: 'ann', items: ['x'], level: 'ONE' }, cluster.context())),
+  );
   if (!item) return 'none';
   const value = Buffer.from(item.value).toString();
   return value === OLD ? 'old' : value === NEW ? 'new' : 'a mix';

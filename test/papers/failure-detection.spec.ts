@@ -10,17 +10,22 @@ import { cut, print, users } from './schedule.js';
 const stateAt = (cluster: TestCluster, at: string, peer: string): string => cluster.node(at).stats().peers[nodeId(peer)]!.state;
 
 /** Reads lists through `via` every 5 ms. Returns how often each replica was asked, failures, and the slowest read. */
-function steadyReads(cluster: TestCluster, via: string, durationMs: number): { asked: Record<string, number>; failed: number; slowestMs: number } {
+function steadyReads(
+  cluster: TestCluster,
+  via: string,
+  durationMs: number,
+): { asked: Record<string, number>; failed: number; slowestMs: number } {
   const asked: Record<string, number> = {};
   let [failed, slowestMs] = [0, 0];
-  cluster.network.onDelivery = ({ from, to, kind, isReply }) => void (from === via && kind === 'digest' && !isReply && (asked[to] = (asked[to] ?? 0) + 1));
+  cluster.network.onDelivery = ({ from, to, kind, isReply }) =>
+    void (from === via && kind === 'digest' && !isReply && (asked[to] = (asked[to] ?? 0) + 1));
   const rows = users(30);
   for (let i = 0; i * 5 < durationMs; i++) {
     const beganMs = cluster.clock.monotonicMs();
-    cluster.node(via).list({ ...favorites(rows[i % rows.length]!), limit: 10, level: 'QUORUM' }, cluster.context(1_000)).subscribe({
-      next: () => (slowestMs = Math.max(slowestMs, cluster.clock.monotonicMs() - beganMs)),
-      error: () => failed++,
-    });
+    cluster
+      .node(via)
+      .list({ ...favorites(rows[i % rows.length]!), limit: 10, level: 'QUORUM' }, cluster.context(1_000))
+      .subscribe({ next: () => (slowestMs = Math.max(slowestMs, cluster.clock.monotonicMs() - beganMs)), error: () => failed++ });
     cluster.advance(5);
   }
   cluster.network.onDelivery = null;
@@ -43,7 +48,8 @@ describe('failure detection (Dynamo, 4.8.3)', () => {
       cut(cluster, ['b1'], ['a1']);
       if (!oneWay) cut(cluster, ['a1'], ['b1']);
       let detectedMs = 0;
-      for (; stateAt(cluster, 'a1', 'b1') !== 'down' && detectedMs < 10_000; detectedMs += 50) expect(steadyReads(cluster, 'a1', 50).failed).toBe(0);
+      for (; stateAt(cluster, 'a1', 'b1') !== 'down' && detectedMs < 10_000; detectedMs += 50)
+        expect(steadyReads(cluster, 'a1', 50).failed).toBe(0);
       expect(stateAt(cluster, 'c1', 'b1')).toBe('up');
       const routedRound = steadyReads(cluster, 'a1', 1_000);
       expect(routedRound.failed).toBe(0);
@@ -99,10 +105,17 @@ describe('failure detection (Dynamo, 4.8.3)', () => {
 describe('slow nodes (five NoSQL questions, question 1)', () => {
   it('"reads can be routed around temporarily slow nodes": one that is ten times slower soon gets almost no reads, but every write, and its reads return later', () => {
     const cluster = testCluster({ seed: 11 });
-    const share = ({ asked }: { asked: Record<string, number> }): number => (asked['b1'] ?? 0) / ((asked['b1'] ?? 0) + (asked['c1'] ?? 0));
+    const share = ({ asked }: { asked: Record<string, number> }): number =>
+      (asked['b1'] ?? 0) / ((asked['b1'] ?? 0) + (asked['c1'] ?? 0));
     steadyReads(cluster, 'a1', 2_000);
     const healthy = share(steadyReads(cluster, 'a1', 1_000));
-    for (const [from, to] of [['a1', 'b1'], ['b1', 'a1'], ['c1', 'b1'], ['b1', 'c1']] as const) cluster.network.degrade(from, to, { latencyMs: [2, 10], loss: 0, duplication: 0 });
+    for (const [from, to] of [
+      ['a1', 'b1'],
+      ['b1', 'a1'],
+      ['c1', 'b1'],
+      ['b1', 'c1'],
+    ] as const)
+      cluster.network.degrade(from, to, { latencyMs: [2, 10], loss: 0, duplication: 0 });
     const first = share(steadyReads(cluster, 'a1', 1_000));
     const later = share(steadyReads(cluster, 'a1', 1_000));
     for (let i = 0; i < 10; i++) cluster.add('user-1', `film-${i}`, { via: 'a1' });

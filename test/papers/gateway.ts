@@ -26,7 +26,9 @@ export class Gateway {
         call: (to, pattern, payload, context) => network.call(nodeName, to.host, pattern, payload, context),
         isDown: (to) => !network.isUp(to.host),
       },
-      circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) => ownCircuit(circuit, policy, clock)),
+      circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) =>
+        ownCircuit(circuit, policy, clock),
+      ),
       clock,
       random,
       policy: defaultListStorePolicy,
@@ -43,7 +45,9 @@ export class Gateway {
   }
 
   list(user: string, level: ConsistencyLevel = 'QUORUM'): { films: string[]; servedBy: string; versions: number } {
-    const { items, achieved } = this.#run(this.cluster.begin(this.store.list({ ...favorites(user), limit: 500, level }, this.#context())));
+    const { items, achieved } = this.#run(
+      this.cluster.begin(this.store.list({ ...favorites(user), limit: 500, level }, this.#context())),
+    );
     return { films: items.map(({ item }) => item), servedBy: achieved.node, versions: achieved.versions };
   }
 
@@ -61,6 +65,11 @@ export class Gateway {
   }
 
   #context(): CallContext {
-    return { deadlineMs: this.cluster.clock.monotonicMs() + REQUEST_TIMEOUT_MS, traceId: 'papers', priority: 'read', principal: { kind: 'device', name: 'tv' } };
+    return {
+      deadlineMs: this.cluster.clock.monotonicMs() + REQUEST_TIMEOUT_MS,
+      traceId: 'papers',
+      priority: 'read',
+      principal: { kind: 'device', name: 'tv' },
+    };
   }
 }

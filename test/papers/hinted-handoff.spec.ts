@@ -11,7 +11,9 @@ import { areEqual, ended, nodesIn, preparedAdd, users } from './schedule.js';
 const WRITES = 240;
 
 const hintsWaiting = (cluster: TestCluster): number =>
-  cluster.nodes.filter((name) => cluster.isUp(name)).reduce((sum, name) => sum + cluster.node(name).stats().hints.waitingCount, 0);
+  cluster.nodes
+    .filter((name) => cluster.isUp(name))
+    .reduce((sum, name) => sum + cluster.node(name).stats().hints.waitingCount, 0);
 
 /** Blocks anti-entropy and read repair, so that missed writes can only arrive as hints. */
 function hintsOnly(cluster: TestCluster): void {
@@ -49,7 +51,9 @@ describe('sloppy quorum (Dynamo, 4.6)', () => {
     const { delta } = preparedAdd(cluster, 'ann', 'x', { via });
     const { achieved } = ended(cluster, cluster.commit('ann', delta, { via })) as CommitReply;
     expect(achieved).toMatchObject({ level: 'QUORUM', sloppy: true, replicas: [via] });
-    const standIns = cluster.nodes.filter((name) => cluster.isUp(name) && name !== via && cluster.node(name).stats().hints.waitingCount > 0);
+    const standIns = cluster.nodes.filter(
+      (name) => cluster.isUp(name) && name !== via && cluster.node(name).stats().hints.waitingCount > 0,
+    );
     expect(standIns.length).toBeGreaterThan(0);
     expect(cluster.replicasOf('ann')).not.toContain(standIns[0]);
     expect(cluster.locally(standIns[0]!, 'ann')).toEqual([]); // "in a separate local database"
@@ -62,7 +66,12 @@ describe('sloppy quorum (Dynamo, 4.6)', () => {
     cluster.add('ann', 'x', { via });
     cluster.crash(via);
     for (const name of away) cluster.start(name);
-    expect(cluster.clock.runUntil(() => away.every((name) => cluster.locally(name, 'ann').length === 1) && hintsWaiting(cluster) === 0, 30_000)).toBe(true);
+    expect(
+      cluster.clock.runUntil(
+        () => away.every((name) => cluster.locally(name, 'ann').length === 1) && hintsWaiting(cluster) === 0,
+        30_000,
+      ),
+    ).toBe(true);
     expect(cluster.list('ann', { via: away[0]! })).toEqual(['x']);
   });
 
@@ -87,7 +96,9 @@ describe('sloppy quorum (Dynamo, 4.6)', () => {
     const { achieved } = ended(cluster, cluster.commit('ann', delta, { via: other, level: 'ANY' })) as CommitReply;
     expect(achieved).toMatchObject({ level: 'ANY', replicas: [], sloppy: true });
     for (const name of [via, ...away]) cluster.start(name);
-    expect(cluster.clock.runUntil(() => cluster.replicasOf('ann').every((name) => cluster.locally(name, 'ann').length === 1), 30_000)).toBe(true);
+    expect(
+      cluster.clock.runUntil(() => cluster.replicasOf('ann').every((name) => cluster.locally(name, 'ann').length === 1), 30_000),
+    ).toBe(true);
   });
 });
 

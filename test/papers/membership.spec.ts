@@ -8,7 +8,8 @@ import { tokenOf, TokenRing } from '@app/store';
 import { codeOf, testCluster, type TestCluster } from '@app/store/testing';
 import { areEqual, users } from './schedule.js';
 
-const membersKnownTo = (cluster: TestCluster, name: string): string[] => cluster.node(name).members.membership!.members.map(({ node }) => node);
+const membersKnownTo = (cluster: TestCluster, name: string): string[] =>
+  cluster.node(name).members.membership!.members.map(({ node }) => node);
 
 /** For each list, the nodes that hold any of it. */
 const holders = (cluster: TestCluster, rows: readonly string[]): string[][] =>
@@ -58,12 +59,14 @@ describe('ring membership (Dynamo, 4.8.1)', () => {
     cluster.advance(2_000);
     const peers = new Map<string, Set<string>>();
     const gossiped = (): number => cluster.nodes.reduce((sum, name) => sum + cluster.node(name).stats().asked.gossip, 0);
-    cluster.network.onDelivery = ({ from, to, kind, isReply }) => void (kind === 'gossip' && !isReply && peers.set(from, (peers.get(from) ?? new Set()).add(to)));
+    cluster.network.onDelivery = ({ from, to, kind, isReply }) =>
+      void (kind === 'gossip' && !isReply && peers.set(from, (peers.get(from) ?? new Set()).add(to)));
     const before = gossiped();
     cluster.advance(60_000);
     cluster.network.onDelivery = null;
     expect((gossiped() - before) / (6 * 60)).toBeCloseTo(1, 1);
-    for (const name of cluster.nodes) expect([...peers.get(name)!].sort()).toEqual(cluster.nodes.filter((other) => other !== name));
+    for (const name of cluster.nodes)
+      expect([...peers.get(name)!].sort()).toEqual(cluster.nodes.filter((other) => other !== name));
   });
 
   it('"partitioning and placement information also propagates via the gossip-based protocol": a node that missed a change soon places all rows as the others do, even if a third of all messages are lost', () => {
@@ -76,7 +79,8 @@ describe('ring membership (Dynamo, 4.8.1)', () => {
     expect(cluster.clock.runUntil(() => membersKnownTo(cluster, 'a1').includes('c3') && cluster.isSettled, 60_000)).toBe(true);
     const { members, replicationFactor } = cluster.node('a1').ring();
     const seen = new TokenRing(members, replicationFactor);
-    for (const user of users(100)) expect(seen.replicas(tokenOf('favorites', user)).map(({ node }) => node)).toEqual(cluster.replicasOf(user));
+    for (const user of users(100))
+      expect(seen.replicas(tokenOf('favorites', user)).map(({ node }) => node)).toEqual(cluster.replicasOf(user));
   });
 
   it('"an administrator could contact node A to join A to the ring, then contact node B to join B to the ring; nodes A and B would each consider itself a member, yet neither would be immediately aware of the other": not here, since a majority decides each epoch', () => {
@@ -90,7 +94,10 @@ describe('ring membership (Dynamo, 4.8.1)', () => {
       cluster.beginChange({ kind: 'join', member: cluster.memberOf(b) }, { via: 'c1' }),
     ];
     cluster.clock.runUntil(() => answers.every((answer) => answer() !== null), 60_000);
-    const [begun, refused] = answers.map((answer) => answer()!).sort((one, other) => Number(other.ok) - Number(one.ok)) as [{ ok: boolean }, { ok: boolean; reason?: string }];
+    const [begun, refused] = answers.map((answer) => answer()!).sort((one, other) => Number(other.ok) - Number(one.ok)) as [
+      { ok: boolean },
+      { ok: boolean; reason?: string },
+    ];
     expect([begun.ok, refused.ok]).toEqual([true, false]);
     expect(refused.reason).toMatch(/under way|another|epoch/);
     cluster.heal();
@@ -127,7 +134,8 @@ describe('incremental scalability (Dynamo, 2.3)', () => {
     expect(refused).toBe(0);
     cluster.advance(20_000);
     expect(areEqual(cluster, rows)).toBe(true);
-    for (const user of rows) for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user)).toEqual(films.get(user));
+    for (const user of rows)
+      for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user)).toEqual(films.get(user));
     const copies = cluster.nodes.map((name) => rows.filter((user) => cluster.replicasOf(user).includes(name)).length);
     expect(copies.reduce((sum, each) => sum + each, 0)).toBe(3 * rows.length);
     expect(Math.min(...copies)).toBeGreaterThan(0);

@@ -21,7 +21,8 @@ interface Layout {
 }
 
 const TWO_ZONES = { zones: ['a', 'b'], nodesPerZone: 2 };
-const byZone = (cluster: TestCluster): Sides => ['a', 'b', 'c'].map((zone) => nodesIn(cluster, zone)).filter((side) => side.length > 0);
+const byZone = (cluster: TestCluster): Sides =>
+  ['a', 'b', 'c'].map((zone) => nodesIn(cluster, zone)).filter((side) => side.length > 0);
 
 const LAYOUTS: readonly Layout[] = [
   { name: '2+1, one of three zones cut off', options: {}, sidesOf: () => [['a1', 'b1'], ['c1']], copies: [2, 1] },
@@ -51,7 +52,8 @@ interface Seen {
 function partitioned(layout: Layout, read: ConsistencyLevel, write: ConsistencyLevel): Seen[] {
   const cluster = testCluster(layout.options);
   const sides = layout.sidesOf(cluster);
-  const copiesOn = (user: string): number[] => sides.map((side) => cluster.replicasOf(user).filter((name) => side.includes(name)).length);
+  const copiesOn = (user: string): number[] =>
+    sides.map((side) => cluster.replicasOf(user).filter((name) => side.includes(name)).length);
   const user = users(100).find((name) => copiesOn(name).join() === layout.copies.join())!;
   const coordinators = sides.map((side) => cluster.replicasOf(user).find((name) => side.includes(name))!);
   cluster.add(user, 'before', { level: 'ALL' });
@@ -59,20 +61,26 @@ function partitioned(layout: Layout, read: ConsistencyLevel, write: ConsistencyL
   return Object.entries(CUTS).map(([how, apart]) => {
     for (const [i, one] of sides.entries()) for (const other of sides.slice(i + 1)) apart(cluster, one, other);
     const filmOf = (via: string): string => `${how} ${via}`.replaceAll(' ', '-');
-    const reads = coordinators.map((via) => outcomeOf(() => expect(cluster.list(user, { via, level: read, timeoutMs: 200 })).toContain('before')));
-    const writes = coordinators.map((via) => outcomeOf(() => cluster.add(user, filmOf(via), { via, level: write, timeoutMs: 200 })));
+    const reads = coordinators.map((via) =>
+      outcomeOf(() => expect(cluster.list(user, { via, level: read, timeoutMs: 200 })).toContain('before')),
+    );
+    const writes = coordinators.map((via) =>
+      outcomeOf(() => cluster.add(user, filmOf(via), { via, level: write, timeoutMs: 200 })),
+    );
 
     cluster.heal();
     cluster.advance(12_000);
     expect(areEqual(cluster, [user])).toBe(true);
     const acknowledged = coordinators.filter((_, i) => writes[i] === 'works').map(filmOf);
-    for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user)).toEqual(expect.arrayContaining(['before', ...acknowledged]));
+    for (const name of cluster.replicasOf(user))
+      expect(cluster.locally(name, user)).toEqual(expect.arrayContaining(['before', ...acknowledged]));
     return { how, reads, writes };
   });
 }
 
 /** The same outcome for every kind of cut. */
-const always = (reads: readonly string[], writes: readonly string[]): Seen[] => Object.keys(CUTS).map((how) => ({ how, reads, writes }));
+const always = (reads: readonly string[], writes: readonly string[]): Seen[] =>
+  Object.keys(CUTS).map((how) => ({ how, reads, writes }));
 
 const majority = ({ copies }: Layout): string[] => {
   const all = copies.reduce((sum, each) => sum + each, 0);
@@ -122,9 +130,19 @@ describe('partitioned behaviour (five NoSQL questions, question 2)', () => {
   });
 
   it('two zones cannot keep a quorum if either is lost, whatever the number of copies, so such a layout is refused with the reason', () => {
-    const members = ['a1', 'a2', 'b1', 'b2'].map((name): RingMember => ({ node: nodeId(name), zone: zoneId(`zone-${name[0]}`), region: 'local', host: name, port: 1, weight: 1 }));
+    const members = ['a1', 'a2', 'b1', 'b2'].map((name): RingMember => ({
+      node: nodeId(name),
+      zone: zoneId(`zone-${name[0]}`),
+      region: 'local',
+      host: name,
+      port: 1,
+      weight: 1,
+    }));
     for (const copies of [2, 3, 4]) {
-      expect(checkLayout(members, copies, 'zone')).toEqual({ ok: false, reason: expect.stringMatching(/losing one zone can leave \d of \d copies, and a quorum is \d/) });
+      expect(checkLayout(members, copies, 'zone')).toEqual({
+        ok: false,
+        reason: expect.stringMatching(/losing one zone can leave \d of \d copies, and a quorum is \d/),
+      });
     }
     const third = { ...members[0]!, node: nodeId('c1'), zone: zoneId('zone-c') };
     expect(checkLayout([...members, third], 3, 'zone')).toEqual({ ok: true });

@@ -10,7 +10,14 @@ import { testCluster } from '@app/store/testing';
 import { Gateway } from './gateway.js';
 import { users } from './schedule.js';
 
-const member = (node: string, weight = 1): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'local', host: node, port: 1, weight });
+const member = (node: string, weight = 1): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'local',
+  host: node,
+  port: 1,
+  weight,
+});
 const KEYS = users(3_000);
 const tokens = KEYS.map((user) => tokenOf('favorites', user));
 
@@ -45,14 +52,16 @@ describe('partitioning (Dynamo, 4.2)', () => {
       const named = members.map(({ node, zone, weight }) => ({ ...member(node, weight), zone: zoneId(zone) }));
       for (const order of [named, named.toReversed()]) {
         const ring = new TokenRing(order, replicationFactor);
-        for (const [row, nodes] of Object.entries(preferenceLists)) expect(ring.preferenceList(tokenOf(table, row)).map(({ node }) => node)).toEqual(nodes);
+        for (const [row, nodes] of Object.entries(preferenceLists))
+          expect(ring.preferenceList(tokenOf(table, row)).map(({ node }) => node)).toEqual(nodes);
       }
     }
     const cluster = testCluster({ nodesPerZone: 2 });
     for (const name of cluster.nodes) {
       const { members, replicationFactor } = cluster.node(name).ring();
       const seen = new TokenRing(members, replicationFactor);
-      for (const user of users(50)) expect(seen.replicas(tokenOf('favorites', user)).map(({ node }) => node)).toEqual(cluster.replicasOf(user));
+      for (const user of users(50))
+        expect(seen.replicas(tokenOf('favorites', user)).map(({ node }) => node)).toEqual(cluster.replicasOf(user));
     }
   });
 
@@ -68,16 +77,24 @@ describe('partitioning (Dynamo, 4.2)', () => {
     const [before, after] = [new TokenRing(SIX, 3), new TokenRing([...SIX, member('b3')], 3)];
     for (const token of tokens) {
       for (const zone of ['zone-a', 'zone-c']) {
-        const inZone = (ring: TokenRing): string[] => ring.replicas(token).filter((each) => each.zone === zone).map(({ node }) => node);
+        const inZone = (ring: TokenRing): string[] =>
+          ring
+            .replicas(token)
+            .filter((each) => each.zone === zone)
+            .map(({ node }) => node);
         expect(inZone(after)).toEqual(inZone(before));
       }
     }
   });
 
   it('"the number of virtual nodes that a node is responsible for can be decided based on its capacity": weights 1, 2 and 4 hold 1/7, 2/7 and 4/7, within 10%', () => {
-    const ring = new TokenRing(['a', 'b', 'c'].flatMap((zone) => [member(`${zone}1`, 1), member(`${zone}2`, 2), member(`${zone}3`, 4)]), 3);
+    const ring = new TokenRing(
+      ['a', 'b', 'c'].flatMap((zone) => [member(`${zone}1`, 1), member(`${zone}2`, 2), member(`${zone}3`, 4)]),
+      3,
+    );
     const copies = copiesByNode(ring);
-    for (const { node, weight } of ring.members) expect(Math.abs(copies.get(node)! / ((KEYS.length * weight) / 7) - 1)).toBeLessThan(0.1);
+    for (const { node, weight } of ring.members)
+      expect(Math.abs(copies.get(node)! / ((KEYS.length * weight) / 7) - 1)).toBeLessThan(0.1);
   });
 
   it('"if a node becomes unavailable the load handled by this node is evenly dispersed across the remaining available nodes": here, those of its zone, which keeps its copy', () => {
@@ -120,7 +137,8 @@ describe('replication (Dynamo, 4.3)', () => {
     for (const user of users(12)) {
       const replicas = cluster.replicasOf(user);
       const hops: [from: string, to: string][] = [];
-      cluster.network.onDelivery = ({ from, to, isReply, kind }) => void (isReply || kind === 'store.ring' || kind === 'tree' || hops.push([from, to]));
+      cluster.network.onDelivery = ({ from, to, isReply, kind }) =>
+        void (isReply || kind === 'store.ring' || kind === 'tree' || hops.push([from, to]));
       gateway.add(user, 'x');
       gateway.list(user);
       cluster.network.onDelivery = null;

@@ -17,7 +17,13 @@ const PAIRS_PER_CELL = 12;
  * Counts the reads that miss the write acknowledged just before them. Before the read, each write reaches only as many random replicas as
  * its level waits for. If a stale read is expected, it tries up to 100 pairs until there is one.
  */
-function staleReads(cluster: TestCluster, read: ConsistencyLevel, write: ConsistencyLevel, random: SeededRandom, isLookedFor: boolean): { stale: number; pairs: number } {
+function staleReads(
+  cluster: TestCluster,
+  read: ConsistencyLevel,
+  write: ConsistencyLevel,
+  random: SeededRandom,
+  isLookedFor: boolean,
+): { stale: number; pairs: number } {
   let [stale, pairs] = [0, 0];
   for (; pairs < PAIRS_PER_CELL || (isLookedFor && stale === 0 && pairs < 100); pairs++) {
     const film = `${write}-${read}-${pairs}`;
@@ -73,12 +79,29 @@ describe('(N, R, W) (Dynamo, 4.5)', () => {
     const random = new SeededRandom(9);
     const acknowledged: string[] = [];
     for (let i = 0; i < 60; i++) {
-      const write = cluster.begin(cluster.node(random.pick(cluster.nodes)).prepare({ table: 'favorites', row: 'ann', item: `film-${i}`, operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' }, cluster.context()));
+      const write = cluster.begin(
+        cluster
+          .node(random.pick(cluster.nodes))
+          .prepare(
+            {
+              table: 'favorites',
+              row: 'ann',
+              item: `film-${i}`,
+              operation: { kind: 'add', value: new Uint8Array(0) },
+              level: 'QUORUM',
+            },
+            cluster.context(),
+          ),
+      );
       cluster.clock.runUntil(() => write.state !== 'waiting', 2_000);
       const commit = cluster.commit('ann', write.result.delta!, { via: random.pick(cluster.nodes) });
       cluster.clock.runUntil(() => commit.state !== 'waiting', 2_000);
       if (commit.state === 'done') acknowledged.push(`film-${i}`);
-      const read = cluster.begin(cluster.node(random.pick(cluster.nodes)).list({ table: 'favorites', row: 'ann', limit: 100, level: 'QUORUM' }, cluster.context()));
+      const read = cluster.begin(
+        cluster
+          .node(random.pick(cluster.nodes))
+          .list({ table: 'favorites', row: 'ann', limit: 100, level: 'QUORUM' }, cluster.context()),
+      );
       cluster.clock.runUntil(() => read.state !== 'waiting', 2_000);
       if (read.state === 'done') expect(read.result.items.map(({ item }) => item)).toEqual(expect.arrayContaining(acknowledged));
     }
@@ -97,8 +120,14 @@ describe('(N, R, W) (Dynamo, 4.5)', () => {
       cluster.network.hold = ({ to, kind }) => kind === 'apply' && to === late;
       const item = `film-${String(i).padStart(2, '0')}`;
       const request = { ...favorites('ann'), level: 'SESSION' as const };
-      const prepared = cluster.run(cluster.node(writer).prepare({ ...request, item, operation: addOf(), ...(context && { seen: context }) }, cluster.context()));
-      context = cluster.run(cluster.node(writer).commit({ ...request, delta: prepared.delta!, seen: prepared.seen }, cluster.context())).seen;
+      const prepared = cluster.run(
+        cluster
+          .node(writer)
+          .prepare({ ...request, item, operation: addOf(), ...(context && { seen: context }) }, cluster.context()),
+      );
+      context = cluster.run(
+        cluster.node(writer).commit({ ...request, delta: prepared.delta!, seen: prepared.seen }, cluster.context()),
+      ).seen;
       films.push(item);
       const page = cluster.run(cluster.node(reader).list({ ...request, limit: 100, seen: context }, cluster.context()));
       expect(page.items.map(({ item: name }) => name)).toEqual(films);
@@ -109,11 +138,18 @@ describe('(N, R, W) (Dynamo, 4.5)', () => {
     }
     expect(alone).toBeGreaterThan(15);
     print('session reads answered by a single replica', `${alone} of 30`);
-    const torn = cluster.begin(cluster.node('a1').list({ ...favorites('ann'), limit: 1, level: 'SESSION', seen: context!.subarray(0, 5) }, cluster.context()));
+    const torn = cluster.begin(
+      cluster
+        .node('a1')
+        .list({ ...favorites('ann'), limit: 1, level: 'SESSION', seen: context!.subarray(0, 5) }, cluster.context()),
+    );
     expect(torn.error).toMatchObject({ code: 'REQUEST_INVALID' });
   });
 
-  for (const [loss, name] of [[0, 'over a slow network'], [0.03, 'over one that loses 3% of all messages']] as const) {
+  for (const [loss, name] of [
+    [0, 'over a slow network'],
+    [0.03, 'over one that loses 3% of all messages'],
+  ] as const) {
     it(`"usually takes a second (or a maximum of a couple of seconds) to achieve consistency across all nodes": measured over 100 writes at ONE ${name}`, () => {
       const cluster = testCluster({ seed: 29 });
       cluster.network.quality = { latencyMs: [1, 40], loss, duplication: 0 };
@@ -125,7 +161,10 @@ describe('(N, R, W) (Dynamo, 4.5)', () => {
         tookMs.push(cluster.clock.monotonicMs() - startMs);
       }
       const within = (ms: number): number => tookMs.filter((each) => each <= ms).length;
-      print(`writes that are on all three replicas ${name}`, Object.fromEntries([10, 20, 50, 100, 1_000, 2_000, 5_000, Infinity].map((ms) => [`within ${ms} ms`, within(ms)])));
+      print(
+        `writes that are on all three replicas ${name}`,
+        Object.fromEntries([10, 20, 50, 100, 1_000, 2_000, 5_000, Infinity].map((ms) => [`within ${ms} ms`, within(ms)])),
+      );
       expect(within(1_000)).toBeGreaterThanOrEqual(loss === 0 ? 100 : 90);
       // A lost message costs its timeout and the time until the hint is delivered: a few seconds.
       expect(within(10_000)).toBe(100);

@@ -87,7 +87,11 @@ describe('"deleted items can resurface" (Dynamo, 4.4)', () => {
   });
 
   it('over random schedules with a partition, the store shows a film exactly if no remove had seen some add of it; the union brings some back', () => {
-    const step = fc.record({ via: fc.constantFrom(...REPLICAS), film: fc.constantFrom('x', 'y'), kind: fc.constantFrom('add', 'remove') });
+    const step = fc.record({
+      via: fc.constantFrom(...REPLICAS),
+      film: fc.constantFrom('x', 'y'),
+      kind: fc.constantFrom('add', 'remove'),
+    });
     let broughtBack = 0;
     fc.assert(
       fc.property(fc.array(step, { maxLength: 3 }), fc.array(step, { minLength: 3, maxLength: 6 }), (before, during) => {
@@ -110,7 +114,9 @@ describe('"deleted items can resurface" (Dynamo, 4.4)', () => {
         for (const list of [union, ours]) list.cutOff('c1');
         play(during, (via) => (via === 'c1' ? 1 : 0));
         for (const list of [union, ours]) list.heal();
-        const left = films.filter((_, add) => sides.every((side) => side.has(add)) || (!atCut.has(add) && sides.some((side) => side.has(add))));
+        const left = films.filter(
+          (_, add) => sides.every((side) => side.has(add)) || (!atCut.has(add) && sides.some((side) => side.has(add))),
+        );
         const expected = [...new Set(left)].sort();
         for (const via of REPLICAS) expect(ours.films(via)).toEqual(expected);
         if (union.films('a1').some((film) => !expected.includes(film))) broughtBack++;

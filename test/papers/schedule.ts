@@ -38,7 +38,12 @@ export function ended<T>(cluster: TestCluster, pending: Pending<T>): T {
 }
 
 /** Prepares an add. The delta in the result has no effect until it is committed. */
-export function preparedAdd(cluster: TestCluster, user: string, film: string, options: OperationOptions & { value?: string } = {}): PrepareReply & { delta: Uint8Array } {
+export function preparedAdd(
+  cluster: TestCluster,
+  user: string,
+  film: string,
+  options: OperationOptions & { value?: string } = {},
+): PrepareReply & { delta: Uint8Array } {
   return ended(cluster, cluster.prepare(user, film, addOf(options), options)) as PrepareReply & { delta: Uint8Array };
 }
 

@@ -14,7 +14,8 @@ type Clock = CartVersion['clock'];
 
 const EMPTY: CartVersion = { items: new Set(), clock: new Map() };
 
-const descends = (younger: Clock, older: Clock): boolean => [...older].every(([node, { counter }]) => (younger.get(node)?.counter ?? 0) >= counter);
+const descends = (younger: Clock, older: Clock): boolean =>
+  [...older].every(([node, { counter }]) => (younger.get(node)?.counter ?? 0) >= counter);
 
 export class UnionCart {
   readonly #versions = new Map<string, readonly CartVersion[]>();
@@ -71,7 +72,12 @@ export class UnionCart {
   /** Exchanges the versions of these replicas. A version is dropped if another one descends from it. */
   exchange(...replicas: readonly string[]): void {
     const all = replicas.flatMap((replica) => this.#versions.get(replica)!);
-    const kept = all.filter((version, i) => !all.some((other, j) => i !== j && descends(other.clock, version.clock) && (!descends(version.clock, other.clock) || j < i)));
+    const kept = all.filter(
+      (version, i) =>
+        !all.some(
+          (other, j) => i !== j && descends(other.clock, version.clock) && (!descends(version.clock, other.clock) || j < i),
+        ),
+    );
     for (const replica of replicas) this.#versions.set(replica, kept);
   }
 }

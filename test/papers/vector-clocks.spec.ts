@@ -27,7 +27,12 @@ class Example {
   /** Writes `value` through `via`. @param context returned by an earlier put, whose value is overwritten */
   put(via: Node, value: string, context?: Uint8Array): Uint8Array {
     const { cluster } = this;
-    const prepare = cluster.prepare('ann', OBJECT, { kind: 'add', value: Buffer.from(value) }, { via, level: 'ONE', ...(context && { pending: context }) });
+    const prepare = cluster.prepare(
+      'ann',
+      OBJECT,
+      { kind: 'add', value: Buffer.from(value) },
+      { via, level: 'ONE', ...(context && { pending: context }) },
+    );
     const delta = ended(cluster, prepare).delta!;
     ended(cluster, cluster.commit('ann', delta, { via, level: 'ONE' }));
     const decoded = decodeDelta(delta);
@@ -48,14 +53,20 @@ class Example {
   clockAt(node: Node): string {
     const { context, voided } = this.cluster.node(node).rows.header(favorites('ann'));
     expect(voided.isEmpty).toBe(true);
-    const entries = [...this.#names].map(([actor, name]) => [name, context.highest(actor)] as const).filter(([, counter]) => counter > 0);
+    const entries = [...this.#names]
+      .map(([actor, name]) => [name, context.highest(actor)] as const)
+      .filter(([, counter]) => counter > 0);
     expect(context.dotCount).toBe(entries.reduce((sum, [, counter]) => sum + counter, 0));
     return `[${entries.map(([name, counter]) => `(${name},${counter})`).join(', ')}]`;
   }
 
   /** The values of the live versions at a node. */
   versionsAt(node: Node): string[] {
-    return this.cluster.node(node).rows.latestVersions(favorites('ann'), OBJECT).map(({ version }) => (version.facet === 'cell' ? Buffer.from(version.value).toString() : version.facet)).sort();
+    return this.cluster
+      .node(node)
+      .rows.latestVersions(favorites('ann'), OBJECT)
+      .map(({ version }) => (version.facet === 'cell' ? Buffer.from(version.value).toString() : version.facet))
+      .sort();
   }
 }
 
@@ -119,8 +130,14 @@ describe('vector clocks (Dynamo, 4.4)', () => {
         const row = new MemoryRow(actorIdFrom(new Uint8Array(8)));
         for (const delta of order.slice(0, upTo)) row.apply(delta);
         const arrived = new Set(order.slice(0, upTo));
-        const isForgotten = ({ dot }: Delta): boolean => [...arrived].some(({ supersedes }) => supersedes.some((old) => dotText(old) === dotText(dot)));
-        expect(row.live()).toEqual([...arrived].filter((delta) => !isForgotten(delta)).map(({ dot }) => dotText(dot)).sort());
+        const isForgotten = ({ dot }: Delta): boolean =>
+          [...arrived].some(({ supersedes }) => supersedes.some((old) => dotText(old) === dotText(dot)));
+        expect(row.live()).toEqual(
+          [...arrived]
+            .filter((delta) => !isForgotten(delta))
+            .map(({ dot }) => dotText(dot))
+            .sort(),
+        );
         for (const delta of order) row.apply(delta);
         expect(row.live()).toEqual([dotText(example.deltas[4]!.dot)]);
         expect(row.voided()).toEqual([]);
@@ -132,7 +149,12 @@ describe('vector clocks (Dynamo, 4.4)', () => {
   it('"the context encodes system metadata about the object that is opaque to the caller": truncated bytes are refused, and a node can overwrite a version that it has not received yet', () => {
     const { example, d3 } = upToD4();
     const { cluster } = example;
-    const torn = cluster.prepare('ann', OBJECT, { kind: 'add', value: new Uint8Array(0) }, { via: 'a1', pending: d3.subarray(0, 20) });
+    const torn = cluster.prepare(
+      'ann',
+      OBJECT,
+      { kind: 'add', value: new Uint8Array(0) },
+      { via: 'a1', pending: d3.subarray(0, 20) },
+    );
     expect(() => ended(cluster, torn)).toThrow(expect.objectContaining({ code: 'REQUEST_INVALID' }));
     // A client that has read D3 overwrites it at Sz, which has only D4. That removes D4 too, and D3 never appears there.
     example.put('c1', 'D6', d3);

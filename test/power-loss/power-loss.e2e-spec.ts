@@ -49,7 +49,8 @@ class Writer {
     const deadlineMs = performance.now() + 30_000;
     while (!condition(this)) {
       if (this.#process.exitCode !== null) throw new Error(`the writer exited: ${this.#errorText}`);
-      if (performance.now() > deadlineMs) throw new Error(`the writer took too long: ${JSON.stringify(this.lines)} ${this.#errorText}`);
+      if (performance.now() > deadlineMs)
+        throw new Error(`the writer took too long: ${JSON.stringify(this.lines)} ${this.#errorText}`);
       await new Promise((resolve) => setTimeout(resolve, 5));
     }
   }
@@ -76,11 +77,15 @@ function fillAllBut(file: string, freeBytes: number): void {
 
 /** Bundles the writer into `folder`, because Node cannot run our sources directly. */
 async function buildWriter(folder: string): Promise<string> {
-  const bundler = (await import(path.join(ROOT, 'rspack.config.mjs'))) as { configurationOf(entry: Record<string, string>): Record<string, unknown> & { output: object } };
+  const bundler = (await import(path.join(ROOT, 'rspack.config.mjs'))) as {
+    configurationOf(entry: Record<string, string>): Record<string, unknown> & { output: object };
+  };
   const { rspack } = await import('@rspack/core');
   const configuration = bundler.configurationOf({ writer: path.join(ROOT, 'test/power-loss/writer.ts') });
   const stats = await new Promise<Stats | undefined>((resolve, reject) => {
-    rspack({ ...configuration, output: { ...configuration.output, path: folder } }, (error, result) => (error ? reject(error) : resolve(result)));
+    rspack({ ...configuration, output: { ...configuration.output, path: folder } }, (error, result) =>
+      error ? reject(error) : resolve(result),
+    );
   });
   if (stats === undefined || stats.hasErrors()) throw new Error(`the writer does not build: ${stats?.toString()}`);
   fs.symlinkSync(path.join(ROOT, 'node_modules'), path.join(folder, 'node_modules'));
@@ -109,7 +114,8 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
   afterAll(() => fs.rmSync(scratch, { recursive: true, force: true }));
 
   const newMachine = () => machines[machines.push(new LoopMachine(scratch, `machine${names++}`)) - 1]!;
-  const start = (machine: LoopMachine, honesty?: 'honest' | 'lying') => writers[writers.push(new Writer(program, machine.data, honesty)) - 1]!;
+  const start = (machine: LoopMachine, honesty?: 'honest' | 'lying') =>
+    writers[writers.push(new Writer(program, machine.data, honesty)) - 1]!;
 
   it('keep every acknowledged batch, whole and in order, through repeated power loss of all at once', async () => {
     for (let i = 0; i < 3; i++) newMachine();
@@ -124,7 +130,10 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
       for (const writer of running) writer.kill();
       await Promise.all(running.map((writer) => writer.ended()));
       for (const [i, { lines, recovery }] of running.entries()) {
-        expect(lines.filter((line) => line.opened === undefined), `machine ${i}, round ${round}`).toEqual([]);
+        expect(
+          lines.filter((line) => line.opened === undefined),
+          `machine ${i}, round ${round}`,
+        ).toEqual([]);
         expect(recovery!.durableLsn).toBeGreaterThanOrEqual(acknowledged[i]!);
         expect(recovery!.cleanStop).toBe(false);
         replayedBatches += recovery!.replayedBatches;
@@ -140,7 +149,11 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
       expect(recovery!.durableLsn).toBeGreaterThanOrEqual(acknowledged[i]!);
       expect(lines).toHaveLength(1);
     }
-    for (const machine of machines) expect(fs.readdirSync(machine.data).some((name) => name.startsWith('checkpoint-')), 'a checkpoint exists').toBe(true);
+    for (const machine of machines)
+      expect(
+        fs.readdirSync(machine.data).some((name) => name.startsWith('checkpoint-')),
+        'a checkpoint exists',
+      ).toBe(true);
   });
 
   it('lose acknowledged batches if syncs do nothing, which shows that this test can fail', async () => {
@@ -151,10 +164,12 @@ describe.skipIf(lacks('loop', whyNoLoop()))('storage on real disks that lose pow
     await writer.ended();
     machine.losePower();
     const again = start(machine);
-    const outcome = await again.until(({ recovery }) => recovery !== undefined).then(
-      () => again.recovery!.durableLsn,
-      () => -1, // refused as damaged: also lost, but noticed
-    );
+    const outcome = await again
+      .until(({ recovery }) => recovery !== undefined)
+      .then(
+        () => again.recovery!.durableLsn,
+        () => -1, // refused as damaged: also lost, but noticed
+      );
     expect(outcome).toBeLessThan(writer.acknowledged);
   });
 

@@ -6,8 +6,10 @@ import ts from 'typescript';
 
 /** Whether there is no newer syntax, such as `a?.b`. */
 export function isEs2018(code: string): boolean {
-  const [old, latest] = [ts.ScriptTarget.ES2018, ts.ScriptTarget.ESNext].map((target) =>
-    ts.transpileModule(code, { compilerOptions: { target, module: ts.ModuleKind.ESNext, useDefineForClassFields: true } }).outputText,
+  const [old, latest] = [ts.ScriptTarget.ES2018, ts.ScriptTarget.ESNext].map(
+    (target) =>
+      ts.transpileModule(code, { compilerOptions: { target, module: ts.ModuleKind.ESNext, useDefineForClassFields: true } })
+        .outputText,
   );
   return old === latest;
 }
@@ -17,7 +19,11 @@ export function isEs2018(code: string): boolean {
  * @param extra the text of one more file, by its path   @param lib other types to compile with
  * @returns the errors as `file.ts: message`
  */
-export function errorsInEs2018(files: readonly string[], extra: Readonly<Record<string, string>> = {}, lib = ['lib.es2018.d.ts']): string[] {
+export function errorsInEs2018(
+  files: readonly string[],
+  extra: Readonly<Record<string, string>> = {},
+  lib = ['lib.es2018.d.ts'],
+): string[] {
   const options: ts.CompilerOptions = {
     lib,
     types: [],

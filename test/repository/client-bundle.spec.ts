@@ -36,7 +36,8 @@ describe('the bundle of the device client', () => {
   it('calls only methods of Chromium 68, and needs no types of browsers or Node', () => {
     const newer = path.join(ROOT, 'libs/client/src/newer.ts');
     const errors = errorsInEs2018([path.join(ROOT, 'libs/client/src/index.ts')], {
-      [newer]: "import { platform } from './platform.js'; export const x = [[1].at(-1), Object.fromEntries([]), platform.structuredClone(1), setTimeout];",
+      [newer]:
+        "import { platform } from './platform.js'; export const x = [[1].at(-1), Object.fromEntries([]), platform.structuredClone(1), setTimeout];",
     });
     expect(errors.filter((error) => !error.startsWith('newer.ts'))).toEqual([]);
     // What it is to find.
@@ -65,6 +66,10 @@ it('the examples of docs/CLIENT.md run in Chromium 68 as they are', () => {
 it('newer syntax and globals are found', () => {
   const old = 'let a = { ...b, async c() { for await (const d of e) a **= d; } }; try { a = /(?<=x)/s; } catch (f) {}';
   expect(isEs2018(old)).toBe(true);
-  for (const newer of ['a?.b', 'a ?? b', 'try {} catch {}', 'class A { b = 1 }', 'class A { #b = 1 }', 'a ||= b']) expect([newer, isEs2018(`${old} ${newer}`)]).toEqual([newer, false]);
-  expect(platformGlobals('const f = ({ a }) => queueMicrotask(a, { fetch: structuredClone }); f(Promise);')).toEqual(['queueMicrotask', 'structuredClone']);
+  for (const newer of ['a?.b', 'a ?? b', 'try {} catch {}', 'class A { b = 1 }', 'class A { #b = 1 }', 'a ||= b'])
+    expect([newer, isEs2018(`${old} ${newer}`)]).toEqual([newer, false]);
+  expect(platformGlobals('const f = ({ a }) => queueMicrotask(a, { fetch: structuredClone }); f(Promise);')).toEqual([
+    'queueMicrotask',
+    'structuredClone',
+  ]);
 });

@@ -27,5 +27,7 @@ it('a schema becomes a type with its optional and nullable fields and its descri
       "  readonly tags: readonly ('new' | 'old')[];\n  readonly year?: number;\n}\n",
   );
   expect(types).toContain("export type ErrorCode =\n  | 'A'\n  | 'B';\n");
-  expect(() => clientTypes({ components: { schemas: { Film: { type: 'set' }, Problem, Health: {} } } })).toThrow('no type for {"type":"set"}');
+  expect(() => clientTypes({ components: { schemas: { Film: { type: 'set' }, Problem, Health: {} } } })).toThrow(
+    'no type for {"type":"set"}',
+  );
 });

@@ -123,7 +123,8 @@ describe('npm start', () => {
 
 describe('npm run cluster', () => {
   it('builds only for an upgrade to the newest build, since other commands must answer at once', async () => {
-    const isBuilding = async (...words: string[]) => (await npm(['run', 'cluster', '--', ...words])).output.includes('Building ...');
+    const isBuilding = async (...words: string[]) =>
+      (await npm(['run', 'cluster', '--', ...words])).output.includes('Building ...');
     const command = inProject('apps/cluster/src/cli.ts');
     writeFileSync(command, `console.log('a command');`);
     expect(await isBuilding('status')).toBe(true);

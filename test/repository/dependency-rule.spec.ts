@@ -21,7 +21,11 @@ describe('the import rules', () => {
     ['core/ring/token.ts', "import { SimClock } from '@app/time'", 'core/ must not import this package'],
     ['core/ring/token.ts', "import { readFileSync } from 'node:fs'", 'core/ must not import this package'],
     ['core/ring/token.ts', "import { deflateSync } from 'node:zlib'", 'core/ may import only crc32'],
-    ['core/ring/token.ts', "import * as contracts from '@app/contracts'", 'core/ may import only its errors, ids, limits and types'],
+    [
+      'core/ring/token.ts',
+      "import * as contracts from '@app/contracts'",
+      'core/ may import only its errors, ids, limits and types',
+    ],
     ['core/ring/token.ts', "export { deflateSync } from 'node:zlib'", 'core/ may import only crc32'],
     ['core/ring/token.ts', "const x = await import('../../node/replica.js')", 'core/ must not import node/'],
     ['core/ring/token.ts', "let x: import('../../node/replica.js').Replica", 'core/ must not import node/'],
@@ -59,11 +63,26 @@ describe('the import rules', () => {
   });
 
   it.each([
-    ['libs/store/src/core/ring/token.ts', "import { assert, type RingMember } from '@app/contracts'; import { crc32 } from 'node:zlib'"],
-    ['libs/store/src/ports/disk.ts', "import type { Token } from '../core/ring/token.js'; import type { Clock } from '@app/time'"],
-    ['libs/store/src/node/replication/replica.ts', "import { Observable } from 'rxjs'; import type { Disk } from '../ports/disk.js'"],
-    ['libs/store/src/node/replica.spec.ts', "import { testCluster } from '../testing/test-cluster.js'; import fc from 'fast-check'"],
-    ['libs/store/src/nest/store.module.ts', "import { Module } from '@nestjs/common'; import { x } from '../adapters/lmdb-engine.js'"],
+    [
+      'libs/store/src/core/ring/token.ts',
+      "import { assert, type RingMember } from '@app/contracts'; import { crc32 } from 'node:zlib'",
+    ],
+    [
+      'libs/store/src/ports/disk.ts',
+      "import type { Token } from '../core/ring/token.js'; import type { Clock } from '@app/time'",
+    ],
+    [
+      'libs/store/src/node/replication/replica.ts',
+      "import { Observable } from 'rxjs'; import type { Disk } from '../ports/disk.js'",
+    ],
+    [
+      'libs/store/src/node/replica.spec.ts',
+      "import { testCluster } from '../testing/test-cluster.js'; import fc from 'fast-check'",
+    ],
+    [
+      'libs/store/src/nest/store.module.ts',
+      "import { Module } from '@nestjs/common'; import { x } from '../adapters/lmdb-engine.js'",
+    ],
     ['libs/circuit/src/opossum-defects.spec.ts', "import CircuitBreaker from 'opossum'; import { Test } from '@nestjs/testing'"],
     ['apps/favorites-service/src/main.ts', "import { openLmdbEngine } from '@app/store/adapters'"],
     ['libs/circuit/src/opossum-circuit.ts', "import CircuitBreaker from 'opossum'"],
@@ -76,21 +95,42 @@ describe('the import rules', () => {
 });
 
 describe('import cycles', () => {
-  const cycleIn = (texts: Readonly<Record<string, string>>) => importCycle(Object.entries(texts).map(([path, text]) => ({ path, text })));
+  const cycleIn = (texts: Readonly<Record<string, string>>) =>
+    importCycle(Object.entries(texts).map(([path, text]) => ({ path, text })));
 
   it('do not exist, type imports included', () => {
     expect(importCycle(files)).toBeNull();
   });
 
   it('are found through type imports, re-exports and entry points', () => {
-    const [a, b, c] = ["import type { B } from './b.js';", "export { type C } from './sub/c.js';", "import { a } from '../a.js';"];
-    expect(cycleIn({ 'x/start.ts': "import './a.js';", 'x/a.ts': a, 'x/b.ts': b, 'x/sub/c.ts': c })).toEqual(['x/a.ts', 'x/b.ts', 'x/sub/c.ts', 'x/a.ts']);
+    const [a, b, c] = [
+      "import type { B } from './b.js';",
+      "export { type C } from './sub/c.js';",
+      "import { a } from '../a.js';",
+    ];
+    expect(cycleIn({ 'x/start.ts': "import './a.js';", 'x/a.ts': a, 'x/b.ts': b, 'x/sub/c.ts': c })).toEqual([
+      'x/a.ts',
+      'x/b.ts',
+      'x/sub/c.ts',
+      'x/a.ts',
+    ]);
     const [index, clock] = ['libs/time/src/index.ts', 'libs/time/src/clock.ts'];
-    expect(cycleIn({ [index]: "export * from './clock.js';", [clock]: "let x: import('@app/time').Clock;" })).toEqual([index, clock, index]);
+    expect(cycleIn({ [index]: "export * from './clock.js';", [clock]: "let x: import('@app/time').Clock;" })).toEqual([
+      index,
+      clock,
+      index,
+    ]);
   });
 
   it('do not include two paths to the same file', () => {
-    expect(cycleIn({ 'x/a.ts': "import './b.js'; import './c.js';", 'x/b.ts': "import './d.js';", 'x/c.ts': "import './d.js';", 'x/d.ts': "import 'rxjs';" })).toBeNull();
+    expect(
+      cycleIn({
+        'x/a.ts': "import './b.js'; import './c.js';",
+        'x/b.ts': "import './d.js';",
+        'x/c.ts': "import './d.js';",
+        'x/d.ts': "import 'rxjs';",
+      }),
+    ).toBeNull();
   });
 });
 

@@ -13,7 +13,8 @@ describe('documentation', () => {
   });
 
   it('is reported if it does not', () => {
-    const text = '[a](b.md) [c](c.md) [d](c.md#two-words) [e](c.md#three) [f](#one) [g](https://example.org/x) `c/x.ts` `c/y.ts` `x.spec.ts: a title`';
+    const text =
+      '[a](b.md) [c](c.md) [d](c.md#two-words) [e](c.md#three) [f](#one) [g](https://example.org/x) `c/x.ts` `c/y.ts` `x.spec.ts: a title`';
     const there = ['docs/page.md', 'docs/c.md', 'libs/c/x.ts', 'libs/c/x.spec.ts'];
     expect(brokenReferences({ path: 'docs/page.md', text }, there, () => '# `Two` words')).toEqual([
       'docs/page.md: b.md',

@@ -9,7 +9,12 @@ const HEADING = /^#+ (.*)$/gm;
 
 /** GitHub's anchor of a heading. */
 export const anchorOf = (heading: string): string =>
-  heading.toLowerCase().replace(/[`*]/g, '').replace(/[^\p{L}\p{N}\s_-]/gu, '').trim().replace(/\s/g, '-');
+  heading
+    .toLowerCase()
+    .replace(/[`*]/g, '')
+    .replace(/[^\p{L}\p{N}\s_-]/gu, '')
+    .trim()
+    .replace(/\s/g, '-');
 
 /**
  * @param files paths of all files of the repository
@@ -23,7 +28,9 @@ export function brokenReferences(page: SourceFile, files: readonly string[], rea
     const [file = '', anchor] = target!.split('#');
     const at = file === '' ? page.path : path.posix.normalize(path.posix.join(path.posix.dirname(page.path), file));
     const isThere = files.includes(at) || files.some((each) => each.startsWith(`${at.replace(/\/$/, '')}/`));
-    const hasAnchor = anchor === undefined || (files.includes(at) && [...read(at).matchAll(HEADING)].some(([, heading]) => anchorOf(heading!) === anchor));
+    const hasAnchor =
+      anchor === undefined ||
+      (files.includes(at) && [...read(at).matchAll(HEADING)].some(([, heading]) => anchorOf(heading!) === anchor));
     if (!isThere || !hasAnchor) broken.push(`${page.path}: ${target}`);
   }
   for (const [, name] of page.text.matchAll(NAMED_FILE)) {

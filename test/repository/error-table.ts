@@ -11,7 +11,10 @@ export function readErrorTable(markdown: string): { rows: Map<string, ErrorRow>;
   const rows = new Map<string, ErrorRow>();
   const faults: string[] = [];
   for (const line of markdown.split('\n').filter((candidate) => candidate.startsWith('| `'))) {
-    const cells = line.split('|').slice(1, -1).map((cell) => cell.trim());
+    const cells = line
+      .split('|')
+      .slice(1, -1)
+      .map((cell) => cell.trim());
     const [code = '', meaning = '', applied = '', breaker = '', status = '', advice = ''] = cells;
     const name = code.replaceAll('`', '');
     if (cells.length !== 6 || meaning === '' || advice === '') faults.push(`${name}: a row has six cells, none empty`);
@@ -24,7 +27,9 @@ export function readErrorTable(markdown: string): { rows: Map<string, ErrorRow>;
 /** One line for each difference between the document and the source. */
 export function disagreements(markdown: string, code: Readonly<Record<string, ErrorRow>>): string[] {
   const { rows, faults } = readErrorTable(markdown);
-  const undocumented = Object.keys(code).filter((name) => !rows.has(name)).map((name) => `${name}: not documented`);
+  const undocumented = Object.keys(code)
+    .filter((name) => !rows.has(name))
+    .map((name) => `${name}: not documented`);
   const different = [...rows].flatMap(([name, row]) => {
     const real = code[name];
     if (real === undefined) return [`${name}: no such code`];

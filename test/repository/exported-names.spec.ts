@@ -12,7 +12,8 @@ const entryPoints = Object.values(ENTRY_POINTS)
   .map((at) => ({ at, ...readEntryPoint(readSource(at), readSource) }));
 
 /** A released library may have moved since; its import specifier has not. */
-const entryPointOf = (releasedIndex: string) => ENTRY_POINTS[releasedIndex.replace(/^libs(\/[^/]+)\/src(.*)\/index\.ts$/, '@app$1$2')]!;
+const entryPointOf = (releasedIndex: string) =>
+  ENTRY_POINTS[releasedIndex.replace(/^libs(\/[^/]+)\/src(.*)\/index\.ts$/, '@app$1$2')]!;
 
 describe('the entry point of a library', () => {
   it('lists its exports by name', () => {
@@ -25,13 +26,16 @@ describe('the entry point of a library', () => {
     await expect(listing).toMatchFileSnapshot('exported-names.txt');
   });
 
-  it.each(filesBelow('test/releases').filter((at) => at.endsWith('/exported-names.txt')))('still has every name of %s', (release) => {
-    const today = new Map(entryPoints.map(({ at, names }) => [at, names]));
-    const missing = [...readListing(readSource(release).text)].flatMap(([at, names]) =>
-      names.filter((name) => !today.get(entryPointOf(at))?.includes(name)).map((name) => `${at}: ${name}`),
-    );
-    expect(missing).toEqual([]);
-  });
+  it.each(filesBelow('test/releases').filter((at) => at.endsWith('/exported-names.txt')))(
+    'still has every name of %s',
+    (release) => {
+      const today = new Map(entryPoints.map(({ at, names }) => [at, names]));
+      const missing = [...readListing(readSource(release).text)].flatMap(([at, names]) =>
+        names.filter((name) => !today.get(entryPointOf(at))?.includes(name)).map((name) => `${at}: ${name}`),
+      );
+      expect(missing).toEqual([]);
+    },
+  );
 
   it('is read with names, types, `export *` and its own declarations', () => {
     const index: SourceFile = {
@@ -39,7 +43,10 @@ describe('the entry point of a library', () => {
       text: `export { b, type C } from './b.js'; export type { D } from './d.js'; export * from './e.js';
         export const f = 1; export function g() {} export class H {} export interface I {} const hidden = 1;`,
     };
-    const read = (at: string): SourceFile => ({ path: at, text: at === 'libs/x/src/e.ts' ? 'export const e1 = 1; export type E2 = 1;' : '' });
+    const read = (at: string): SourceFile => ({
+      path: at,
+      text: at === 'libs/x/src/e.ts' ? 'export const e1 = 1; export type E2 = 1;' : '',
+    });
     expect(readEntryPoint(index, read)).toEqual({
       names: ['H', 'b', 'e1', 'f', 'g', 'type C', 'type D', 'type E2', 'type I'],
       wholesale: ['./e.js'],

@@ -17,7 +17,8 @@ export function readEntryPoint(index: SourceFile, read: (at: string) => SourceFi
   const wholesale: string[] = [];
   for (const statement of parse(index).statements) {
     if (ts.isExportDeclaration(statement)) {
-      const from = statement.moduleSpecifier && ts.isStringLiteral(statement.moduleSpecifier) ? statement.moduleSpecifier.text : null;
+      const from =
+        statement.moduleSpecifier && ts.isStringLiteral(statement.moduleSpecifier) ? statement.moduleSpecifier.text : null;
       if (statement.exportClause && ts.isNamedExports(statement.exportClause)) {
         for (const { name, isTypeOnly } of statement.exportClause.elements) {
           names.push(`${isTypeOnly || statement.isTypeOnly ? 'type ' : ''}${name.text}`);
@@ -34,16 +35,21 @@ export function readEntryPoint(index: SourceFile, read: (at: string) => SourceFi
 }
 
 function declaredNames(statement: ts.Statement): string[] {
-  const isExported = ts.canHaveModifiers(statement) && ts.getModifiers(statement)?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
+  const isExported =
+    ts.canHaveModifiers(statement) && ts.getModifiers(statement)?.some(({ kind }) => kind === ts.SyntaxKind.ExportKeyword);
   if (!isExported) return [];
   if (ts.isVariableStatement(statement)) return statement.declarationList.declarations.map(({ name }) => name.getText());
   const isType = ts.isInterfaceDeclaration(statement) || ts.isTypeAliasDeclaration(statement);
-  const isNamed = isType || ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement);
+  const isNamed =
+    isType || ts.isFunctionDeclaration(statement) || ts.isClassDeclaration(statement) || ts.isEnumDeclaration(statement);
   return isNamed && statement.name ? [`${isType ? 'type ' : ''}${statement.name.text}`] : ['default'];
 }
 
 /** Reads exported-names.txt. Returns the exported names by the path of the index.ts. */
 export function readListing(text: string): ReadonlyMap<string, readonly string[]> {
-  const entries = text.trim().split('\n\n').map((entry) => entry.split('\n').map((line) => line.trim()));
+  const entries = text
+    .trim()
+    .split('\n\n')
+    .map((entry) => entry.split('\n').map((line) => line.trim()));
   return new Map(entries.map(([at, ...names]) => [at!, names]));
 }

@@ -36,7 +36,9 @@ describe('is refused in a message that names the cause, and leaves nothing behin
       const [name] = request.url!.slice(1).split('/');
       if (request.url!.endsWith('.tgz')) return response.end('not the Node that was asked for');
       const version = { name, version: NODE_VERSION, dist: { tarball: `${origin}/${name}/-/${name}.tgz` } };
-      response.setHeader('Content-Type', 'application/json').end(JSON.stringify({ name, 'dist-tags': { latest: NODE_VERSION }, versions: { [NODE_VERSION]: version } }));
+      response
+        .setHeader('Content-Type', 'application/json')
+        .end(JSON.stringify({ name, 'dist-tags': { latest: NODE_VERSION }, versions: { [NODE_VERSION]: version } }));
     });
     await new Promise<void>((resolve) => registry.listen(0, '127.0.0.1', resolve));
     origin = `http://127.0.0.1:${(registry.address() as AddressInfo).port}`;
@@ -52,7 +54,9 @@ describe('is refused in a message that names the cause, and leaves nothing behin
   const fetched = () => fetchedNode(cache(), () => {}, '20.20.2');
 
   it('if the registry has something else under its name', async () => {
-    await expect(fetched()).rejects.toThrow(`Triptych runs on Node ${NODE_VERSION}, but what the registry has under that name is something else`);
+    await expect(fetched()).rejects.toThrow(
+      `Triptych runs on Node ${NODE_VERSION}, but what the registry has under that name is something else`,
+    );
     expect(readdirSync(cache())).toEqual([]);
   });
 
@@ -64,6 +68,8 @@ describe('is refused in a message that names the cause, and leaves nothing behin
 
   it('if the cache cannot be written', async () => {
     writeFileSync(cache(), 'a file');
-    await expect(fetched()).rejects.toThrow(`${cache()} cannot be written (EEXIST): choose another cache directory with TRIPTYCH_CACHE.`);
+    await expect(fetched()).rejects.toThrow(
+      `${cache()} cannot be written (EEXIST): choose another cache directory with TRIPTYCH_CACHE.`,
+    );
   });
 });

@@ -16,40 +16,109 @@ interface Import {
 /** Which libraries each library may use. Apps may use all of them, and nothing may use an app. */
 const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   'admin-api': ['contracts', 'http', 'time', 'wire'],
-  'backup': ['admin-api', 'cluster-admin', 'contracts', 'environment', 'files', 'list-store', 'metrics', 'runtime', 'store', 'store-client', 'terminal', 'time', 'wire'],
+  backup: [
+    'admin-api',
+    'cluster-admin',
+    'contracts',
+    'environment',
+    'files',
+    'list-store',
+    'metrics',
+    'runtime',
+    'store',
+    'store-client',
+    'terminal',
+    'time',
+    'wire',
+  ],
   'cassandra-driver': ['cassandra-store'],
   'cassandra-store': ['contracts', 'list-store', 'terminal', 'time'],
-  'certificates': ['contracts', 'terminal'],
-  'circuit': ['contracts', 'time'],
-  'client': [],
-  'cluster-admin': ['certificates', 'contracts', 'environment', 'films', 'list-store', 'metrics', 'settings', 'store', 'store-client', 'terminal', 'time', 'wire'],
-  'compat': ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client'],
-  'contracts': [],
-  'engines': ['cassandra-store', 'contracts', 'environment', 'list-store', 'migration', 'settings', 'store-client', 'time'],
-  'environment': ['contracts', 'terminal'],
+  certificates: ['contracts', 'terminal'],
+  circuit: ['contracts', 'time'],
+  client: [],
+  'cluster-admin': [
+    'certificates',
+    'contracts',
+    'environment',
+    'films',
+    'list-store',
+    'metrics',
+    'settings',
+    'store',
+    'store-client',
+    'terminal',
+    'time',
+    'wire',
+  ],
+  compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client'],
+  contracts: [],
+  engines: ['cassandra-store', 'contracts', 'environment', 'list-store', 'migration', 'settings', 'store-client', 'time'],
+  environment: ['contracts', 'terminal'],
   'favorites-client': [],
-  'files': [],
-  'films': ['contracts'],
-  'history': ['contracts'],
-  'http': ['contracts', 'time'],
-  'import': ['cassandra-store', 'contracts', 'environment', 'films', 'list-store', 'migration-control', 'runtime', 'services', 'settings', 'terminal', 'time'],
+  files: [],
+  films: ['contracts'],
+  history: ['contracts'],
+  http: ['contracts', 'time'],
+  import: [
+    'cassandra-store',
+    'contracts',
+    'environment',
+    'films',
+    'list-store',
+    'migration-control',
+    'runtime',
+    'services',
+    'settings',
+    'terminal',
+    'time',
+  ],
   'list-store': ['contracts'],
-  'local-cluster': ['admin-api', 'backup', 'cassandra-store', 'certificates', 'cluster-admin', 'contracts', 'environment', 'files', 'films', 'http', 'metrics', 'runtime', 'store', 'terminal', 'time', 'wire'],
-  'logging': ['contracts', 'environment', 'time', 'wire'],
-  'metrics': ['logging', 'time', 'wire'],
-  'migration': ['circuit', 'contracts', 'list-store', 'settings', 'time'],
-  'migration-control': ['circuit', 'contracts', 'engines', 'environment', 'list-store', 'migration', 'runtime', 'settings', 'store-client', 'terminal', 'time', 'wire'],
-  'opentelemetry': ['contracts', 'tracing'],
-  'published': ['circuit', 'contracts', 'list-store', 'services', 'store', 'store-client', 'time', 'wire'],
-  'runtime': ['terminal'],
-  'services': ['circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
-  'settings': ['circuit', 'contracts', 'list-store', 'time'],
-  'store': ['contracts', 'time', 'wire'],
+  'local-cluster': [
+    'admin-api',
+    'backup',
+    'cassandra-store',
+    'certificates',
+    'cluster-admin',
+    'contracts',
+    'environment',
+    'files',
+    'films',
+    'http',
+    'metrics',
+    'runtime',
+    'store',
+    'terminal',
+    'time',
+    'wire',
+  ],
+  logging: ['contracts', 'environment', 'time', 'wire'],
+  metrics: ['logging', 'time', 'wire'],
+  migration: ['circuit', 'contracts', 'list-store', 'settings', 'time'],
+  'migration-control': [
+    'circuit',
+    'contracts',
+    'engines',
+    'environment',
+    'list-store',
+    'migration',
+    'runtime',
+    'settings',
+    'store-client',
+    'terminal',
+    'time',
+    'wire',
+  ],
+  opentelemetry: ['contracts', 'tracing'],
+  published: ['circuit', 'contracts', 'list-store', 'services', 'store', 'store-client', 'time', 'wire'],
+  runtime: ['terminal'],
+  services: ['circuit', 'contracts', 'films', 'list-store', 'time', 'wire'],
+  settings: ['circuit', 'contracts', 'list-store', 'time'],
+  store: ['contracts', 'time', 'wire'],
   'store-client': ['circuit', 'contracts', 'list-store', 'store', 'time', 'wire'],
-  'terminal': [],
-  'time': [],
-  'tracing': ['contracts', 'environment'],
-  'wire': ['contracts', 'time'],
+  terminal: [],
+  time: [],
+  tracing: ['contracts', 'environment'],
+  wire: ['contracts', 'time'],
 };
 
 /**
@@ -77,13 +146,14 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
 /**
  * Values of @app/contracts that these layers may use: errors, ids, levels, limits and the default tables. They may use all of its types.
  */
-const VOCABULARY = /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|PATTERNS|FILM_TABLES|[A-Z_]+_(?:MAX|MS))$/;
+const VOCABULARY =
+  /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|PATTERNS|FILM_TABLES|[A-Z_]+_(?:MAX|MS))$/;
 
 /** `@app/store` and the like, each with its index.ts: the aliases of tsconfig.json. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(
-    (JSON.parse(readSource('tsconfig.json').text) as { compilerOptions: { paths: Record<string, string[]> } })
-      .compilerOptions.paths,
+    (JSON.parse(readSource('tsconfig.json').text) as { compilerOptions: { paths: Record<string, string[]> } }).compilerOptions
+      .paths,
   ).map(([face, [index = '']]) => [face, index.replace('./', '')]),
 );
 
@@ -170,7 +240,9 @@ function layerFaultOf(from: string, { specifier, typeOnly, names }: Import, targ
   }
   if (specifier in layer.builtins) {
     const allowed = layer.builtins[specifier] ?? null;
-    return allowed === null || names?.every((taken) => allowed.includes(taken)) ? null : `${name}/ may import only ${allowed.join(', ')}`;
+    return allowed === null || names?.every((taken) => allowed.includes(taken))
+      ? null
+      : `${name}/ may import only ${allowed.join(', ')}`;
   }
   if (!layer.others.includes(specifier)) return `${name}/ must not import this package`;
   const vocabulary = specifier !== '@app/contracts' || typeOnly || (names?.every((taken) => VOCABULARY.test(taken)) ?? false);
@@ -182,7 +254,9 @@ function layerFaultOf(from: string, { specifier, typeOnly, names }: Import, targ
  * time, but files that need each other's types cannot be read or moved one by one.
  */
 export function importCycle(files: readonly SourceFile[]): string[] | null {
-  const targets = new Map(files.map((file) => [file.path, importsOf(file).map(({ specifier }) => targetOf(file.path, specifier))]));
+  const targets = new Map(
+    files.map((file) => [file.path, importsOf(file).map(({ specifier }) => targetOf(file.path, specifier))]),
+  );
   const done = new Set<string>();
   const cycleFrom = (at: string, path: readonly string[]): string[] | null => {
     if (path.includes(at)) return [...path.slice(path.indexOf(at)), at];
@@ -203,7 +277,9 @@ export function importCycle(files: readonly SourceFile[]): string[] | null {
 
 /** The path of the imported file, or the name of a package. */
 const targetOf = (from: string, specifier: string): string =>
-  specifier.startsWith('.') ? path.posix.join(path.posix.dirname(from), specifier).replace(/\.js$/, '.ts') : (ENTRY_POINTS[specifier] ?? specifier);
+  specifier.startsWith('.')
+    ? path.posix.join(path.posix.dirname(from), specifier).replace(/\.js$/, '.ts')
+    : (ENTRY_POINTS[specifier] ?? specifier);
 
 /** Parsing all files takes seconds, and several rules need it. */
 const parsedImports = new WeakMap<SourceFile, readonly Import[]>();
@@ -222,7 +298,11 @@ export function importsOf(file: SourceFile): readonly Import[] {
       found.push(taken(node.moduleSpecifier.text, node.isTypeOnly, named));
     } else if (ts.isCallExpression(node) && node.expression.kind === ts.SyntaxKind.ImportKeyword) {
       const [argument] = node.arguments;
-      found.push({ specifier: argument && ts.isStringLiteral(argument) ? argument.text : '(computed)', typeOnly: false, names: null });
+      found.push({
+        specifier: argument && ts.isStringLiteral(argument) ? argument.text : '(computed)',
+        typeOnly: false,
+        names: null,
+      });
     } else if (ts.isImportTypeNode(node) && ts.isLiteralTypeNode(node.argument) && ts.isStringLiteral(node.argument.literal)) {
       found.push({ specifier: node.argument.literal.text, typeOnly: true, names: null });
     }

@@ -20,7 +20,10 @@ it('`nest build` builds the same files as `npm run build` for every project of n
     const file = path.join('dist/apps', app, 'main.js');
     expect(existsSync(path.join(ROOT, file))).toBe(true);
     // Comments contain the paths of packages, which differ in a copy. The files have 5 MB, so a failure must not print them.
-    const made = readFileSync(path.join(copy, file), 'utf8').replaceAll(`${path.relative(realpathSync(copy), realpathSync(ROOT))}/`, './');
+    const made = readFileSync(path.join(copy, file), 'utf8').replaceAll(
+      `${path.relative(realpathSync(copy), realpathSync(ROOT))}/`,
+      './',
+    );
     expect(made === readFileSync(path.join(ROOT, file), 'utf8'), file).toBe(true);
     expect(/node_modules\/rxjs\/dist\/(?!esm\/)/.exec(made)?.[0], 'rxjs as classes, and once').toBeUndefined();
   }

@@ -17,22 +17,31 @@ afterEach(() => rmSync(root, { recursive: true }));
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
 
 it('in a clone, an endpoint and its test are written beside the others, and listed', () => {
-  expect(writeNew(['endpoint', 'top-10-films'], { root, isClone: true })).toContain(`Wrote ${FOLDER}/top-10-films.ts and ${FOLDER}/top-10-films.spec.ts.`);
+  expect(writeNew(['endpoint', 'top-10-films'], { root, isClone: true })).toContain(
+    `Wrote ${FOLDER}/top-10-films.ts and ${FOLDER}/top-10-films.spec.ts.`,
+  );
   const list = read(`${FOLDER}/endpoints.ts`);
   expect(list).toContain(`\nimport { top10FilmsEndpoint } from './top-10-films.js';\n`);
   expect(list).toMatch(/^export const ENDPOINTS: .*, top10FilmsEndpoint\];$/m);
   for (const file of ['top-10-films.ts', 'top-10-films.spec.ts']) {
     const relative = read(`${FOLDER}/${file}`).matchAll(/import \{ (\w+)\W[^\n]* from '(\.[^']+)\.js'/g);
-    const missing = [...relative].filter(([, name, from]) => from !== './top-10-films' && !new RegExp(`export (const|function) ${name}\\b`).test(readFileSync(path.join(FOLDER, `${from}.ts`), 'utf8')));
+    const missing = [...relative].filter(
+      ([, name, from]) =>
+        from !== './top-10-films' &&
+        !new RegExp(`export (const|function) ${name}\\b`).test(readFileSync(path.join(FOLDER, `${from}.ts`), 'utf8')),
+    );
     expect(missing).toEqual([]);
   }
 });
 
 it('refuses a wrong name, and never overwrites a file', () => {
   const project = { root, isClone: false };
-  for (const words of [[], ['endpoint'], ['film', 'heat'], ['endpoint', 'a', 'b']]) expect(() => writeNew(words, project)).toThrow(/^Usage: /);
-  for (const name of ['TopFilms', 'top_films', '../top', '1-film', 'top-', '']) expect(() => writeNew(['endpoint', name], project)).toThrow(/cannot be a name/);
-  for (const name of ['favorites', 'bookmarks', 'ratings', 'home', 'continue-watching']) expect(() => writeNew(['endpoint', name], project)).toThrow(/already/);
+  for (const words of [[], ['endpoint'], ['film', 'heat'], ['endpoint', 'a', 'b']])
+    expect(() => writeNew(words, project)).toThrow(/^Usage: /);
+  for (const name of ['TopFilms', 'top_films', '../top', '1-film', 'top-', ''])
+    expect(() => writeNew(['endpoint', name], project)).toThrow(/cannot be a name/);
+  for (const name of ['favorites', 'bookmarks', 'ratings', 'home', 'continue-watching'])
+    expect(() => writeNew(['endpoint', name], project)).toThrow(/already/);
   expect(existsSync(path.join(root, 'endpoints'))).toBe(false);
   writeNew(['endpoint', 'top-films'], project);
   const before = read('endpoints/top-films.mts');

@@ -8,7 +8,10 @@ const FORBIDDEN: readonly (readonly [what: string, pattern: RegExp])[] = [
   ["a person's folder", /(?<![\w.~-])\/(home|Users)\/\w+/],
   ['a folder of one machine', /(?<![\w.~@/-])\/(root|work|mnt|media|opt|srv|tmp|var\/folders)\/[\w.-]+/],
   ['a folder of one machine', /\b[A-Z]:\\\\?(Users|work|Temp)\b/],
-  ['a package registry', /\bregistry\.[a-z0-9-]+\.[a-z]{2,}|\b(npmmirror|jfrog|artifactory|verdaccio|nexus)\b[\w.-]*\.[a-z]{2,}/i],
+  [
+    'a package registry',
+    /\bregistry\.[a-z0-9-]+\.[a-z]{2,}|\b(npmmirror|jfrog|artifactory|verdaccio|nexus)\b[\w.-]*\.[a-z]{2,}/i,
+  ],
   ['where a package was fetched', /"resolved":\s*"/],
 ];
 

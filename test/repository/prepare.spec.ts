@@ -13,8 +13,9 @@ beforeEach(() => {
   for (const folder of ['scripts', 'node_modules/.bin']) mkdirSync(path.join(root, folder), { recursive: true });
   symlinkSync(process.execPath, path.join(root, 'node_modules/.bin/node'));
   cpSync('scripts/prepare.mjs', path.join(root, 'scripts/prepare.mjs'));
-  const record = "import { appendFileSync } from 'node:fs'; import path from 'node:path';\n"
-    + "appendFileSync('ran', `${path.basename(process.argv[1])} ${process.env.npm_package_resolved}\\n`);";
+  const record =
+    "import { appendFileSync } from 'node:fs'; import path from 'node:path';\n" +
+    "appendFileSync('ran', `${path.basename(process.argv[1])} ${process.env.npm_package_resolved}\\n`);";
   for (const step of STEPS) writeFileSync(path.join(root, 'scripts', step), record);
   writeFileSync(path.join(root, 'ran'), '');
 });

@@ -15,7 +15,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true }));
 
-const git = (...words: string[]) => execFileSync('git', ['-c', 'user.name=ann', '-c', 'user.email=ann@example.org', '-c', 'commit.gpgsign=false', ...words], { cwd: root, encoding: 'utf8' }).trim();
+const git = (...words: string[]) =>
+  execFileSync('git', ['-c', 'user.name=ann', '-c', 'user.email=ann@example.org', '-c', 'commit.gpgsign=false', ...words], {
+    cwd: root,
+    encoding: 'utf8',
+  }).trim();
 const commit = () => {
   git('add', '.');
   git('commit', '--quiet', '--message', 'a commit');
@@ -55,7 +59,10 @@ describe('the release of a build', () => {
     writeFileSync(path.join(root, 'build.json'), text);
     return releaseIn(root);
   };
-  it('is read from its build.json', () => expect(written('{"release":"0.2.0-rc.1+x-32770e2","builtAt":""}')).toBe('0.2.0-rc.1+x-32770e2'));
+  it('is read from its build.json', () =>
+    expect(written('{"release":"0.2.0-rc.1+x-32770e2","builtAt":""}')).toBe('0.2.0-rc.1+x-32770e2'));
   it('is unknown without one', () => expect(releaseIn(root)).toBeNull());
-  it.each(['', '{}', 'null', '{"release":3}', '{"release":"../x"}', '{"release":""}'])('is unknown if it says %j', (text) => expect(written(text)).toBeNull());
+  it.each(['', '{}', 'null', '{"release":3}', '{"release":"../x"}', '{"release":""}'])('is unknown if it says %j', (text) =>
+    expect(written(text)).toBeNull(),
+  );
 });

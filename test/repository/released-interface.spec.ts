@@ -9,7 +9,9 @@ import { testGateway, type TestGateway } from '../../apps/gateway/src/testing/te
 import { brokenRoutes, routeShapes, settingsAndCalls, type RouteShape } from './released-interface.js';
 import { filesBelow, readSource, ROOT, typescriptFiles } from './source-tree.js';
 
-const sources = typescriptFiles('apps', 'libs', 'bench', 'test/simulation').filter((file) => !/spec\.ts$|\/testing\//.test(file.path));
+const sources = typescriptFiles('apps', 'libs', 'bench', 'test/simulation').filter(
+  (file) => !/spec\.ts$|\/testing\//.test(file.path),
+);
 const today = settingsAndCalls(sources);
 const listed = (name: string): string[] => filesBelow('test/releases').filter((at) => at.endsWith(`/${name}`));
 
@@ -28,7 +30,8 @@ beforeAll(async () => {
 afterAll(() => gateway.close());
 
 describe('programs written against a release', () => {
-  it('has releases to compare with', () => expect([listed('settings-and-calls.txt').length, listed('routes.json').length]).toEqual([2, 2]));
+  it('has releases to compare with', () =>
+    expect([listed('settings-and-calls.txt').length, listed('routes.json').length]).toEqual([2, 2]));
 
   it.each(listed('settings-and-calls.txt'))('find every variable, flag and admin call of %s', (at) => {
     const released = readSource(at).text.trim().split('\n');
@@ -59,10 +62,11 @@ describe('the comparison', () => {
 
   it('finds a route that is gone, a field that is gone, and a parameter that became required', () => {
     const list: RouteShape = { takes: ['query limit'], requires: [], answers: ['items', 'items[].filmId'] };
-    expect(brokenRoutes({ 'GET /a': list, 'GET /b': list }, { 'GET /a': { takes: ['query limit', 'query user'], requires: ['query user'], answers: ['items'] } })).toEqual([
-      'GET /a: now requires query user',
-      'GET /a: no longer answers items[].filmId',
-      'GET /b: is gone',
-    ]);
+    expect(
+      brokenRoutes(
+        { 'GET /a': list, 'GET /b': list },
+        { 'GET /a': { takes: ['query limit', 'query user'], requires: ['query user'], answers: ['items'] } },
+      ),
+    ).toEqual(['GET /a: now requires query user', 'GET /a: no longer answers items[].filmId', 'GET /b: is gone']);
   });
 });

@@ -50,7 +50,9 @@ function flagsOf(node: ts.ObjectLiteralExpression): string[] {
 function adminCallOf(node: ts.ObjectLiteralExpression): string | null {
   const [method, path] = [property(node, 'method'), property(node, 'path')];
   const hasHandler = node.properties.some(({ name }) => name?.getText() === 'handle');
-  return hasHandler && method && path && ts.isStringLiteral(method) && ts.isStringLiteral(path) ? `${method.text} /admin/${path.text}` : null;
+  return hasHandler && method && path && ts.isStringLiteral(method) && ts.isStringLiteral(path)
+    ? `${method.text} /admin/${path.text}`
+    : null;
 }
 
 /** What a route takes and answers, each field by its path: `items[].filmId`. */
@@ -68,7 +70,9 @@ export function routeShapes(document: any): Record<string, RouteShape> {
     const schema = resolve(given);
     if (!schema || depth > 6) return [];
     if (schema.items) return fields(schema.items, `${at}[]`, depth + 1);
-    const variants = [...(schema.anyOf ?? []), ...(schema.oneOf ?? []), ...(schema.allOf ?? [])].flatMap((each: any) => fields(each, at, depth + 1));
+    const variants = [...(schema.anyOf ?? []), ...(schema.oneOf ?? []), ...(schema.allOf ?? [])].flatMap((each: any) =>
+      fields(each, at, depth + 1),
+    );
     const own = Object.entries(schema.properties ?? {}).flatMap(([name, inner]) => {
       const path = at === '' ? name : `${at}.${name}`;
       return [{ path, isRequired: schema.required?.includes(name) === true }, ...fields(inner, path, depth + 1)];
@@ -78,9 +82,17 @@ export function routeShapes(document: any): Record<string, RouteShape> {
   const shapes: Record<string, RouteShape> = {};
   for (const [path, methods] of Object.entries<any>(document.paths)) {
     for (const [method, operation] of Object.entries<any>(methods)) {
-      const parameters = (operation.parameters ?? []).map((each: any) => ({ path: `${each.in} ${each.name}`, isRequired: each.required === true }));
-      const body = fields(operation.requestBody?.content?.['application/json']?.schema, '').map((each) => ({ ...each, path: `body ${each.path}` }));
-      const answer = Object.entries<any>(operation.responses).find(([status]) => status.startsWith('2'))?.[1]?.content?.['application/json']?.schema;
+      const parameters = (operation.parameters ?? []).map((each: any) => ({
+        path: `${each.in} ${each.name}`,
+        isRequired: each.required === true,
+      }));
+      const body = fields(operation.requestBody?.content?.['application/json']?.schema, '').map((each) => ({
+        ...each,
+        path: `body ${each.path}`,
+      }));
+      const answer = Object.entries<any>(operation.responses).find(([status]) => status.startsWith('2'))?.[1]?.content?.[
+        'application/json'
+      ]?.schema;
       const taken = [...parameters, ...body];
       const unique = (paths: readonly string[]): string[] => [...new Set(paths)].sort();
       shapes[`${method.toUpperCase()} ${path}`] = {
@@ -94,7 +106,10 @@ export function routeShapes(document: any): Record<string, RouteShape> {
 }
 
 /** One line for each change that could break a program written against `released`. */
-export function brokenRoutes(released: Readonly<Record<string, RouteShape>>, today: Readonly<Record<string, RouteShape>>): string[] {
+export function brokenRoutes(
+  released: Readonly<Record<string, RouteShape>>,
+  today: Readonly<Record<string, RouteShape>>,
+): string[] {
   return Object.entries(released).flatMap(([route, before]) => {
     const now = today[route];
     if (now === undefined) return [`${route}: is gone`];

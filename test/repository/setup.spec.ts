@@ -3,7 +3,13 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { alone } from '../../scripts/alone.mjs';
-import { isInstalled, requirePinnedNode, requireSupportedNode, requireSystemLibrary, SetupRefused } from '../../scripts/setup.mjs';
+import {
+  isInstalled,
+  requirePinnedNode,
+  requireSupportedNode,
+  requireSystemLibrary,
+  SetupRefused,
+} from '../../scripts/setup.mjs';
 import { failuresOf, tally } from '../../scripts/test.mjs';
 import { readSource } from './source-tree.js';
 
@@ -23,7 +29,9 @@ describe('the setup requires', () => {
 
   it('libatomic, which the pinned Node needs and slim images lack, and names it if it is missing', () => {
     expect(() => requireSystemLibrary('npm error something else')).not.toThrow();
-    expect(() => requireSystemLibrary('node: error while loading shared libraries: libatomic.so.1: cannot open shared object file')).toThrow(/apt-get install libatomic1/);
+    expect(() =>
+      requireSystemLibrary('node: error while loading shared libraries: libatomic.so.1: cannot open shared object file'),
+    ).toThrow(/apt-get install libatomic1/);
   });
 
   it('every package in its locked version, except that optional ones may be absent', () => {
@@ -95,9 +103,16 @@ describe('the summary of npm test', () => {
 
   it('has one line for each failure, with its reason', () => {
     const name = path.resolve('libs/x.spec.ts');
-    const tests = [{ status: 'passed', fullName: 'a' }, { status: 'failed', fullName: ' b is 1 ', failureMessages: ['\u001b[31mAssertionError: 2\u001b[0m\n    at x.ts:1'] }];
-    expect(failuresOf(report(1, 1, { name, status: 'failed', message: '', assertionResults: tests }))).toEqual(['libs/x.spec.ts: b is 1: AssertionError: 2']);
-    expect(failuresOf(report(0, 0, { name, status: 'failed', message: 'no such module\nat y', assertionResults: [] }))).toEqual(['libs/x.spec.ts: no such module']);
+    const tests = [
+      { status: 'passed', fullName: 'a' },
+      { status: 'failed', fullName: ' b is 1 ', failureMessages: ['\u001b[31mAssertionError: 2\u001b[0m\n    at x.ts:1'] },
+    ];
+    expect(failuresOf(report(1, 1, { name, status: 'failed', message: '', assertionResults: tests }))).toEqual([
+      'libs/x.spec.ts: b is 1: AssertionError: 2',
+    ]);
+    expect(failuresOf(report(0, 0, { name, status: 'failed', message: 'no such module\nat y', assertionResults: [] }))).toEqual([
+      'libs/x.spec.ts: no such module',
+    ]);
     expect(failuresOf(report(1, 0, { name, status: 'passed', assertionResults: [] }))).toEqual([]);
     expect(failuresOf(null)).toEqual([]);
   });
@@ -113,11 +128,15 @@ describe('two commands that start at the same time', () => {
     const [done, said]: [string[], string[]] = [[], []];
     const first = Promise.withResolvers<void>();
     const both = ['first', 'second'].map((name) =>
-      alone(lock, async () => {
-        done.push(`${name} begins`);
-        if (name === 'first') await first.promise;
-        done.push(`${name} ends`);
-      }, (line: string) => void said.push(line)),
+      alone(
+        lock,
+        async () => {
+          done.push(`${name} begins`);
+          if (name === 'first') await first.promise;
+          done.push(`${name} ends`);
+        },
+        (line: string) => void said.push(line),
+      ),
     );
     first.resolve();
     await Promise.all(both);
@@ -131,6 +150,12 @@ describe('two commands that start at the same time', () => {
     mkdirSync(lock);
     const before = new Date(Date.now() - 60_000);
     utimesSync(lock, before, before);
-    expect(await alone(lock, async () => 'done', () => {})).toBe('done');
+    expect(
+      await alone(
+        lock,
+        async () => 'done',
+        () => {},
+      ),
+    ).toBe('done');
   });
 });

@@ -26,4 +26,7 @@ export function filesBelow(folder = ''): string[] {
 export const readSource = (at: string): SourceFile => ({ path: at, text: readFileSync(path.join(ROOT, at), 'utf8') });
 
 export const typescriptFiles = (...folders: string[]): SourceFile[] =>
-  folders.flatMap((folder) => filesBelow(folder)).filter((at) => at.endsWith('.ts')).map(readSource);
+  folders
+    .flatMap((folder) => filesBelow(folder))
+    .filter((at) => at.endsWith('.ts'))
+    .map(readSource);

@@ -18,9 +18,7 @@ const LOOKS_LIKE_A_TEST = /([.-](spec|test)\.[cm]?[jt]sx?$)|(^|\/)__tests__\//;
 
 /** The configurations that run `file`. */
 const runBy = (file: string) =>
-  Object.keys(configurations).filter((name) =>
-    configurations[name]?.test?.include?.some((glob) => path.matchesGlob(file, glob)),
-  );
+  Object.keys(configurations).filter((name) => configurations[name]?.test?.include?.some((glob) => path.matchesGlob(file, glob)));
 
 describe('every test file', () => {
   const tests = filesBelow().filter((file) => LOOKS_LIKE_A_TEST.test(file));

@@ -33,11 +33,36 @@ const MEMBERS: Readonly<Record<string, readonly string[]>> = {
 const FUNCTIONS = ['setTimeout', 'setInterval', 'setImmediate', 'queueMicrotask', 'fetch'];
 const FROM_CRYPTO = ['randomBytes', 'randomUUID', 'randomInt', 'randomFill', 'randomFillSync', 'webcrypto'];
 const FROM_RXJS = [
-  'timer', 'interval', 'delay', 'delayWhen', 'debounceTime', 'throttleTime', 'auditTime', 'sampleTime', 'bufferTime', 'windowTime',
-  'timeout', 'timeoutWith', 'timeInterval', 'timestamp', 'retry', 'repeat', 'asyncScheduler', 'asapScheduler', 'queueScheduler',
-  'animationFrameScheduler', 'animationFrames', 'observeOn', 'subscribeOn', 'firstValueFrom', 'lastValueFrom', 'ajax', 'fromFetch',
+  'timer',
+  'interval',
+  'delay',
+  'delayWhen',
+  'debounceTime',
+  'throttleTime',
+  'auditTime',
+  'sampleTime',
+  'bufferTime',
+  'windowTime',
+  'timeout',
+  'timeoutWith',
+  'timeInterval',
+  'timestamp',
+  'retry',
+  'repeat',
+  'asyncScheduler',
+  'asapScheduler',
+  'queueScheduler',
+  'animationFrameScheduler',
+  'animationFrames',
+  'observeOn',
+  'subscribeOn',
+  'firstValueFrom',
+  'lastValueFrom',
+  'ajax',
+  'fromFetch',
 ];
-const BUILTINS = /^node:(timers|timers\/promises|perf_hooks|fs|fs\/promises|net|http|https|child_process|worker_threads|dgram|dns)$/;
+const BUILTINS =
+  /^node:(timers|timers\/promises|perf_hooks|fs|fs\/promises|net|http|https|child_process|worker_threads|dgram|dns)$/;
 
 /** One line for each use of real time or randomness in `file`. */
 export function realTimeIn(file: SourceFile): string[] {

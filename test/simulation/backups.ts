@@ -72,7 +72,10 @@ export class Backups {
     if (this.#joint.includes(moment)) this.scene.count('restored to a membership change');
     const { sentAtMs } = moment.mark;
     const next = this.#moments[this.#moments.indexOf(moment) + 1];
-    const between = next === undefined || this.random.fraction() < 0.3 ? null : this.#between(sentAtMs + this.random.below(next.mark.sentAtMs - sentAtMs));
+    const between =
+      next === undefined || this.random.fraction() < 0.3
+        ? null
+        : this.#between(sentAtMs + this.random.below(next.mark.sentAtMs - sentAtMs));
     if (between === null) this.scene.count('restored to a moment');
     return between ?? { chains: this.#chainsAt(sentAtMs).chains, span: this.#spans.get(moment.mark.id)! };
   }
@@ -154,7 +157,8 @@ export class Backups {
     if (answers.size === 0) return count('backup refused: too few nodes');
     const { replicationFactor } = this.scene.cluster.founding;
     const verdict = judgeMark(answers, replicationFactor);
-    if (verdict.kind !== 'complete') return count(`backup refused: ${verdict.kind === 'incomplete' ? 'too few nodes' : 'between epochs'}`);
+    if (verdict.kind !== 'complete')
+      return count(`backup refused: ${verdict.kind === 'incomplete' ? 'too few nodes' : 'between epochs'}`);
     const { epoch, members, complete } = verdict;
     const nodes: ChainPart[] = [];
     try {
@@ -166,7 +170,18 @@ export class Backups {
     } catch (error) {
       return count(`backup failed: ${(error as Error).message.replaceAll(/\d+/g, 'N')}`);
     }
-    this.#moments.push({ format: 1, clusterId: 'simulated', release: null, mark, zones: 3, nodesPerZone: 1, epoch, replicationFactor, members: [...members], nodes });
+    this.#moments.push({
+      format: 1,
+      clusterId: 'simulated',
+      release: null,
+      mark,
+      zones: 3,
+      nodesPerZone: 1,
+      epoch,
+      replicationFactor,
+      members: [...members],
+      nodes,
+    });
     this.#spans.set(mark.id, span);
     count('backup');
     if (latestOf(answers.values())?.phase === 'joint') this.#joint.push(this.#moments.at(-1)!);
@@ -184,7 +199,16 @@ export class Backups {
     });
     const { names, throughLsn, markLsn, checkpointLsn } = copied;
     const sinceLsn = checkpointLsn ?? (copied.beginsChain ? 0 : last!.sinceLsn);
-    return { node, directory, folder, files: names.map((name) => ({ name, sizeBytes: 0 })), throughLsn, markLsn, sinceLsn, isComplete };
+    return {
+      node,
+      directory,
+      folder,
+      files: names.map((name) => ({ name, sizeBytes: 0 })),
+      throughLsn,
+      markLsn,
+      sinceLsn,
+      isComplete,
+    };
   }
 }
 

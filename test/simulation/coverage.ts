@@ -4,7 +4,8 @@
  */
 
 /** Statistics that are states or sizes rather than counts of work. */
-const NO_COUNT = /(Bytes|Ms|Lsn|lsn|Count|waiting.*|state|isReady|Share|depth|^damagedRows|pendingBatches|membership\.epoch|generation|toldPeers|witness\.batches)$/;
+const NO_COUNT =
+  /(Bytes|Ms|Lsn|lsn|Count|waiting.*|state|isReady|Share|depth|^damagedRows|pendingBatches|membership\.epoch|generation|toldPeers|witness\.batches)$/;
 /** Shares per peer, which are part of a total that is counted, and times. */
 const PER_PEER = new Set(['targets', 'agreedAgoMs', 'peers', 'members', 'slotsLeft', 'change', 'possibleLoss']);
 
@@ -12,7 +13,9 @@ const PER_PEER = new Set(['targets', 'agreedAgoMs', 'peers', 'members', 'slotsLe
 export function collectCounts(stats: object, into: Record<string, number>, prefix = ''): void {
   for (const [name, value] of Object.entries(stats)) {
     if (PER_PEER.has(name)) continue;
-    if (typeof value === 'number' && !NO_COUNT.test(`${prefix}${name}`)) into[`${prefix}${name}`] = (into[`${prefix}${name}`] ?? 0) + value;
-    else if (typeof value === 'object' && value !== null && !Array.isArray(value)) collectCounts(value as object, into, `${prefix}${name}.`);
+    if (typeof value === 'number' && !NO_COUNT.test(`${prefix}${name}`))
+      into[`${prefix}${name}`] = (into[`${prefix}${name}`] ?? 0) + value;
+    else if (typeof value === 'object' && value !== null && !Array.isArray(value))
+      collectCounts(value as object, into, `${prefix}${name}.`);
   }
 }

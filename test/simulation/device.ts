@@ -3,7 +3,15 @@
  * operations of different devices overlap. After a write it often reads at once through another zone, where a lost write would show.
  * Some requests have short deadlines, and some are cancelled midway, which leaves their outcome unknown. habits.ts has the rest.
  */
-import type { CallContext, GetReply, Item, ListReply, Operation as StoreOperation, Placement, TriptychError } from '@app/contracts';
+import type {
+  CallContext,
+  GetReply,
+  Item,
+  ListReply,
+  Operation as StoreOperation,
+  Placement,
+  TriptychError,
+} from '@app/contracts';
 import { sameOperation, type PendingWrite, type WriteFailure, type WriteRequest } from '@app/list-store';
 import type { HistoryRecorder, Level, Operation, ReadOperation, WriteOperation } from '@app/history';
 import { favorites } from '@app/store/testing';
@@ -113,8 +121,14 @@ export class Device {
     if (unfinished !== undefined && this.#happens('retries')) return this.#retry(unfinished);
     if (profile.addsMany && random.fraction() < 0.4) return this.#addAll(list);
     if (profile.isSet) return this.#setOrRemove(list, film);
-    if (chance < 0.68) return this.#write(list, film, { kind: 'add', value: Buffer.from(this.name), ...(random.fraction() < 0.3 && { placement: this.#placement() }) });
-    if (chance < (profile.habits === ORDINARY ? 0.92 : 0.82) && removes !== 'never') return this.#write(list, film, { kind: 'remove' });
+    if (chance < 0.68)
+      return this.#write(list, film, {
+        kind: 'add',
+        value: Buffer.from(this.name),
+        ...(random.fraction() < 0.3 && { placement: this.#placement() }),
+      });
+    if (chance < (profile.habits === ORDINARY ? 0.92 : 0.82) && removes !== 'never')
+      return this.#write(list, film, { kind: 'remove' });
     return this.#write(list, film, { kind: 'move', placement: this.#placement() });
   }
 
@@ -145,7 +159,12 @@ export class Device {
 
   #placement(): Placement {
     const { random, profile } = this.world;
-    return random.pick<Placement>(['first', 'last', { before: random.pick(profile.films) }, { after: random.pick(profile.films) }]);
+    return random.pick<Placement>([
+      'first',
+      'last',
+      { before: random.pick(profile.films) },
+      { after: random.pick(profile.films) },
+    ]);
   }
 
   #read(list: ListProfile): void {
@@ -158,14 +177,17 @@ export class Device {
     const request = { ...favorites(list.user), level, ...this.#token(list.user) };
     const byName = profile.isSet && random.fraction() < 0.5;
     if (byName) this.world.count('read by item names');
-    const reply$: Observable<ListReply | GetReply> = byName ? store.get({ ...request, items: profile.films }, this.#context()) : store.list({ ...request, limit: 100 }, this.#context());
+    const reply$: Observable<ListReply | GetReply> = byName
+      ? store.get({ ...request, items: profile.films }, this.#context())
+      : store.list({ ...request, limit: 100 }, this.#context());
     const call = reply$.subscribe({
       next: ({ items, achieved, seen }) => {
         Object.assign(operation, shownOf(items, profile));
         if (achieved.repaired) this.world.count('read repaired');
         if (achieved.hedged) this.world.count('read hedged');
         if (achieved.versions > 1) this.world.count(`read at ${level} with different replicas`);
-        if (level === 'SESSION') this.world.count(achieved.replicas.length === 1 ? 'session answered by one replica' : 'session escalated');
+        if (level === 'SESSION')
+          this.world.count(achieved.replicas.length === 1 ? 'session answered by one replica' : 'session escalated');
         this.#finish(operation, level, 'acknowledged', this.#updateToken(list.user, seen, achieved.tokenAhead));
       },
       error: (error: TriptychError) => {
@@ -181,7 +203,14 @@ export class Device {
     // The store treats the same request with its pending delta as a retry, not as a new operation.
     if (earlier !== undefined && sameOperation(earlier.write.operation, operation)) return this.#retry(earlier);
     const level = this.world.random.pick(list.writes);
-    const recorded = this.world.history.beginWrite({ kind: operation.kind, session: this.#session, user: list.user, film, level, ...(this.world.profile.isSet && operation.kind === 'add' && { value: textOf(operation.value) }) });
+    const recorded = this.world.history.beginWrite({
+      kind: operation.kind,
+      session: this.#session,
+      user: list.user,
+      film,
+      level,
+      ...(this.world.profile.isSet && operation.kind === 'add' && { value: textOf(operation.value) }),
+    });
     if (earlier !== undefined) this.world.count('uncertain write overridden');
     this.#send(recorded, operation, this.#hasToken && this.#happens('omitsRetryToken') ? undefined : earlier?.write);
   }
@@ -192,18 +221,32 @@ export class Device {
     const { user } = list;
     const gateway = random.pick(clients);
     this.lastWriter.set(user, gateway);
-    const items = profile.films.map((item) => ({ item, value: Buffer.from(profile.isSet ? `${this.name}/${++this.#lastValue}` : this.name) }));
-    const recorded = items.map(({ item: film, value }) => history.beginWrite({ kind: 'add', session: this.#session, user, film, level: 'QUORUM', ...(profile.isSet && { value: textOf(value) }) }));
+    const items = profile.films.map((item) => ({
+      item,
+      value: Buffer.from(profile.isSet ? `${this.name}/${++this.#lastValue}` : this.name),
+    }));
+    const recorded = items.map(({ item: film, value }) =>
+      history.beginWrite({
+        kind: 'add',
+        session: this.#session,
+        user,
+        film,
+        level: 'QUORUM',
+        ...(profile.isSet && { value: textOf(value) }),
+      }),
+    );
     const ended = (outcome: Operation['outcome']): void => {
       this.world.count(`many added: ${outcome}`);
       for (const operation of recorded) this.#finish(operation, 'QUORUM', outcome);
       if (outcome === 'acknowledged' && this.world.isHarming) this.#readBack(list);
       else this.scheduleNext();
     };
-    const call = gateway.store.addAll({ ...favorites(user), items, level: 'QUORUM' }, this.#context()).subscribe({
-      next: () => ended('acknowledged'),
-      error: (error: TriptychError) => ended(error.applied === 'unknown' ? 'unknown' : 'refused'),
-    });
+    const call = gateway.store
+      .addAll({ ...favorites(user), items, level: 'QUORUM' }, this.#context())
+      .subscribe({
+        next: () => ended('acknowledged'),
+        error: (error: TriptychError) => ended(error.applied === 'unknown' ? 'unknown' : 'refused'),
+      });
     this.#maybeHangUp(call);
   }
 
@@ -302,9 +345,12 @@ export class Device {
 
   #finish(operation: Operation, level: Level, outcome: Operation['outcome'], keptToken = false): void {
     // A write may be repeated after its acknowledgement, and by another session than the one that began it.
-    if (operation.outcome === 'unknown') this.world.history.ended(operation, outcome, keptToken && operation.session === this.#session);
+    if (operation.outcome === 'unknown')
+      this.world.history.ended(operation, outcome, keptToken && operation.session === this.#session);
     this.world.count(`${operation.kind} at ${level}: ${operation.outcome}`);
-    this.world.trace(`${operation.id} ${outcome} ${operation.endMs} ${operation.kind === 'read' ? [...operation.films, ...Object.values(operation.values ?? {})].join() : ''}`);
+    this.world.trace(
+      `${operation.id} ${outcome} ${operation.endMs} ${operation.kind === 'read' ? [...operation.films, ...Object.values(operation.values ?? {})].join() : ''}`,
+    );
     if (operation.kind === 'read') this.scheduleNext();
   }
 }
@@ -318,5 +364,8 @@ const textOf = (value: Uint8Array): string => Buffer.from(value).toString();
 /** The films and values of a reply, as a history records them. */
 export function shownOf(items: readonly (Item | null)[], { isSet }: SeedProfile): Pick<ReadOperation, 'films' | 'values'> {
   const found = items.filter((item) => item !== null);
-  return { films: found.map(({ item }) => item), ...(isSet && { values: Object.fromEntries(found.map(({ item, value }) => [item, textOf(value)])) }) };
+  return {
+    films: found.map(({ item }) => item),
+    ...(isSet && { values: Object.fromEntries(found.map(({ item, value }) => [item, textOf(value)])) }),
+  };
 }

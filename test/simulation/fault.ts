@@ -45,7 +45,8 @@ export interface Fault {
   readonly begin: (scene: FaultScene, victim: string) => (() => void) | null;
 }
 
-export const between = (random: SeededRandom, [least, most]: readonly [number, number]): number => least + (most - least) * random.fraction();
+export const between = (random: SeededRandom, [least, most]: readonly [number, number]): number =>
+  least + (most - least) * random.fraction();
 
 export const allProcesses = ({ cluster, clients }: FaultScene): { name: string; zone: string }[] => [
   ...cluster.nodes.map((name) => ({ name, zone: name[0]! })),
@@ -56,7 +57,8 @@ export const allProcesses = ({ cluster, clients }: FaultScene): { name: string; 
 export const isPresent = (cluster: TestCluster, name: string): boolean => cluster.nodes.includes(name);
 
 /** Also true for a node that is about to join or to leave. False for one whose join was refused. */
-export const isMember = ({ membership: { members, next } }: TestCluster, name: string): boolean => [...members, ...(next ?? [])].some(({ node }) => node === name);
+export const isMember = ({ membership: { members, next } }: TestCluster, name: string): boolean =>
+  [...members, ...(next ?? [])].some(({ node }) => node === name);
 
 /** Whether all members know the latest log position of this node, and none remembers a later one. */
 export function isWitnessed(cluster: TestCluster, name: string): boolean {

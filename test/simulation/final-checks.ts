@@ -58,9 +58,11 @@ export class FinalChecks {
     const beganMs = clock.monotonicMs();
     this.#waitUntilQuiet();
     this.run.count('recovery, virtual seconds', Math.round((clock.monotonicMs() - beganMs) / 1_000));
-    if (!cluster.isSettled) return this.#report('no-progress', `a membership change has not finished: ${JSON.stringify(cluster.membership)}`);
+    if (!cluster.isSettled)
+      return this.#report('no-progress', `a membership change has not finished: ${JSON.stringify(cluster.membership)}`);
     const damaged = this.#memberNames.find((name) => !limits.isWhole(name));
-    if (damaged !== undefined) return this.#report('no-progress', `${damaged} has not recovered within ${MAX_RECOVERY_MS} ms: ${this.#stateOf(damaged)}`);
+    if (damaged !== undefined)
+      return this.#report('no-progress', `${damaged} has not recovered within ${MAX_RECOVERY_MS} ms: ${this.#stateOf(damaged)}`);
     violations.push(...checkConvergence(this.#replicaStates()));
     this.#checkIdle();
     const seen = this.readBack('final');
@@ -85,7 +87,19 @@ export class FinalChecks {
         const read = this.#retryUntilDone(`read of ${user} through ${name}`, () => store.list(request, this.run.context()));
         if (read === null) return [];
         const { startMs, endMs, result } = read;
-        return [{ id: `${when}-${user}-${name}`, session: name, user, level, startMs, endMs, outcome: 'acknowledged', kind: 'read', ...shownOf(result.items, profile) }];
+        return [
+          {
+            id: `${when}-${user}-${name}`,
+            session: name,
+            user,
+            level,
+            startMs,
+            endMs,
+            outcome: 'acknowledged',
+            kind: 'read',
+            ...shownOf(result.items, profile),
+          },
+        ];
       }),
     );
   }
@@ -120,7 +134,16 @@ export class FinalChecks {
   /** The digest and films of each list at each of its replicas. */
   #replicaStates(): Map<string, Map<string, { digest: string; films: string[] }>> {
     const { cluster, users } = this.run;
-    return new Map(users.map((user) => [user, new Map(cluster.replicasOf(user).map((name) => [name, { digest: cluster.digestAt(name, user), films: cluster.locally(name, user) }]))]));
+    return new Map(
+      users.map((user) => [
+        user,
+        new Map(
+          cluster
+            .replicasOf(user)
+            .map((name) => [name, { digest: cluster.digestAt(name, user), films: cluster.locally(name, user) }]),
+        ),
+      ]),
+    );
   }
 
   /** Idle lists must be on their present replicas, although membership may have changed and no request ever repaired them. */
@@ -173,7 +196,11 @@ export class FinalChecks {
       for (const user of users.filter((each) => cluster.replicasOf(each).includes(name))) {
         const { actorCount } = node.rows.header(favorites(user)).context;
         coverage['actors in a context, at most'] = Math.max(coverage['actors in a context, at most'] ?? 0, actorCount);
-        if (actorCount > actorsAtMost) this.#report('context-grew', `${actorCount} actors in the context of ${user} at ${name}, at most ${actorsAtMost} expected`);
+        if (actorCount > actorsAtMost)
+          this.#report(
+            'context-grew',
+            `${actorCount} actors in the context of ${user} at ${name}, at most ${actorsAtMost} expected`,
+          );
       }
     }
   }

@@ -31,46 +31,52 @@ describe('a remove', () => {
     for (const node of cluster.nodes) expect(cluster.locally(node, 'ann')).toEqual([]);
   });
 
-  it.each(['neither is on disk there', 'the older one is on its way to disk elsewhere'])('[F7] also removes what the removed version had superseded, even if a quorum never received it: %s', (which) => {
-    const cluster = testCluster();
-    const { network } = cluster;
-    const first = cluster.prepare('ann', 'x', addOf(), { via: 'a1' });
-    ended(cluster, first);
-    network.onDelivery = ({ kind }) => kind !== 'apply';
-    // The second add supersedes the first, and only b1 has it.
-    const where = which.startsWith('neither') ? 'b1' : 'a1';
-    cluster.disk(where).stall();
-    cluster.commit('ann', first.result.delta!, { via: where });
-    const second = cluster.prepare('ann', 'x', addOf(), { via: where });
-    ended(cluster, second);
-    if (where === 'a1') cluster.disk('b1').stall();
-    cluster.commit('ann', second.result.delta!, { via: 'b1' });
-    const remove = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'b1' });
-    ended(cluster, remove);
-    cluster.disk('b1').resume();
-    cluster.advance(5);
-    cluster.isolate('b1');
-    cluster.powerLoss('a1');
-    cluster.start('a1');
-    network.onDelivery = null;
-    cluster.advance(3_000);
-    ended(cluster, cluster.commit('ann', remove.result.delta!, { via: 'c1' }));
-    expect(cluster.list('ann', { via: 'c1' })).toEqual([]);
-    // The device retries the first add with the same delta.
-    const again = cluster.commit('ann', first.result.delta!, { via: 'c1' });
-    ended(cluster, again);
-    expect(again.state).toBe('done');
-    const shown = cluster.list('ann', { via: 'c1' });
-    cluster.heal();
-    cluster.advance(30_000);
-    // Nothing has removed the film since, so the list must not change.
-    expect(cluster.list('ann', { via: 'c1' })).toEqual(shown);
-  });
+  it.each(['neither is on disk there', 'the older one is on its way to disk elsewhere'])(
+    '[F7] also removes what the removed version had superseded, even if a quorum never received it: %s',
+    (which) => {
+      const cluster = testCluster();
+      const { network } = cluster;
+      const first = cluster.prepare('ann', 'x', addOf(), { via: 'a1' });
+      ended(cluster, first);
+      network.onDelivery = ({ kind }) => kind !== 'apply';
+      // The second add supersedes the first, and only b1 has it.
+      const where = which.startsWith('neither') ? 'b1' : 'a1';
+      cluster.disk(where).stall();
+      cluster.commit('ann', first.result.delta!, { via: where });
+      const second = cluster.prepare('ann', 'x', addOf(), { via: where });
+      ended(cluster, second);
+      if (where === 'a1') cluster.disk('b1').stall();
+      cluster.commit('ann', second.result.delta!, { via: 'b1' });
+      const remove = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'b1' });
+      ended(cluster, remove);
+      cluster.disk('b1').resume();
+      cluster.advance(5);
+      cluster.isolate('b1');
+      cluster.powerLoss('a1');
+      cluster.start('a1');
+      network.onDelivery = null;
+      cluster.advance(3_000);
+      ended(cluster, cluster.commit('ann', remove.result.delta!, { via: 'c1' }));
+      expect(cluster.list('ann', { via: 'c1' })).toEqual([]);
+      // The device retries the first add with the same delta.
+      const again = cluster.commit('ann', first.result.delta!, { via: 'c1' });
+      ended(cluster, again);
+      expect(again.state).toBe('done');
+      const shown = cluster.list('ann', { via: 'c1' });
+      cluster.heal();
+      cluster.advance(30_000);
+      // Nothing has removed the film since, so the list must not change.
+      expect(cluster.list('ann', { via: 'c1' })).toEqual(shown);
+    },
+  );
 
   it('does not undo an add that it had not seen, even if it is committed after that add', () => {
     const cluster = testCluster();
     cluster.add('ann', 'x', { via: 'a1' });
-    const [one, other] = [cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }), cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'b1' })];
+    const [one, other] = [
+      cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }),
+      cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'b1' }),
+    ];
     ended(cluster, one);
     ended(cluster, other);
     ended(cluster, cluster.commit('ann', one.result.delta!, { via: 'a1' }));

@@ -25,10 +25,14 @@ export function gatewayIn(zone: string, { clock, network, nodes }: TestCluster, 
     zone: zoneId(`zone-${zone}`),
     transport: {
       call: (to, pattern, payload, context) =>
-        pattern === PATTERNS.commit && context.traceId === LOSES_COMMITS ? NEVER : network.call(name, to.host, pattern, payload, context),
+        pattern === PATTERNS.commit && context.traceId === LOSES_COMMITS
+          ? NEVER
+          : network.call(name, to.host, pattern, payload, context),
       isDown: (to) => !network.isUp(to.host),
     },
-    circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) => ownCircuit(circuit, policy, clock)),
+    circuits: new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (circuit, policy) =>
+      ownCircuit(circuit, policy, clock),
+    ),
     clock,
     random,
     policy: defaultListStorePolicy,

@@ -9,7 +9,8 @@ it('adding many films in one request gives each the guarantees of a single add',
   for (let seed = 1; seed <= SEEDS; seed++) {
     const { violations, coverage } = simulate(seed, { addsMany: true, hasBackups: false });
     expect(violations, `seed ${seed}`).toEqual([]);
-    for (const outcome of ['acknowledged', 'unknown', 'refused']) ended[outcome] = (ended[outcome] ?? 0) + (coverage[`many added: ${outcome}`] ?? 0);
+    for (const outcome of ['acknowledged', 'unknown', 'refused'])
+      ended[outcome] = (ended[outcome] ?? 0) + (coverage[`many added: ${outcome}`] ?? 0);
   }
   // Otherwise the seeds have not tested it.
   expect(ended.acknowledged).toBeGreaterThan(20 * SEEDS);

@@ -62,7 +62,12 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
     history,
     isHarming: true,
     after: (delayMs, task) => void clock.after(delayMs, task),
-    context: (timeoutMs) => ({ deadlineMs: clock.monotonicMs() + timeoutMs, traceId: 'sim', priority: 'read', principal: { kind: 'device', name: 'sim' } }),
+    context: (timeoutMs) => ({
+      deadlineMs: clock.monotonicMs() + timeoutMs,
+      traceId: 'sim',
+      priority: 'read',
+      principal: { kind: 'device', name: 'sim' },
+    }),
     count: (what) => {
       counts[what] = (counts[what] ?? 0) + 1;
       if (what.endsWith('acknowledged') && cluster.membership.next !== null) acknowledgedInJoint++;
@@ -93,7 +98,11 @@ function simulateChanges(seed: number, reads: readonly Level[], writes: readonly
   cluster.advance(10_000);
   const violations = checkHistory(history.operations);
   for (const { store } of clients) store.stop();
-  expect(cluster.replicasOf('ann').map((name) => cluster.node(name).rows.header(favorites('ann')).isDamaged)).toEqual([false, false, false]);
+  expect(cluster.replicasOf('ann').map((name) => cluster.node(name).rows.header(favorites('ann')).isDamaged)).toEqual([
+    false,
+    false,
+    false,
+  ]);
   return {
     rules: [...new Set(violations.map(({ rule, what }) => `seed ${seed}: ${rule}: ${what}`))],
     acknowledged: history.operations.filter(({ outcome }) => outcome === 'acknowledged').length,

@@ -33,7 +33,12 @@ function change(scene: FaultScene, via: string, wanted: Change, leaving: string 
 }
 
 function membershipFault(name: string, begin: (scene: FaultScene, victim: string) => boolean): Fault {
-  return { name, lastsMs: [0, 0], begin: (scene, victim) => (scene.mayChangeMembers() && isMember(scene.cluster, victim) && begin(scene, victim) ? NOTHING_TO_UNDO : null) };
+  return {
+    name,
+    lastsMs: [0, 0],
+    begin: (scene, victim) =>
+      scene.mayChangeMembers() && isMember(scene.cluster, victim) && begin(scene, victim) ? NOTHING_TO_UNDO : null,
+  };
 }
 
 export const MEMBERSHIP_FAULTS: readonly Fault[] = [
@@ -47,7 +52,9 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
   membershipFault('node leaves', (scene, victim) => {
     const { cluster, random } = scene;
     // Removing the last node of a zone is refused, so it is tried only sometimes.
-    const others = cluster.membership.members.filter(({ zone }) => cluster.membership.members.filter((member) => member.zone === zone).length > 1);
+    const others = cluster.membership.members.filter(
+      ({ zone }) => cluster.membership.members.filter((member) => member.zone === zone).length > 1,
+    );
     if (others.length === 0 && random.fraction() < 0.8) return false;
     const { node } = random.pick(others.length > 0 ? others : cluster.membership.members);
     change(scene, victim, { kind: 'leave', node }, node);

@@ -13,7 +13,8 @@ const bothWays = (one: string, other: string): Cut[] => [
   [other, one],
 ];
 
-const othersThan = (victim: string, scene: FaultScene): string[] => allProcesses(scene).flatMap(({ name }) => (name === victim ? [] : [name]));
+const othersThan = (victim: string, scene: FaultScene): string[] =>
+  allProcesses(scene).flatMap(({ name }) => (name === victim ? [] : [name]));
 
 const linksAcross = (scene: FaultScene, isInside: (name: string, zone: string) => boolean): Cut[] => {
   const inside = allProcesses(scene).filter(({ name, zone }) => isInside(name, zone));
@@ -21,7 +22,11 @@ const linksAcross = (scene: FaultScene, isInside: (name: string, zone: string) =
   return inside.flatMap((one) => outside.flatMap((other) => bothWays(one.name, other.name)));
 };
 
-function partition(name: string, lastsMs: readonly [number, number], cutsOf: (scene: FaultScene, victim: string) => readonly Cut[]): Fault {
+function partition(
+  name: string,
+  lastsMs: readonly [number, number],
+  cutsOf: (scene: FaultScene, victim: string) => readonly Cut[],
+): Fault {
   return {
     name,
     lastsMs,
@@ -34,7 +39,11 @@ function partition(name: string, lastsMs: readonly [number, number], cutsOf: (sc
 }
 
 /** Degrades all links. Undone field by field, since two such faults may overlap. */
-function allLinks(name: string, lastsMs: readonly [number, number], qualityOf: (scene: FaultScene) => Partial<LinkQuality>): Fault {
+function allLinks(
+  name: string,
+  lastsMs: readonly [number, number],
+  qualityOf: (scene: FaultScene) => Partial<LinkQuality>,
+): Fault {
   return {
     name,
     lastsMs,
@@ -49,7 +58,11 @@ function allLinks(name: string, lastsMs: readonly [number, number], qualityOf: (
 }
 
 /** Degrades some links, each direction separately. */
-function someLinks(name: string, lastsMs: readonly [number, number], linksOf: (scene: FaultScene, victim: string) => { links: readonly Cut[]; quality: LinkQuality }): Fault {
+function someLinks(
+  name: string,
+  lastsMs: readonly [number, number],
+  linksOf: (scene: FaultScene, victim: string) => { links: readonly Cut[]; quality: LinkQuality },
+): Fault {
   return {
     name,
     lastsMs,

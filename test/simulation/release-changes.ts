@@ -34,7 +34,8 @@ export class ReleaseChanges {
     this.#tables = tables.map((table) => (table === added ? { ...table, addedLater: true } : table));
     this.#olderTables = tables.filter((table) => table !== added);
     if (added === undefined) return;
-    for (const zone of ZONES.slice(0, copies)) for (let number = 1; number <= nodesPerZone; number++) this.#older.add(`${zone}${number}`);
+    for (const zone of ZONES.slice(0, copies))
+      for (let number = 1; number <= nodesPerZone; number++) this.#older.add(`${zone}${number}`);
   }
 
   tablesOf(node: string): readonly TableSchema[] {
@@ -60,7 +61,8 @@ export class ReleaseChanges {
     if (this.#older.size === 0) return;
     for (const node of members) {
       const unknown = cluster.isUp(node) ? cluster.node(node).members.status().features.unknown : [];
-      if (unknown.length > 0) scene.report('no-progress', `${node} is shut out: others use ${unknown.join()}, which its release does not know`);
+      if (unknown.length > 0)
+        scene.report('no-progress', `${node} is shut out: others use ${unknown.join()}, which its release does not know`);
     }
     const newer = members.filter((node) => !this.#older.has(node));
     const goesBack = newer.length > 0 && random.fraction() < GOES_BACK_SHARE;

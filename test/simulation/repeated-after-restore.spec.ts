@@ -79,7 +79,10 @@ it('[B6] a move takes effect on the film that is there', () => {
 
 it('[B6] an add that only moved a film adds it if it is gone', () => {
   const before = (cluster: TestCluster): void => void cluster.add('ann', 'y');
-  expect(restoredAfter(before, (cluster) => cluster.add('ann', 'x'), addOf({ placement: 'first' })).list('ann')).toEqual(['x', 'y']);
+  expect(restoredAfter(before, (cluster) => cluster.add('ann', 'x'), addOf({ placement: 'first' })).list('ann')).toEqual([
+    'x',
+    'y',
+  ]);
 });
 
 it('[B6] a value that is set replaces the one that is there, even if a clock that was ahead had dated that one', () => {

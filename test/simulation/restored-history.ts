@@ -7,14 +7,18 @@ export function historyUntil(operations: readonly Operation[], { fromMs, toMs }:
   return operations.flatMap((operation): Operation[] => {
     const isBefore = (operation.endMs ?? Infinity) < fromMs;
     if (operation.startMs > toMs || (isRead(operation) && !isBefore)) return [];
-    return isBefore || operation.outcome !== 'acknowledged' ? [operation] : [{ ...operation, outcome: 'unknown', keptToken: false }];
+    return isBefore || operation.outcome !== 'acknowledged'
+      ? [operation]
+      : [{ ...operation, outcome: 'unknown', keptToken: false }];
   });
 }
 
 /** An unfinished write in the restored history. If it began after the restore point, it is recorded as beginning at the restore. */
 export function resumed(write: WriteOperation, history: HistoryRecorder): WriteOperation {
   const { kind, session, user, film, level, value } = write;
-  return history.operations.includes(write) ? write : history.beginWrite({ kind, session, user, film, level, ...(value !== undefined && { value }) });
+  return history.operations.includes(write)
+    ? write
+    : history.beginWrite({ kind, session, user, film, level, ...(value !== undefined && { value }) });
 }
 
 const isRead = (operation: Operation): operation is ReadOperation => operation.kind === 'read';

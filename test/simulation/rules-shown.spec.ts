@@ -8,12 +8,20 @@ const RULES = [...readFileSync('docs/row-model.md', 'utf8').matchAll(/^\*\*(F\d+
 const specs = ['libs', 'test']
   .flatMap((folder) => readdirSync(folder, { recursive: true, encoding: 'utf8' }).map((file) => path.join(folder, file)))
   .filter((file) => file.endsWith('.spec.ts'))
-  .map((file) => ({ name: path.basename(file), titles: readFileSync(file, 'utf8').split('\n').filter((line) => /\b(it|describe)\b|\]\)\(/.test(line)) }));
-const shows = (name: string, rule: string): boolean => specs.some((spec) => spec.name === name && spec.titles.some((title) => new RegExp(`\\b${rule}\\b`).test(title)));
+  .map((file) => ({
+    name: path.basename(file),
+    titles: readFileSync(file, 'utf8')
+      .split('\n')
+      .filter((line) => /\b(it|describe)\b|\]\)\(/.test(line)),
+  }));
+const shows = (name: string, rule: string): boolean =>
+  specs.some((spec) => spec.name === name && spec.titles.some((title) => new RegExp(`\\b${rule}\\b`).test(title)));
 
 /** Spec files by rule, from the table in docs/TESTING.md: "| F1, F2 | one.spec.ts, other.spec.ts |". */
 const table = new Map(
-  [...readFileSync('docs/TESTING.md', 'utf8').matchAll(/^\| (F\d+(?:, F\d+)*) \| (.*) \|$/gm)].flatMap(([, rules, files]) => rules!.split(', ').map((rule) => [rule, files!.split(', ')] as const)),
+  [...readFileSync('docs/TESTING.md', 'utf8').matchAll(/^\| (F\d+(?:, F\d+)*) \| (.*) \|$/gm)].flatMap(([, rules, files]) =>
+    rules!.split(', ').map((rule) => [rule, files!.split(', ')] as const),
+  ),
 );
 
 describe('the rules of the row model', () => {
@@ -23,5 +31,7 @@ describe('the rules of the row model', () => {
     expect(files.length).toBeGreaterThan(0);
     expect(files.filter((file) => !shows(file, rule))).toEqual([]);
   });
-  it.each(RULES)('%s is broken by a planted bug', (rule) => expect(MUTANTS.filter(({ breaks }) => new RegExp(`\\b${rule}\\b`).test(breaks))).not.toEqual([]));
+  it.each(RULES)('%s is broken by a planted bug', (rule) =>
+    expect(MUTANTS.filter(({ breaks }) => new RegExp(`\\b${rule}\\b`).test(breaks))).not.toEqual([]),
+  );
 });

@@ -70,7 +70,8 @@ export class RunTally {
 
 /** The checked-out commit, with a + if files outside docs/ differ from it. */
 export function commit(): string {
-  const git = (...what: string[]): string => execFileSync('git', what, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+  const git = (...what: string[]): string =>
+    execFileSync('git', what, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
   try {
     return `${git('rev-parse', '--short', 'HEAD')}${git('status', '--porcelain', '--', '.', ':!docs') === '' ? '' : '+'}`;
   } catch {
@@ -92,6 +93,14 @@ export function recordRun(figures: RunFigures, page = 'docs/TESTING.md'): void {
 function tableOf({ commit: at, date, from, to, operations, faults, virtualSeconds, failedSeeds }: RunFigures): string {
   const number = (value: number): string => value.toLocaleString('en-GB');
   const result = failedSeeds.length === 0 ? 'clean' : `failed: ${failedSeeds.join(', ')}`;
-  const cells = [at, date, `${number(from)} to ${number(to)}`, number(operations), number(faults), `${number(Math.round(virtualSeconds / 3_600))} h`, result];
+  const cells = [
+    at,
+    date,
+    `${number(from)} to ${number(to)}`,
+    number(operations),
+    number(faults),
+    `${number(Math.round(virtualSeconds / 3_600))} h`,
+    result,
+  ];
   return `| commit | date | seeds | operations | faults | virtual time | result |\n|---|---|---|---|---|---|---|\n| ${cells.join(' | ')} |\n`;
 }

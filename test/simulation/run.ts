@@ -38,7 +38,8 @@ function parseOptions(): Options {
       },
     });
     const [count, from, workerCount] = [values.seeds, values.from, values.workers].map(Number) as [number, number, number];
-    if (![count, from, workerCount].every((value) => Number.isInteger(value) && value >= 1)) throw new Error('--seeds, --from and --workers must be integers >= 1');
+    if (![count, from, workerCount].every((value) => Number.isInteger(value) && value >= 1))
+      throw new Error('--seeds, --from and --workers must be integers >= 1');
     return { count, from, workerCount, withBackups: values.backups, withHistory: values.history, isRecorded: values.record };
   } catch (error) {
     console.error(`${(error as Error).message}\n${USAGE}`);
@@ -66,10 +67,13 @@ async function main({ count, from, workerCount, withBackups, withHistory, isReco
   });
   progress.clear();
   console.log('\ncoverage');
-  for (const [what, times] of Object.entries(tally.figures(from, from + count - 1).coverage)) console.log(`  ${String(times).padStart(9)}  ${what}`);
+  for (const [what, times] of Object.entries(tally.figures(from, from + count - 1).coverage))
+    console.log(`  ${String(times).padStart(9)}  ${what}`);
   if (tally.neverRan.length > 0) console.log(`\nnever happened in these seeds: ${tally.neverRan.join(', ')}`);
   const figures = tally.figures(from, from + count - 1);
-  console.log(`\ncommit ${figures.commit}, seeds ${from} to ${figures.to}: ${figures.operations} operations, ${figures.faults} faults, ${tally.rate}`);
+  console.log(
+    `\ncommit ${figures.commit}, seeds ${from} to ${figures.to}: ${figures.operations} operations, ${figures.faults} faults, ${tally.rate}`,
+  );
   if (isRecorded) recordRun(figures);
   console.log(`${count - tally.failed.length} passed, ${tally.failed.length} failed`);
   process.exitCode = tally.failed.length > 0 ? 1 : 0;

@@ -23,16 +23,19 @@ describe('clocks', () => {
   it.each([
     ['ahead', HOUR_MS],
     ['behind', -HOUR_MS],
-  ])('[F16] do not decide whether a film is removed, even if it was added through a node whose clock is an hour %s', (_, skewMs) => {
-    const cluster = testCluster();
-    cluster.skew('a1', skewMs);
-    cluster.add('ann', 'x', { via: 'a1' });
-    cluster.remove('ann', 'x', { via: 'b1' });
-    cluster.add('ann', 'x', { via: 'b1' });
-    cluster.remove('ann', 'x', { via: 'a1' });
-    cluster.advance(60);
-    for (const node of cluster.nodes) expect(cluster.locally(node, 'ann')).toEqual([]);
-  });
+  ])(
+    '[F16] do not decide whether a film is removed, even if it was added through a node whose clock is an hour %s',
+    (_, skewMs) => {
+      const cluster = testCluster();
+      cluster.skew('a1', skewMs);
+      cluster.add('ann', 'x', { via: 'a1' });
+      cluster.remove('ann', 'x', { via: 'b1' });
+      cluster.add('ann', 'x', { via: 'b1' });
+      cluster.remove('ann', 'x', { via: 'a1' });
+      cluster.advance(60);
+      for (const node of cluster.nodes) expect(cluster.locally(node, 'ann')).toEqual([]);
+    },
+  );
 });
 
 describe('a damaged row', () => {
@@ -68,7 +71,10 @@ describe('two replicas', () => {
     cluster.advance(10);
     const later = cluster.prepare('ann', 'x', addOf({ placement: 'last', value: 'later' }), { via: other });
     ended(cluster, later);
-    const commits = [cluster.commit('ann', later.result.delta!, { via: other }), cluster.commit('ann', earlier.result.delta!, { via: one })];
+    const commits = [
+      cluster.commit('ann', later.result.delta!, { via: other }),
+      cluster.commit('ann', earlier.result.delta!, { via: one }),
+    ];
     for (const commit of commits) ended(cluster, commit);
     cluster.advance(50);
     for (const node of cluster.nodes) {
@@ -127,7 +133,8 @@ describe('setting a value', () => {
     const last = prepared('last', behind);
     ended(cluster, cluster.commit('ann', hidden, { via: between }));
     ended(cluster, cluster.commit('ann', last, { via: behind }));
-    for (const via of [ahead, between, behind]) expect(Buffer.from(cluster.get('ann', 'x', { via })!.value).toString()).toBe('last');
+    for (const via of [ahead, between, behind])
+      expect(Buffer.from(cluster.get('ann', 'x', { via })!.value).toString()).toBe('last');
   });
 });
 
@@ -147,7 +154,9 @@ describe('an acknowledgement', () => {
 describe('a replica that missed a write', () => {
   it('is compared at once if its hint was dropped, even if it was never seen to be down', () => {
     const antiEntropy = { roundEveryMs: HOUR_MS, lookEveryMs: 500, bytesPerSecond: 1_000_000 };
-    const cluster = testCluster({ settings: { antiEntropy, hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 } } });
+    const cluster = testCluster({
+      settings: { antiEntropy, hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 } },
+    });
     cluster.advance(2_000);
     cluster.network.onDelivery = ({ to, kind, isReply }) => !(to === 'c1' && kind === 'apply' && !isReply);
     cluster.add('ann', 'x', { via: 'a1' });

@@ -57,7 +57,9 @@ export function serveSeeds(): void {
   parentPort!.on('message', (seed: number) => {
     const report = reportOf(seed, workerData as SimulationOptions);
     setTimeout(() => {
-      const violations = unhandledErrors.splice(0).map((error) => brokenInvariant(`unhandled error in an Observable: ${String(error)}`));
+      const violations = unhandledErrors
+        .splice(0)
+        .map((error) => brokenInvariant(`unhandled error in an Observable: ${String(error)}`));
       parentPort!.postMessage({ ...report, violations: [...report.violations, ...violations] });
     }, 1);
   });

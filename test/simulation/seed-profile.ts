@@ -59,7 +59,13 @@ const NO_HINTS = { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSe
 const SLOW_TREES = { roundEveryMs: 25_000, lookEveryMs: 5_000, bytesPerSecond: 2_000 };
 
 /** A pass takes half a minute instead of a week, so that the scrubber finds unread damage within a simulation. */
-export const SCRUB = { bytesPerSecond: 64 * 1024, hurriedBytesPerSecond: 256 * 1024, passEveryMs: 30_000, startAfterMs: 5_000, savePositionEveryMs: 5_000 };
+export const SCRUB = {
+  bytesPerSecond: 64 * 1024,
+  hurriedBytesPerSecond: 256 * 1024,
+  passEveryMs: 30_000,
+  startAfterMs: 5_000,
+  savePositionEveryMs: 5_000,
+};
 
 /** Settings of hinted handoff and anti-entropy. */
 export const REPAIR = {
@@ -78,7 +84,11 @@ interface LevelMix {
 
 const LEVEL_MIXES: readonly LevelMix[] = [
   { weight: 8, reads: ['QUORUM'], writes: ['QUORUM'] },
-  { weight: 3, reads: ['QUORUM', 'QUORUM', 'QUORUM', 'TWO', 'ONE', 'ALL'], writes: ['QUORUM', 'QUORUM', 'QUORUM', 'TWO', 'ONE', 'ALL'] },
+  {
+    weight: 3,
+    reads: ['QUORUM', 'QUORUM', 'QUORUM', 'TWO', 'ONE', 'ALL'],
+    writes: ['QUORUM', 'QUORUM', 'QUORUM', 'TWO', 'ONE', 'ALL'],
+  },
   { weight: 5, reads: ['SESSION', 'SESSION', 'SESSION', 'QUORUM', 'ONE'], writes: ['SESSION', 'QUORUM', 'QUORUM'] },
   { weight: 4, reads: ['LINEARIZABLE'], writes: ['LINEARIZABLE'] },
 ];
@@ -102,7 +112,9 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
   const films = ['f1', 'f2', 'f3', 'f4', 'f5'].slice(0, random.pick([1, 2, 3, 4, 5]));
   const users = random.fraction() < 0.5 ? ['ann'] : ['ann', 'bob'];
   const isSloppy = random.fraction() < SLOPPY_SHARE;
-  const mixes = isSloppy ? [SLOPPY_LEVELS] : LEVEL_MIXES.flatMap(({ weight, ...mix }) => Array.from({ length: weight }, () => mix));
+  const mixes = isSloppy
+    ? [SLOPPY_LEVELS]
+    : LEVEL_MIXES.flatMap(({ weight, ...mix }) => Array.from({ length: weight }, () => mix));
   const nodesPerZone = isSloppy || random.fraction() < 0.3 ? 2 : 1;
   const copies = !isSloppy && addedRandom.fraction() < FIVE_COPIES_SHARE ? 5 : 3;
   const profile = {
@@ -136,6 +148,14 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
  */
 export function restoredProfile(former: SeedProfile, random: SeededRandom): SeedProfile {
   const copies = former.copies === 5 ? random.pick([3, 5] as const) : 3;
-  const habits = former.habits === ORDINARY ? ORDINARY : { ...former.habits, repeatsOldWrite: 0, usesStaleTokens: 0, sharesTokens: 0 };
-  return { ...former, habits, copies, nodesPerZone: copies === 5 ? 1 : random.pick([1, 1, 2]), olderRelease: 'none', hasBackups: false };
+  const habits =
+    former.habits === ORDINARY ? ORDINARY : { ...former.habits, repeatsOldWrite: 0, usesStaleTokens: 0, sharesTokens: 0 };
+  return {
+    ...former,
+    habits,
+    copies,
+    nodesPerZone: copies === 5 ? 1 : random.pick([1, 1, 2]),
+    olderRelease: 'none',
+    hasBackups: false,
+  };
 }

@@ -7,11 +7,23 @@ import { REPAIR, SCRUB, type SeedProfile } from './seed-profile.js';
 const ZONES = ['a', 'b', 'c', 'd', 'e'];
 
 export function tablesIn({ isSloppy, isSet, isPeriodic }: SeedProfile): readonly TableSchema[] {
-  const kind = { ...(isSloppy && { sloppy: true }), ...(isSet && { siblings: 'latest' as const }), ...(isPeriodic && { durability: 'periodic' as const }) };
+  const kind = {
+    ...(isSloppy && { sloppy: true }),
+    ...(isSet && { siblings: 'latest' as const }),
+    ...(isPeriodic && { durability: 'periodic' as const }),
+  };
   return FILM_TABLES.map((table) => ({ ...table, ...kind }));
 }
 
-export function clusterOptions({ copies, nodesPerZone, witnesses, inlineRowBytes, repair, engine, isPeriodic }: SeedProfile): TestClusterOptions {
+export function clusterOptions({
+  copies,
+  nodesPerZone,
+  witnesses,
+  inlineRowBytes,
+  repair,
+  engine,
+  isPeriodic,
+}: SeedProfile): TestClusterOptions {
   return {
     zones: ZONES.slice(0, copies),
     replicationFactor: copies,
@@ -23,7 +35,15 @@ export function clusterOptions({ copies, nodesPerZone, witnesses, inlineRowBytes
 }
 
 /** For the coverage of a run. */
-export const profileCounts = ({ isSet, olderRelease, copies, isPeriodic, nodesPerZone, witnesses, idleLists }: SeedProfile): Record<string, number> => ({
+export const profileCounts = ({
+  isSet,
+  olderRelease,
+  copies,
+  isPeriodic,
+  nodesPerZone,
+  witnesses,
+  idleLists,
+}: SeedProfile): Record<string, number> => ({
   'profile: values are set': Number(isSet),
   [`profile: older release ${olderRelease}`]: 1,
   'profile: five copies': Number(copies === 5),

@@ -17,7 +17,8 @@ export interface SimulationResult {
 
 /** Adds the counts of one run to those of others. "At most" marks a maximum; all others are sums. */
 export function addCoverage(into: Record<string, number>, coverage: SimulationResult['coverage']): void {
-  for (const [what, times] of Object.entries(coverage)) into[what] = what.endsWith('at most') ? Math.max(into[what] ?? 0, times) : (into[what] ?? 0) + times;
+  for (const [what, times] of Object.entries(coverage))
+    into[what] = what.endsWith('at most') ? Math.max(into[what] ?? 0, times) : (into[what] ?? 0) + times;
 }
 
 /** The result of a seed whose cluster was lost in the end, and restored from a backup. */

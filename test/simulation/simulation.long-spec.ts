@@ -10,7 +10,11 @@ const FIRST = 1_001 + THIRD * thirds[0]!;
 const COUNT = THIRD * thirds.length;
 
 it(`npm run sim: ${COUNT} seeds keep their promises`, { timeout: 40 * 60_000 }, async () => {
-  const run = spawn(process.execPath, ['--enable-source-maps', 'dist/apps/sim/run.js', '--seeds', String(COUNT), '--from', String(FIRST)], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const run = spawn(
+    process.execPath,
+    ['--enable-source-maps', 'dist/apps/sim/run.js', '--seeds', String(COUNT), '--from', String(FIRST)],
+    { stdio: ['ignore', 'pipe', 'inherit'] },
+  );
   let output = '';
   run.stdout.setEncoding('utf8').on('data', (text: string) => {
     output += text;

@@ -95,7 +95,11 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     this.users = [...this.profile.lists.map(({ user }) => user), ...this.idleUsers];
     this.films = this.profile.films;
     this.#releases = new ReleaseChanges(this.profile, tablesIn(this.profile));
-    this.cluster = testCluster({ ...clusterOptions(this.profile), seed: restored === null ? seed : -seed, tablesOf: (node) => this.#releases.tablesOf(node) });
+    this.cluster = testCluster({
+      ...clusterOptions(this.profile),
+      seed: restored === null ? seed : -seed,
+      tablesOf: (node) => this.#releases.tablesOf(node),
+    });
     if (restored !== null) {
       this.cluster.sleep(restored.former.cluster.clock.monotonicMs());
       restoreInto(this.cluster, restored.chains);
@@ -124,11 +128,16 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
       this.#faults.begin();
       this.#releases.begin(this);
       if (this.profile.hasBackups) this.#backups.begin();
-      const least = this.restored === null ? { operations: MIN_OPERATIONS, faults: MIN_FAULTS, virtualMs: MIN_VIRTUAL_MS } : RESTORED;
+      const least =
+        this.restored === null ? { operations: MIN_OPERATIONS, faults: MIN_FAULTS, virtualMs: MIN_VIRTUAL_MS } : RESTORED;
       const before = this.history.operations.length;
-      const isEnough = (): boolean => this.history.operations.length - before >= least.operations && this.#faultCount >= least.faults;
+      const isEnough = (): boolean =>
+        this.history.operations.length - before >= least.operations && this.#faultCount >= least.faults;
       clock.advance(least.virtualMs);
-      assert(clock.runUntil(isEnough, MAX_HARM_MS), `seed ${this.seed} has only ${this.history.operations.length} operations and ${this.#faultCount} faults`);
+      assert(
+        clock.runUntil(isEnough, MAX_HARM_MS),
+        `seed ${this.seed} has only ${this.history.operations.length} operations and ${this.#faultCount} faults`,
+      );
       this.#recover();
     } catch (error) {
       this.violations.push({ rule: 'broken-invariant', what: (error as Error).stack ?? String(error), operations: [] });
@@ -172,7 +181,12 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   }
 
   context(timeoutMs = REQUEST_TIMEOUT_MS): CallContext {
-    return { deadlineMs: this.cluster.clock.monotonicMs() + timeoutMs, traceId: 'sim', priority: 'read', principal: { kind: 'device', name: 'sim' } };
+    return {
+      deadlineMs: this.cluster.clock.monotonicMs() + timeoutMs,
+      traceId: 'sim',
+      priority: 'read',
+      principal: { kind: 'device', name: 'sim' },
+    };
   }
 
   recordFault(fault: string): void {
@@ -216,7 +230,13 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   get actorsAtMost(): number {
     const { nodes, membership } = this.cluster;
     // One actor for each process, a few for each disk fault, and one for each membership change in which a node gained rows.
-    return this.#endedProcesses + nodes.length + 4 * this.limits.diskFaultCount + membership.epoch + (this.restored?.former.actorsAtMost ?? 0);
+    return (
+      this.#endedProcesses +
+      nodes.length +
+      4 * this.limits.diskFaultCount +
+      membership.epoch +
+      (this.restored?.former.actorsAtMost ?? 0)
+    );
   }
 
   // ---- internal
@@ -224,7 +244,10 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
   #begin(): void {
     for (const user of this.idleUsers) this.cluster.add(user, IDLE_FILM);
     const lastWriter = new Map<string, Gateway>();
-    this.devices = Array.from({ length: this.profile.deviceCount }, (_, number) => new Device(this, `device-${number}`, lastWriter));
+    this.devices = Array.from(
+      { length: this.profile.deviceCount },
+      (_, number) => new Device(this, `device-${number}`, lastWriter),
+    );
     for (const device of this.devices) device.scheduleNext();
   }
 
@@ -250,6 +273,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   /** If a dot was minted again since the restore, the write that had it first has no effect now. */
   #repeatUnfinished(): void {
-    for (let round = 0; round < LATE_ROUNDS && this.devices.filter((device) => device.repeatOne()).length > 0; round++) this.cluster.clock.advance(REQUEST_TIMEOUT_MS);
+    for (let round = 0; round < LATE_ROUNDS && this.devices.filter((device) => device.repeatOne()).length > 0; round++)
+      this.cluster.clock.advance(REQUEST_TIMEOUT_MS);
   }
 }

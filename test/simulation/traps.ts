@@ -32,12 +32,20 @@ const FAILURES: readonly ((scene: FaultScene, node: string, lastsMs: number) => 
   },
   ({ cluster }, node, lastsMs) => {
     cluster.stop(node);
-    cluster.clock.after(lastsMs, ifPresent(cluster, node, () => cluster.goOn(node)));
+    cluster.clock.after(
+      lastsMs,
+      ifPresent(cluster, node, () => cluster.goOn(node)),
+    );
   },
 ];
 
 /** Waits for a matching message, skipping up to three, and strikes its sender or receiver. The message may get lost too. */
-function trap(name: string, fits: (message: SimMessage) => boolean, roles: readonly Role[], afterMs: readonly [number, number] = [0, 0]): Fault {
+function trap(
+  name: string,
+  fits: (message: SimMessage) => boolean,
+  roles: readonly Role[],
+  afterMs: readonly [number, number] = [0, 0],
+): Fault {
   return {
     name,
     lastsMs: [0, 0],
@@ -50,9 +58,11 @@ function trap(name: string, fits: (message: SimMessage) => boolean, roles: reado
       const isLost = random.fraction() < 0.3;
       const delayMs = between(random, afterMs);
       scene.trap(name, WAITS_MS, (message) => {
-        if (!fits(message) || !cluster.nodes.includes(message[role]) || !cluster.isUp(message[role]) || skipped-- > 0) return null;
+        if (!fits(message) || !cluster.nodes.includes(message[role]) || !cluster.isUp(message[role]) || skipped-- > 0)
+          return null;
         const strikeNow = (): void => {
-          if (scene.isHarming && isPresent(cluster, message[role]) && cluster.isUp(message[role])) strike(scene, message[role], lastsMs);
+          if (scene.isHarming && isPresent(cluster, message[role]) && cluster.isUp(message[role]))
+            strike(scene, message[role], lastsMs);
         };
         if (delayMs === 0) strikeNow();
         else cluster.clock.after(delayMs, strikeNow);

@@ -19,11 +19,15 @@ export function blockingSession(options: CqlSessionOptions): BlockingSession {
   const { port1: port, port2 } = new MessageChannel();
   const signal = new Int32Array(new SharedArrayBuffer(4));
   const driver = pathToFileURL(path.resolve('dist/apps/cassandra/driver.js')).href;
-  const worker = new Worker(new URL('cql-worker.mjs', import.meta.url), { workerData: { port: port2, signal, driver, options }, transferList: [port2] });
+  const worker = new Worker(new URL('cql-worker.mjs', import.meta.url), {
+    workerData: { port: port2, signal, driver, options },
+    transferList: [port2],
+  });
   const ask = (method: 'execute' | 'batch', words: readonly unknown[]): CqlRows => {
     const before = Atomics.load(signal, 0);
     port.postMessage({ method, words });
-    if (Atomics.wait(signal, 0, before, ANSWER_WITHIN_MS) === 'timed-out') throw new Error(`no answer within ${ANSWER_WITHIN_MS} ms`);
+    if (Atomics.wait(signal, 0, before, ANSWER_WITHIN_MS) === 'timed-out')
+      throw new Error(`no answer within ${ANSWER_WITHIN_MS} ms`);
     const { value, error } = receiveMessageOnPort(port)!.message as { value: CqlRows; error?: object };
     if (error !== undefined) throw Object.assign(new Error(), error);
     return value;

@@ -3,7 +3,17 @@
  * Without it they are skipped with a message. If TRIPTYCH_REQUIRE names it (a list such as `loop,chromium`), they fail instead; CI
  * names what it installs, so a skip cannot go unnoticed there.
  */
-export type Capability = 'loop' | 'chromium' | 'redis' | 'release' | 'prometheus' | 'haproxy' | 'systemd' | 's3' | 'cassandra' | 'debian';
+export type Capability =
+  | 'loop'
+  | 'chromium'
+  | 'redis'
+  | 'release'
+  | 'prometheus'
+  | 'haproxy'
+  | 'systemd'
+  | 's3'
+  | 'cassandra'
+  | 'debian';
 
 /**
  * For `describe.skipIf(lacks('loop', reason))`.
@@ -18,7 +28,13 @@ export function lacks(
 ): boolean {
   if (reason === null) return false;
   const line = `${capability} is missing: ${reason}`;
-  if (required.split(',').map((name) => name.trim()).includes(capability)) throw new Error(`${line}, but TRIPTYCH_REQUIRE names it`);
+  if (
+    required
+      .split(',')
+      .map((name) => name.trim())
+      .includes(capability)
+  )
+    throw new Error(`${line}, but TRIPTYCH_REQUIRE names it`);
   say(`skipped: ${line}`);
   return true;
 }

@@ -12,13 +12,16 @@ import { eventually } from './local-cluster.js';
 const found = findJava(process.env);
 let jars = '';
 /** Why this machine cannot run it; null if it can. For `lacks('cassandra', NO_CASSANDRA)`. Fetches it, if that was never done. */
-export const NO_CASSANDRA: string | null = found.java === null ? found.why : await fetchedJars(process.env, console.log).then(
-  (directory) => {
-    jars = directory;
-    return null;
-  },
-  (error: Error) => error.message,
-);
+export const NO_CASSANDRA: string | null =
+  found.java === null
+    ? found.why
+    : await fetchedJars(process.env, console.log).then(
+        (directory) => {
+          jars = directory;
+          return null;
+        },
+        (error: Error) => error.message,
+      );
 
 const START_TIMEOUT_MS = 180_000;
 const HEAP_MB = { lean: 256, usual: 1_024 };
@@ -47,7 +50,12 @@ interface Nodes {
 }
 
 /** Settles once the nodes can read from each other. */
-export async function runCassandra({ nodeCount = 1, startCount = nodeCount, settings = {}, isLean = true }: Nodes = {}): Promise<RunningCassandra> {
+export async function runCassandra({
+  nodeCount = 1,
+  startCount = nodeCount,
+  settings = {},
+  isLean = true,
+}: Nodes = {}): Promise<RunningCassandra> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-cassandra-'));
   const [cqlPort, storagePort] = [await freePort(), await freePort()];
   const running = new Map<number, ChildProcess>();
@@ -66,11 +74,24 @@ export async function runCassandra({ nodeCount = 1, startCount = nodeCount, sett
   const kill = (): Promise<void> => endAll('SIGKILL', all);
   const stop = (node: number): Promise<void> => endAll('SIGTERM', [node]);
   const startOne = async (index: number): Promise<void> => {
-    const node: LocalNode = { index, nodeCount, rack: `zone-${'abc'[index]}`, directory: path.join(directory, String(index)), cqlPort, storagePort, heapMb: isLean ? HEAP_MB.lean : HEAP_MB.usual, isLean, settings };
+    const node: LocalNode = {
+      index,
+      nodeCount,
+      rack: `zone-${'abc'[index]}`,
+      directory: path.join(directory, String(index)),
+      cqlPort,
+      storagePort,
+      heapMb: isLean ? HEAP_MB.lean : HEAP_MB.usual,
+      isLean,
+      settings,
+    };
     mkdirSync(node.directory, { recursive: true });
     const logFile = path.join(node.directory, 'log');
     const log = openSync(logFile, 'a');
-    const child = spawn(found.java!, prepareNode(node, jars), { stdio: ['ignore', log, log], env: { ...process.env, MALLOC_ARENA_MAX: '4' } });
+    const child = spawn(found.java!, prepareNode(node, jars), {
+      stdio: ['ignore', log, log],
+      env: { ...process.env, MALLOC_ARENA_MAX: '4' },
+    });
     closeSync(log);
     running.set(index, child);
     watch();
@@ -78,7 +99,11 @@ export async function runCassandra({ nodeCount = 1, startCount = nodeCount, sett
       running.delete(index);
       watch();
     });
-    await eventually(async () => !running.has(index) || (await accepts(addressOf(index), cqlPort)), START_TIMEOUT_MS, `node ${index} of Cassandra accepts connections`);
+    await eventually(
+      async () => !running.has(index) || (await accepts(addressOf(index), cqlPort)),
+      START_TIMEOUT_MS,
+      `node ${index} of Cassandra accepts connections`,
+    );
     if (!running.has(index)) throw new Error(`Cassandra ended: ${readFileSync(logFile, 'utf8').slice(-2_000)}`);
   };
   const start = async (...nodes: readonly number[]): Promise<void> => {
@@ -103,12 +128,21 @@ export async function runCassandra({ nodeCount = 1, startCount = nodeCount, sett
 async function untilInTouch({ host, port }: { readonly host: string; readonly port: number }, nodeCount: number): Promise<void> {
   const contactPoints = [`${host}:${port}`];
   const onlyThis = new policies.loadBalancing.AllowListPolicy(new policies.loadBalancing.RoundRobinPolicy(), contactPoints);
-  const client = new Client({ contactPoints, localDataCenter: DATACENTER, protocolOptions: { port }, policies: { loadBalancing: onlyThis } });
+  const client = new Client({
+    contactPoints,
+    localDataCenter: DATACENTER,
+    protocolOptions: { port },
+    policies: { loadBalancing: onlyThis },
+  });
   const { one, two, three } = types.consistencies;
   const isInTouch = async (): Promise<boolean> => {
     const { rowLength } = await client.execute('SELECT tokens FROM system.peers_v2');
     // A table of Cassandra's own, with three replicas.
-    await client.execute("SELECT status FROM system_distributed.view_build_status WHERE keyspace_name = '' AND view_name = ''", [], { consistency: [one, two, three][nodeCount - 1]! });
+    await client.execute(
+      "SELECT status FROM system_distributed.view_build_status WHERE keyspace_name = '' AND view_name = ''",
+      [],
+      { consistency: [one, two, three][nodeCount - 1]! },
+    );
     return rowLength >= nodeCount - 1;
   };
   try {

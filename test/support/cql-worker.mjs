@@ -7,7 +7,13 @@ const opened = openCqlSession(options);
 
 /** Errors lose their fields between threads. */
 const plain = ({ name, message, code, required, alive, received, blockFor, innerErrors }) => ({
-  name, message, code, required, alive, received, blockFor,
+  name,
+  message,
+  code,
+  required,
+  alive,
+  received,
+  blockFor,
   innerErrors: innerErrors && Object.fromEntries(Object.entries(innerErrors).map(([host, error]) => [host, plain(error)])),
 });
 

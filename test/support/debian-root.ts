@@ -44,17 +44,38 @@ export class DebianRoot {
     const { stdout: npm } = await run('sh', ['-c', 'readlink -f "$(command -v npm)"'], outside);
     const place = path.join(this.directory, 'usr/local');
     copyFileSync(realpathSync(node), path.join(place, 'bin/node'));
-    cpSync(path.dirname(path.dirname(npm.trim())), path.join(place, 'lib/node_modules/npm'), { recursive: true, dereference: true });
+    cpSync(path.dirname(path.dirname(npm.trim())), path.join(place, 'lib/node_modules/npm'), {
+      recursive: true,
+      dereference: true,
+    });
     for (const name of ['npm', 'npx']) symlinkSync(`../lib/node_modules/npm/bin/${name}-cli.js`, path.join(place, 'bin', name));
   }
 
   /** What a shell command printed. Fails with that if its exit code is not 0. */
-  async run(command: string, { environment = {}, user = '0:0', directory = '/', isOffline = false }: CommandInRoot = {}): Promise<string> {
+  async run(
+    command: string,
+    { environment = {}, user = '0:0', directory = '/', isOffline = false }: CommandInRoot = {},
+  ): Promise<string> {
     const variables = Object.entries({ PATH: PATHS, HOME: '/root', ...environment }).map(([name, value]) => `${name}=${value}`);
-    const inside = ['chroot', `--userspec=${user}`, this.directory, 'env', '-i', `--chdir=${directory}`, ...variables, 'sh', '-c', command];
+    const inside = [
+      'chroot',
+      `--userspec=${user}`,
+      this.directory,
+      'env',
+      '-i',
+      `--chdir=${directory}`,
+      ...variables,
+      'sh',
+      '-c',
+      command,
+    ];
     // What is mounted here ends with the command.
     const script = 'mount -t proc proc "$0/proc" && exec "$@"';
-    const { stdout, stderr } = await run('unshare', ['--mount', '--pid', '--fork', ...(isOffline ? ['--net'] : []), 'sh', '-c', script, this.directory, ...inside], { maxBuffer: 64 * 1024 * 1024 });
+    const { stdout, stderr } = await run(
+      'unshare',
+      ['--mount', '--pid', '--fork', ...(isOffline ? ['--net'] : []), 'sh', '-c', script, this.directory, ...inside],
+      { maxBuffer: 64 * 1024 * 1024 },
+    );
     return stdout + stderr;
   }
 

@@ -14,5 +14,6 @@ export const takesPart = {
   inputs: { path: z.strictObject({ userId: z.string(), name: z.string() }) },
   output: z.boolean(),
   deadlineMs: 300,
-  respond: (services: Services, { path: { userId, name } }: { path: { userId: string; name: string } }): Observable<boolean> => of(services.user(userId).isInExperiment(name)),
+  respond: (services: Services, { path: { userId, name } }: { path: { userId: string; name: string } }): Observable<boolean> =>
+    of(services.user(userId).isInExperiment(name)),
 };

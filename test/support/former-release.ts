@@ -35,7 +35,17 @@ export function whyNoRelease(commit: string): string | null {
 export async function buildRelease(commit: string, directory: string): Promise<string> {
   mkdirSync(directory, { recursive: true });
   const archive = path.join(directory, 'sources.tar');
-  await run('git', ['archive', '--output', archive, commit, 'apps', 'libs', 'package.json', 'rspack.config.mjs', 'tsconfig.json']);
+  await run('git', [
+    'archive',
+    '--output',
+    archive,
+    commit,
+    'apps',
+    'libs',
+    'package.json',
+    'rspack.config.mjs',
+    'tsconfig.json',
+  ]);
   await run('tar', ['-xf', archive, '-C', directory]);
   symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));
   await run(process.execPath, ['--input-type=module', '--eval', BUILD], { cwd: directory });

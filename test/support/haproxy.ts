@@ -9,12 +9,19 @@ export const NO_HAPROXY: string | null = spawnSync('haproxy', ['-v']).status ===
 /** @param gateways host and port of those of zone a, b and c   @returns its URL, once it listens, and a function that ends it */
 export async function balancerOver([a, b, c]: readonly string[]): Promise<{ url: string; end: () => Promise<void> }> {
   const balancer = `127.0.0.1:${await freePort()}`;
-  const child = spawn('haproxy', ['-db', '-f', 'deploy/haproxy.cfg'], { env: { ...process.env, BALANCER: balancer, GATEWAY_A: a, GATEWAY_B: b, GATEWAY_C: c }, stdio: 'ignore' });
+  const child = spawn('haproxy', ['-db', '-f', 'deploy/haproxy.cfg'], {
+    env: { ...process.env, BALANCER: balancer, GATEWAY_A: a, GATEWAY_B: b, GATEWAY_C: c },
+    stdio: 'ignore',
+  });
   const exited = new Promise((resolve) => child.once('exit', resolve));
   const url = `http://${balancer}`;
   let isOver = false;
   void exited.then(() => (isOver = true));
-  await eventually(async () => isOver || (await fetch(`${url}/health/live`).catch(() => null)) !== null, 30_000, 'HAProxy listens');
+  await eventually(
+    async () => isOver || (await fetch(`${url}/health/live`).catch(() => null)) !== null,
+    30_000,
+    'HAProxy listens',
+  );
   if (isOver) throw new Error(`haproxy ended with ${child.exitCode}: run it by hand to see why`);
   return {
     url,

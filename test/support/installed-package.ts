@@ -42,15 +42,27 @@ export async function installPackage(from: 'file' | 'git' = 'file'): Promise<Ins
       project,
       installMs: performance.now() - beganMs,
       run: (command, ...words) => run(project, command, words),
-      start: (more, command, ...words) => spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),
+      start: (more, command, ...words) =>
+        spawn(command, words, { cwd: project, env: { ...env, ...more }, detached: true, stdio: ['ignore', 'pipe', 'inherit'] }),
       write,
       async compile(name) {
         const compiler = path.join(ROOT, 'node_modules/typescript-7/bin/tsc');
         const types = ['--types', 'node', '--typeRoots', path.join(ROOT, 'node_modules/@types')];
-        const options = ['--strict', '--exactOptionalPropertyTypes', '--noUncheckedIndexedAccess', '--target', 'es2023', '--module', 'nodenext', ...types];
-        await promisify(execFile)(process.execPath, [compiler, ...options, name], { cwd: project }).catch((error: { stdout: string }) => {
-          throw new Error(error.stdout);
-        });
+        const options = [
+          '--strict',
+          '--exactOptionalPropertyTypes',
+          '--noUncheckedIndexedAccess',
+          '--target',
+          'es2023',
+          '--module',
+          'nodenext',
+          ...types,
+        ];
+        await promisify(execFile)(process.execPath, [compiler, ...options, name], { cwd: project }).catch(
+          (error: { stdout: string }) => {
+            throw new Error(error.stdout);
+          },
+        );
       },
       remove: () => rmSync(directory, { recursive: true, force: true }),
     };
@@ -63,7 +75,15 @@ export async function installPackage(from: 'file' | 'git' = 'file'): Promise<Ins
 /** As in a shell of the user's, although npm may run this test. */
 function userEnvironment(cache: string): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
-  for (const [name, value] of Object.entries(process.env)) if (!/^(npm_(?!config_registry)|NODE_|VITEST|TRIPTYCH_)/.test(name)) env[name] = value;
-  const isOurs = (folder: string) => folder.startsWith(ROOT) || folder.endsWith('/node_modules/.bin') || folder.endsWith('node-gyp-bin');
-  return { ...env, PATH: process.env['PATH']!.split(path.delimiter).filter((folder) => !isOurs(folder)).join(path.delimiter), TRIPTYCH_CACHE: cache };
+  for (const [name, value] of Object.entries(process.env))
+    if (!/^(npm_(?!config_registry)|NODE_|VITEST|TRIPTYCH_)/.test(name)) env[name] = value;
+  const isOurs = (folder: string) =>
+    folder.startsWith(ROOT) || folder.endsWith('/node_modules/.bin') || folder.endsWith('node-gyp-bin');
+  return {
+    ...env,
+    PATH: process.env['PATH']!.split(path.delimiter)
+      .filter((folder) => !isOurs(folder))
+      .join(path.delimiter),
+    TRIPTYCH_CACHE: cache,
+  };
 }

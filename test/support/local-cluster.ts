@@ -49,7 +49,10 @@ export async function localCluster(options: Partial<ClusterOptions> = {}): Promi
       let cursor: string | null = null;
       do {
         const query: string = cursor === null ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-        const { body } = await at(zone).get(`/v1/users/${user}/favorites?limit=500${query}`).set('Consistency', level).expect(200);
+        const { body } = await at(zone)
+          .get(`/v1/users/${user}/favorites?limit=500${query}`)
+          .set('Consistency', level)
+          .expect(200);
         films.push(...(body.items as { filmId: string }[]).map(({ filmId }) => filmId));
         cursor = body.nextCursor as string | null;
       } while (cursor !== null);

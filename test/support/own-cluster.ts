@@ -37,7 +37,8 @@ export class OwnCluster {
   /** Runs nothing yet. */
   static async create(options: OwnClusterOptions = {}): Promise<OwnCluster> {
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-own-'));
-    for (const name of ['secret', 'admin.token']) writeFileSync(path.join(directory, name), randomBytes(32).toString('hex'), { mode: 0o600 });
+    for (const name of ['secret', 'admin.token'])
+      writeFileSync(path.join(directory, name), randomBytes(32).toString('hex'), { mode: 0o600 });
     return new OwnCluster(directory, await freePortBlock(HOST, 4 * ZONES.length), options);
   }
 
@@ -46,12 +47,23 @@ export class OwnCluster {
   }
 
   get members() {
-    return ZONES.map((zone, index) => ({ node: `${zone}1`, zone: `zone-${zone}`, region: 'here', host: HOST, port: this.port + index, weight: 1 }));
+    return ZONES.map((zone, index) => ({
+      node: `${zone}1`,
+      zone: `zone-${zone}`,
+      region: 'here',
+      host: HOST,
+      port: this.port + index,
+      weight: 1,
+    }));
   }
 
   /** Of the cluster, for all its processes and for backups. */
   get shared(): Variables {
-    return { TRIPTYCH_CLUSTER_ID: this.options.clusterId ?? 'own', TRIPTYCH_SEEDS: this.members.map(({ host, port }) => `${host}:${port}`).join(), TRIPTYCH_SECRET_FILE: this.in('secret') };
+    return {
+      TRIPTYCH_CLUSTER_ID: this.options.clusterId ?? 'own',
+      TRIPTYCH_SEEDS: this.members.map(({ host, port }) => `${host}:${port}`).join(),
+      TRIPTYCH_SECRET_FILE: this.in('secret'),
+    };
   }
 
   /** The settings of a store node. */
@@ -74,14 +86,22 @@ export class OwnCluster {
       this.#run('favorites-service', this.storeVariables(node));
       const name = `gateway-${node}`;
       const ports = { TRIPTYCH_PORT_HTTP: String(this.port + 3 + index), TRIPTYCH_PORT_ADMIN: String(this.port + 9 + index) };
-      this.#run('gateway', { ...this.#zoned(index), TRIPTYCH_NODE_ID: name, ...ports, ...this.options.more?.({ role: 'gateway', name }) });
+      this.#run('gateway', {
+        ...this.#zoned(index),
+        TRIPTYCH_NODE_ID: name,
+        ...ports,
+        ...this.options.more?.({ role: 'gateway', name }),
+      });
     }
-    const isReady = async (_: string, index: number): Promise<boolean> => (await fetch(`${this.gateway(index)}/health/ready`).catch(() => null))?.status === 200;
+    const isReady = async (_: string, index: number): Promise<boolean> =>
+      (await fetch(`${this.gateway(index)}/health/ready`).catch(() => null))?.status === 200;
     await eventually(async () => (await Promise.all(ZONES.map(isReady))).every(Boolean), 60_000, 'every gateway is ready');
   }
 
   async stop(): Promise<void> {
-    const ended = this.#running.filter((child) => child.exitCode === null && child.signalCode === null).map((child) => once(child, 'exit'));
+    const ended = this.#running
+      .filter((child) => child.exitCode === null && child.signalCode === null)
+      .map((child) => once(child, 'exit'));
     for (const child of this.#running) child.kill('SIGTERM');
     await Promise.all(ended);
     this.#running = [];
@@ -100,28 +120,49 @@ export class OwnCluster {
   /** The films of a user, or the status of the answer if it is not 200. */
   async films(index: number, user = 'ann'): Promise<string[] | number> {
     const response = await fetch(`${this.gateway(index)}/v1/users/${user}/favorites?limit=500`);
-    return response.status === 200 ? ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId) : response.status;
+    return response.status === 200
+      ? ((await response.json()) as { items: { filmId: string }[] }).items.map(({ filmId }) => filmId)
+      : response.status;
   }
 
   /** `/admin/state` of a store node. @param index of its zone */
   async state(index: number): Promise<unknown> {
     const token = readFileSync(this.in('admin.token'), 'utf8');
-    return (await fetch(`http://${HOST}:${this.port + 6 + index}/admin/state`, { headers: { authorization: `Bearer ${token}` } })).json();
+    return (
+      await fetch(`http://${HOST}:${this.port + 6 + index}/admin/state`, { headers: { authorization: `Bearer ${token}` } })
+    ).json();
   }
 
   #zoned(index: number): Variables {
     const { zone, region } = this.members[index]!;
-    return { ...this.shared, TRIPTYCH_ZONE: zone, TRIPTYCH_REGION: region, TRIPTYCH_HOST: HOST, TRIPTYCH_MEMBERS: JSON.stringify(this.members), TRIPTYCH_ADMIN_TOKEN_FILE: this.in('admin.token') };
+    return {
+      ...this.shared,
+      TRIPTYCH_ZONE: zone,
+      TRIPTYCH_REGION: region,
+      TRIPTYCH_HOST: HOST,
+      TRIPTYCH_MEMBERS: JSON.stringify(this.members),
+      TRIPTYCH_ADMIN_TOKEN_FILE: this.in('admin.token'),
+    };
   }
 
   #run(program: string, variables: Variables): void {
-    this.#running.push(spawn(process.execPath, [path.join(PROGRAMS, program, 'main.js')], { env: environmentOf(variables), stdio: ['ignore', 'ignore', 'inherit'] }));
+    this.#running.push(
+      spawn(process.execPath, [path.join(PROGRAMS, program, 'main.js')], {
+        env: environmentOf(variables),
+        stdio: ['ignore', 'ignore', 'inherit'],
+      }),
+    );
   }
 }
 
 /** Runs `triptych backup` or `triptych restore`. Rejects if it exits with another code than 0. */
-export function runMachinesProgram(words: readonly string[], variables: Variables): PromiseWithChild<{ readonly stdout: string }> {
-  return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cluster/machines.js'), ...words], { env: environmentOf(variables) });
+export function runMachinesProgram(
+  words: readonly string[],
+  variables: Variables,
+): PromiseWithChild<{ readonly stdout: string }> {
+  return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cluster/machines.js'), ...words], {
+    env: environmentOf(variables),
+  });
 }
 
 const environmentOf = (variables: Variables): NodeJS.ProcessEnv => ({ PATH: process.env['PATH'], ...variables });

@@ -5,7 +5,10 @@ it('a property makes its number of runs times the factor of the suite', () => {
   const factor = Number(process.env['TRIPTYCH_PROPERTY_FACTOR'] ?? 1);
   const runsOf = (assert: typeof fc.assert, parameters?: { numRuns: number }) => {
     let count = 0;
-    assert(fc.property(fc.integer(), () => void count++), parameters);
+    assert(
+      fc.property(fc.integer(), () => void count++),
+      parameters,
+    );
     return count;
   };
   expect(runsOf(fc.assert)).toBe(100 * factor);

@@ -71,7 +71,9 @@ export class RecordedDevices {
   /** Starts all devices; they run until `stop`. */
   start(): void {
     this.#running = Promise.all(
-      this.options.devices.map(({ level, keepsToken }, number) => this.#device({ name: `device-${number}`, level, ...(keepsToken && { token: null }) })),
+      this.options.devices.map(({ level, keepsToken }, number) =>
+        this.#device({ name: `device-${number}`, level, ...(keepsToken && { token: null }) }),
+      ),
     );
   }
 
@@ -105,7 +107,8 @@ export class RecordedDevices {
             read.films = filmsOf(answered.body);
             this.#recorder.ended(read, 'acknowledged');
             byGateway.set(gateway, read.films);
-          } else if (performance.now() > deadlineMs) throw new Error(`${user} cannot be read through ${gateway}: ${JSON.stringify(answered)}`);
+          } else if (performance.now() > deadlineMs)
+            throw new Error(`${user} cannot be read through ${gateway}: ${JSON.stringify(answered)}`);
           else {
             this.#recorder.ended(read, 'refused');
             await pause(PAUSE_MS);
@@ -147,7 +150,8 @@ export class RecordedDevices {
 
   /** @returns the last operation, since a write that got no answer at all is repeated as a new one */
   async #write(session: Session, user: string, film: string, kind: 'add' | 'remove'): Promise<Operation> {
-    const begin = (): WriteOperation => this.#recorder.beginWrite({ session: session.name, user, level: session.level, film, kind });
+    const begin = (): WriteOperation =>
+      this.#recorder.beginWrite({ session: session.name, user, level: session.level, film, kind });
     let write = begin();
     let retryToken: string | null = null;
     const ended = (outcome: Operation['outcome']): Operation => {
@@ -180,7 +184,8 @@ export class RecordedDevices {
   /** A gateway for each attempt, never the same twice in a row. */
   *#gateways(attempts: number): Iterable<string> {
     const { random, gateways } = this.options;
-    for (let last = '', left = attempts; left > 0; left--) yield (last = random.pick(gateways.filter((gateway) => gateway !== last)));
+    for (let last = '', left = attempts; left > 0; left--)
+      yield (last = random.pick(gateways.filter((gateway) => gateway !== last)));
   }
 
   async #request(session: Session, gateway: string, method: string, path: string, retryToken: string | null): Promise<Answered> {
@@ -201,7 +206,13 @@ export class RecordedDevices {
       const given = response.headers.get('session-token');
       const isAhead = (response.headers.get('consistency-achieved') ?? '').includes('token-ahead=yes');
       if (token !== undefined && given !== null) session.token = given;
-      return { status: response.status, code, retryToken: response.headers.get('retry-token'), keptToken: token !== undefined && given !== null && !isAhead, body };
+      return {
+        status: response.status,
+        code,
+        retryToken: response.headers.get('retry-token'),
+        keptToken: token !== undefined && given !== null && !isAhead,
+        body,
+      };
     } catch (error) {
       return ((error as Error).cause as { code?: string } | undefined)?.code === 'ECONNREFUSED' ? 'not-sent' : 'no-answer';
     }

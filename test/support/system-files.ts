@@ -1,8 +1,25 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
-const FILES = ['.DS_Store', '._a1-000001', '._moment-000001.json', '._log-0000000000000001', 'Thumbs.db', 'desktop.ini', '.nfs00000001'];
-const FOLDERS = ['lost+found', '@eaDir', '#recycle', '.snapshot', '.zfs', '$RECYCLE.BIN', 'System Volume Information', '.Trash-1000'];
+const FILES = [
+  '.DS_Store',
+  '._a1-000001',
+  '._moment-000001.json',
+  '._log-0000000000000001',
+  'Thumbs.db',
+  'desktop.ini',
+  '.nfs00000001',
+];
+const FOLDERS = [
+  'lost+found',
+  '@eaDir',
+  '#recycle',
+  '.snapshot',
+  '.zfs',
+  '$RECYCLE.BIN',
+  'System Volume Information',
+  '.Trash-1000',
+];
 
 /** Leaves in a directory what operating systems and file servers leave. Creates the directory if needed. @returns the names */
 export function addSystemFiles(directory: string): string[] {

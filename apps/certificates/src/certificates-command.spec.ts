@@ -14,7 +14,9 @@ afterEach(() => rmSync(directory, { recursive: true }));
 
 function run(words: string, { atDay = 0 } = {}): string[] {
   const lines: string[] = [];
-  runCommand([...words.split(' ').filter(Boolean), '--dir', path.join(directory, 'c')], NOW_MS + atDay * DAY_MS, (line) => lines.push(line));
+  runCommand([...words.split(' ').filter(Boolean), '--dir', path.join(directory, 'c')], NOW_MS + atDay * DAY_MS, (line) =>
+    lines.push(line),
+  );
   return lines;
 }
 const at = (file: string): string => path.join(directory, 'c', file);
@@ -41,11 +43,19 @@ it('makes a folder with all that a process needs, signed for its name', () => {
 
 it('renews what is due when it runs again, and adds processes', () => {
   run('--cluster prod store/a1');
-  expect(run('store/b1', { atDay: 200 })).toEqual([expect.stringMatching(/^store\/a1 +kept /), expect.stringMatching(/^store\/b1 +made /), expect.anything()]);
+  expect(run('store/b1', { atDay: 200 })).toEqual([
+    expect.stringMatching(/^store\/a1 +kept /),
+    expect.stringMatching(/^store\/b1 +made /),
+    expect.anything(),
+  ]);
   const before = certificateAt('store/a1/tls.crt').serialNumber;
-  expect(run('', { atDay: 250 })).toEqual([expect.stringMatching(/^store\/a1 +renewed .*2028-08-27/), expect.stringMatching(/^store\/b1 +kept /), expect.anything()]);
+  expect(run('', { atDay: 250 })).toEqual([
+    expect.stringMatching(/^store\/a1 +renewed .*2028-08-27/),
+    expect.stringMatching(/^store\/b1 +kept /),
+    expect.anything(),
+  ]);
   expect(certificateAt('store/a1/tls.crt').serialNumber).not.toBe(before);
-  expect((run('--renew --days 30', { atDay: 250 })).join()).toMatch(/a1 +renewed .*b1 +renewed/);
+  expect(run('--renew --days 30', { atDay: 250 }).join()).toMatch(/a1 +renewed .*b1 +renewed/);
 });
 
 it.each([
@@ -71,5 +81,7 @@ it('refuses a directory of another cluster, and one without the key', () => {
 });
 
 it.each(['', 's3://films/keys', '~ann/keys'])('--dir %j is rejected', (text) => {
-  expect(() => runCommand([`--dir=${text}`], NOW_MS, () => {})).toThrow(`--dir is ${JSON.stringify(text)}: expected a local path`);
+  expect(() => runCommand([`--dir=${text}`], NOW_MS, () => {})).toThrow(
+    `--dir is ${JSON.stringify(text)}: expected a local path`,
+  );
 });

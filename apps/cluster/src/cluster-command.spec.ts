@@ -13,7 +13,9 @@ const { cluster, refusal } = stubs;
 describe('the command line', () => {
   const command = async (...words: string[]) => {
     const lines: string[] = [];
-    const code = await runCommand([...words, '--data', stubs.directory], {}, (line) => lines.push(line)).catch((error: Error) => error.message);
+    const code = await runCommand([...words, '--data', stubs.directory], {}, (line) => lines.push(line)).catch(
+      (error: Error) => error.message,
+    );
     return { code, lines };
   };
 
@@ -25,7 +27,9 @@ describe('the command line', () => {
     expect(lines[0]).toBe(`cluster ${one.clusterId}, supervisor pid ${process.pid}`);
     expect(lines[1]).toMatch(/^name +role +zone +pid +port +state +since$/);
     expect(lines).toHaveLength(2 + ALL.length);
-    expect(lines.find((line) => line.startsWith('a1 '))).toMatch(new RegExp(`^a1 +store +zone-a +${pidOf(one, 'a1')} +\\d+ +running +20`));
+    expect(lines.find((line) => line.startsWith('a1 '))).toMatch(
+      new RegExp(`^a1 +store +zone-a +${pidOf(one, 'a1')} +\\d+ +running +20`),
+    );
     expect(lines.find((line) => line.startsWith('b1 '))).toMatch(/^b1 +store +zone-b +- +\d+ +exited \(SIGKILL\) +20/);
     expect(JSON.parse((await command('status', '--json')).lines.join('\n'))).toEqual(one.status());
   });
@@ -69,8 +73,45 @@ describe('the command line', () => {
   weight NODE NUMBER                           changes a node's share of the rows
   cancel                                       cancels the membership change in progress
   --gone NODE,NODE                             with a membership change: other members that will never come back`;
-    const wrong = [[], ['kill'], ['explode', 'a1'], ['kill', 'a1', 'b1'], ['status', 'a1'], ['kill', 'a1', '--force'], ['add'], ['remove'], ['weight', 'a1'], ['weight', 'a1', 'much'], ['weight', 'a1', '0'], ['cancel', 'a1'], ['drain', 'a1', 'b1'], ['upgrade', 'zone-a', 'zone-b'], ['kill', 'a1', '--back'], ['tls'], ['token'], ['backup'], ['backup', 'a1', '--to', 'x'], ['status', '--to', 'x'], ['export', 'favorites'], ['export', '--from', 'x'], ['restore', '--from', 'x'], ['restore', '--from', 'x', '--undo-removals', '2026-12-24T18:00Z'], ['restore', '--from', 'x', '--table', 'favorites', '--user', 'ann'], ['restore', '--from', 'x', '--user', 'ann', '--with-removed'], ['kill', 'a1', '--user', 'ann'], ['kill', 'a1', '--role', 'admin'], ['status', '--key', 'x'], ['status', '--history'], ['settings', '--reason', 'x'], ['settings', 'a=1', '--at', '2026-12-24T18:00Z'], ['settings', '--history', '--unset', 'a'], ['export', 'favorites', '--from', 'x', '--keep', '1d']];
-    expect((await command('backup', '--to', 'x', '--keep', 'long')).code).toBe('--keep is "long": expected a time such as 60s, 15m, 12h or 30d');
+    const wrong = [
+      [],
+      ['kill'],
+      ['explode', 'a1'],
+      ['kill', 'a1', 'b1'],
+      ['status', 'a1'],
+      ['kill', 'a1', '--force'],
+      ['add'],
+      ['remove'],
+      ['weight', 'a1'],
+      ['weight', 'a1', 'much'],
+      ['weight', 'a1', '0'],
+      ['cancel', 'a1'],
+      ['drain', 'a1', 'b1'],
+      ['upgrade', 'zone-a', 'zone-b'],
+      ['kill', 'a1', '--back'],
+      ['tls'],
+      ['token'],
+      ['backup'],
+      ['backup', 'a1', '--to', 'x'],
+      ['status', '--to', 'x'],
+      ['export', 'favorites'],
+      ['export', '--from', 'x'],
+      ['restore', '--from', 'x'],
+      ['restore', '--from', 'x', '--undo-removals', '2026-12-24T18:00Z'],
+      ['restore', '--from', 'x', '--table', 'favorites', '--user', 'ann'],
+      ['restore', '--from', 'x', '--user', 'ann', '--with-removed'],
+      ['kill', 'a1', '--user', 'ann'],
+      ['kill', 'a1', '--role', 'admin'],
+      ['status', '--key', 'x'],
+      ['status', '--history'],
+      ['settings', '--reason', 'x'],
+      ['settings', 'a=1', '--at', '2026-12-24T18:00Z'],
+      ['settings', '--history', '--unset', 'a'],
+      ['export', 'favorites', '--from', 'x', '--keep', '1d'],
+    ];
+    expect((await command('backup', '--to', 'x', '--keep', 'long')).code).toBe(
+      '--keep is "long": expected a time such as 60s, 15m, 12h or 30d',
+    );
     expect((await command('backup', '--to', 'x', '--every', '1s')).code).toBe('--every is "1s": expected at least 5s');
     expect((await command('tls', 'on')).code).toBe('tls on: expected tls required or tls off');
     for (const words of wrong) {
@@ -80,7 +121,8 @@ describe('the command line', () => {
 
   it('prints a token for a user, which names the role and this cluster', async () => {
     const { clusterId } = await cluster({}, { auth: true });
-    const claimsOf = async (...words: string[]): Promise<unknown> => decodeJwt((await command('token', ...words)).lines.join('\n'));
+    const claimsOf = async (...words: string[]): Promise<unknown> =>
+      decodeJwt((await command('token', ...words)).lines.join('\n'));
     expect(await claimsOf('ann')).toMatchObject({ sub: 'ann', aud: clusterId, exp: expect.any(Number) });
     expect(await claimsOf('ann')).not.toHaveProperty('roles');
     expect(await claimsOf('ann', '--role', 'admin')).toMatchObject({ sub: 'ann', roles: ['triptych-admin'] });
@@ -108,8 +150,14 @@ describe('the command line', () => {
     const keys = { TRIPTYCH_AUTH_KEYS: 'keys.json' };
     const one = await cluster(keys, { say: (line) => said.push(line) });
     expect([one.hasAuth, one.hasIdentityProvider]).toEqual([false, true]);
-    expect(said).toContainEqual(expect.stringMatching(/^warning: gateways accept only tokens of the identity provider in TRIPTYCH_AUTH_KEYS: there is no TV, .* use npm start -- --auth$/));
-    expect((await command('token', 'ann')).code).toBe('this cluster accepts tokens of the identity provider in TRIPTYCH_AUTH_KEYS, and issues none');
+    expect(said).toContainEqual(
+      expect.stringMatching(
+        /^warning: gateways accept only tokens of the identity provider in TRIPTYCH_AUTH_KEYS: there is no TV, .* use npm start -- --auth$/,
+      ),
+    );
+    expect((await command('token', 'ann')).code).toBe(
+      'this cluster accepts tokens of the identity provider in TRIPTYCH_AUTH_KEYS, and issues none',
+    );
     await one.stop();
     const locked = await cluster(keys, { auth: true, say: (line) => said.push(line) });
     expect([locked.hasAuth, locked.hasIdentityProvider]).toEqual([true, false]);
@@ -128,7 +176,9 @@ describe('the command line', () => {
     await cluster();
     const socket = path.join(stubs.directory, 'admin.sock');
     expect(statSync(socket).mode & 0o777).toBe(0o600);
-    await expect(sendAction(socket, 'explode' as never, 'a1')).rejects.toThrow('this cluster was started by an older release: stop it and run npm start');
+    await expect(sendAction(socket, 'explode' as never, 'a1')).rejects.toThrow(
+      'this cluster was started by an older release: stop it and run npm start',
+    );
     await expect(sendAction(socket, 'kill', 'x'.repeat(5_000))).rejects.toThrow('the request is too long');
   });
 
@@ -136,7 +186,9 @@ describe('the command line', () => {
     const working = process.cwd();
     stubs.directory = path.join(stubs.directory, 'd'.repeat(100), 'data');
     try {
-      expect(await refusal({})).toContain('is too long for a socket path (at most 103 bytes): choose a shorter data directory with --data');
+      expect(await refusal({})).toContain(
+        'is too long for a socket path (at most 103 bytes): choose a shorter data directory with --data',
+      );
       process.chdir(path.dirname(stubs.directory));
       const one = await cluster();
       expect((await command('status')).lines[0]).toContain(one.clusterId);

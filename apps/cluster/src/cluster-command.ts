@@ -4,7 +4,31 @@ import { parseArgs } from 'node:util';
 import { clusterConfiguration, TLS_MODES, type Environment } from '@app/environment';
 import { CommandError, commandTo, tableOf } from '@app/terminal';
 import type { HistoryEntry } from '@app/store';
-import { ACTIONS, readClusterFeatures, readClusterMembers, readStatus, readToken, sendAction, sendMemberCommand, sendTls, sendUpgrade, changeLines, cellsOf, type ClusterRecord, type ProcessRecord, adminSocketIn, secretFilesIn, type MemberCommand, problemLines, readProblems, behind, readVersions, runSettingsCommand, SETTINGS_USAGE, TOKEN_ROLES } from '@app/cluster-admin';
+import {
+  ACTIONS,
+  readClusterFeatures,
+  readClusterMembers,
+  readStatus,
+  readToken,
+  sendAction,
+  sendMemberCommand,
+  sendTls,
+  sendUpgrade,
+  changeLines,
+  cellsOf,
+  type ClusterRecord,
+  type ProcessRecord,
+  adminSocketIn,
+  secretFilesIn,
+  type MemberCommand,
+  problemLines,
+  readProblems,
+  behind,
+  readVersions,
+  runSettingsCommand,
+  SETTINGS_USAGE,
+  TOKEN_ROLES,
+} from '@app/cluster-admin';
 import { BACKUP_USAGE, runBackupCommand, readReport, reportLines, runBackup } from '@app/backup';
 
 const USAGE = `usage: ${commandTo('cluster', 'COMMAND', '[--data DIR]')}
@@ -72,8 +96,20 @@ export async function runCommand(
     const backups = readReport(dataDirectory);
     const problems = await readProblems(status.processes, secretFilesIn(dataDirectory).adminTokenFile);
     const lines = values.json
-      ? [JSON.stringify({ ...status, ...(problems.length > 0 && { problems }), ...(Object.keys(backups).length > 0 && { backups }) }, null, 2)]
-      : [...statusLines(status), ...(await memberLines(socket)), ...(await featureLines(socket)), ...behind(await readVersions(status.processes, secretFilesIn(dataDirectory).adminTokenFile)), ...reportLines(backups, Date.now())];
+      ? [
+          JSON.stringify(
+            { ...status, ...(problems.length > 0 && { problems }), ...(Object.keys(backups).length > 0 && { backups }) },
+            null,
+            2,
+          ),
+        ]
+      : [
+          ...statusLines(status),
+          ...(await memberLines(socket)),
+          ...(await featureLines(socket)),
+          ...behind(await readVersions(status.processes, secretFilesIn(dataDirectory).adminTokenFile)),
+          ...reportLines(backups, Date.now()),
+        ];
     [...lines, ...(values.json ? [] : problemLines(problems))].forEach(print);
     return 0;
   }
@@ -83,13 +119,17 @@ export async function runCommand(
     return 0;
   }
   if (command === 'settings') {
-    const isKnown = await runSettingsCommand({ ...values, rest: positionals.slice(1) }, { ...secretFilesIn(dataDirectory), readCluster: () => readStatus(socket), print });
+    const isKnown = await runSettingsCommand(
+      { ...values, rest: positionals.slice(1) },
+      { ...secretFilesIn(dataDirectory), readCluster: () => readStatus(socket), print },
+    );
     if (!isKnown) throw new CommandError(USAGE);
     return 0;
   }
   if (command === 'token' && target !== undefined && more.length === 0) {
     const role = TOKEN_ROLES.find((one) => one === values.role);
-    if (role === undefined && values.role !== undefined) throw new CommandError(`--role is ${JSON.stringify(values.role)}: expected ${TOKEN_ROLES.join(' or ')}`);
+    if (role === undefined && values.role !== undefined)
+      throw new CommandError(`--role is ${JSON.stringify(values.role)}: expected ${TOKEN_ROLES.join(' or ')}`);
     print(await readToken(socket, { user: target, role }));
     return 0;
   }
@@ -97,12 +137,19 @@ export async function runCommand(
     return runBackup({ ...values, to: values.to }, { dataDirectory, keyFile, readCluster: () => readStatus(socket), print });
   }
   if (command === 'export' || command === 'restore') {
-    const isKnown = await runBackupCommand({ ...values, command, rest: positionals.slice(1) }, { dataDirectory, keyFile, readCluster: () => readStatus(socket), print });
+    const isKnown = await runBackupCommand(
+      { ...values, command, rest: positionals.slice(1) },
+      { dataDirectory, keyFile, readCluster: () => readStatus(socket), print },
+    );
     if (!isKnown) throw new CommandError(USAGE);
     return 0;
   }
   if (command === 'upgrade' && more.length === 0) {
-    await sendUpgrade(socket, { build: values.back === true ? null : build, ...(target !== undefined && { zone: target }) }, print);
+    await sendUpgrade(
+      socket,
+      { build: values.back === true ? null : build, ...(target !== undefined && { zone: target }) },
+      print,
+    );
     return 0;
   }
   const mode = TLS_MODES.find((candidate) => candidate === target);
@@ -171,7 +218,8 @@ function memberCommandOf(command: string | undefined, target: string | undefined
       break;
     case 'weight': {
       const weight = Number(more[0]);
-      if (target !== undefined && more.length === 1 && weight > 0 && Number.isFinite(weight)) return { kind: command, node: target, weight };
+      if (target !== undefined && more.length === 1 && weight > 0 && Number.isFinite(weight))
+        return { kind: command, node: target, weight };
       break;
     }
     default:
@@ -203,7 +251,14 @@ function historyLines(history: readonly HistoryEntry[]): string[] {
   const at = (ms: number | null): string => (ms === null || ms === 0 ? '-' : new Date(ms).toISOString());
   return tableOf([
     ['epoch', 'began', 'ended', 'outcome', 'by', 'what'],
-    ...history.map(({ epoch, what, by, beganAtMs, outcome, endedAtMs }) => [String(epoch), at(beganAtMs), at(endedAtMs), outcome, by, what]),
+    ...history.map(({ epoch, what, by, beganAtMs, outcome, endedAtMs }) => [
+      String(epoch),
+      at(beganAtMs),
+      at(endedAtMs),
+      outcome,
+      by,
+      what,
+    ]),
   ]);
 }
 
@@ -219,8 +274,14 @@ function statusLines({ clusterId, supervisor, processes, builds, tls, engine }: 
     `cluster ${clusterId}, supervisor pid ${supervisor?.pid ?? '-'}`,
     ...tableOf([header, ...rows]),
     ...(engine === 'cassandra' ? ['the lists are in Apache Cassandra'] : []),
-    ...(isSupervisorOld ? [`the supervisor is of release ${supervisor?.release ?? 'unknown'}: it changes at the next ${commandTo('start')}`] : []),
-    ...(builds?.unfinished ? [`${builds.unfinished} is being upgraded to ${builds.release}: if that was interrupted, repeat it, or return with upgrade --back`] : []),
+    ...(isSupervisorOld
+      ? [`the supervisor is of release ${supervisor?.release ?? 'unknown'}: it changes at the next ${commandTo('start')}`]
+      : []),
+    ...(builds?.unfinished
+      ? [
+          `${builds.unfinished} is being upgraded to ${builds.release}: if that was interrupted, repeat it, or return with upgrade --back`,
+        ]
+      : []),
     ...(tls === undefined ? [] : [`TLS between processes is ${tls}`]),
     ...(supervisor?.auth === undefined ? [] : [`access control is on: ${commandTo('cluster', 'token', 'USER')} prints a token`]),
     ...(supervisor?.tv === undefined ? [] : [`TV ${supervisor.tv}`]),

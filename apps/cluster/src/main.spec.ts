@@ -5,7 +5,12 @@ import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile, type ProcessRecord } from '@app/cluster-admin';
 import { nodeVersionProblem } from '@app/runtime';
-import { buildPrograms, runProgram, type BuiltPrograms, type RunningProgram } from '../../../libs/local-cluster/src/testing/built-programs.js';
+import {
+  buildPrograms,
+  runProgram,
+  type BuiltPrograms,
+  type RunningProgram,
+} from '../../../libs/local-cluster/src/testing/built-programs.js';
 import { eventually, isAlive, processState } from '../../../libs/local-cluster/src/testing/condition.js';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
@@ -66,7 +71,9 @@ describe('npm start', () => {
     const lines = out();
     expect(err()).toEqual([]);
     for (const { name, role, zone, pid, port } of processes) {
-      expect(lines).toContainEqual(expect.stringMatching(new RegExp(`^${name} +${role} +${zone ?? '-'} +${pid} +${port} +(\\d+|-)$`)));
+      expect(lines).toContainEqual(
+        expect.stringMatching(new RegExp(`^${name} +${role} +${zone ?? '-'} +${pid} +${port} +(\\d+|-)$`)),
+      );
     }
     expect(processes).toHaveLength(10);
     // The first URL is the one to open.
@@ -89,20 +96,23 @@ describe('npm start', () => {
     expect(served).toEqual(new Set(['gateway-a', 'gateway-b']));
   });
 
-  it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)('stops in order on %s to its process group, and exits with 0', async (signal) => {
-    const events = `${directory}.events`;
-    const { pid, ended, pids, out } = await started({ STUB_EVENTS: events });
-    // As a terminal does on Ctrl-C and when it is closed.
-    process.kill(-pid, signal);
-    expect(await ended).toEqual({ code: 0, signal: null });
-    expect(pids).toHaveLength(3);
-    expect(pids.filter(isAlive)).toEqual([]);
-    expect(readFileSync(events, 'utf8').trim().split('\n').slice(-2)).toEqual(['gateway-a stopped', 'a1 stopped']);
-    expect(out().at(-1)).toBe('stopped');
-    const record = readClusterFile(directory);
-    expect(record?.supervisor).toBeNull();
-    expect(record?.processes.map(({ exit }) => exit)).toEqual(Array(3).fill({ code: 0, signal: null }));
-  });
+  it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)(
+    'stops in order on %s to its process group, and exits with 0',
+    async (signal) => {
+      const events = `${directory}.events`;
+      const { pid, ended, pids, out } = await started({ STUB_EVENTS: events });
+      // As a terminal does on Ctrl-C and when it is closed.
+      process.kill(-pid, signal);
+      expect(await ended).toEqual({ code: 0, signal: null });
+      expect(pids).toHaveLength(3);
+      expect(pids.filter(isAlive)).toEqual([]);
+      expect(readFileSync(events, 'utf8').trim().split('\n').slice(-2)).toEqual(['gateway-a stopped', 'a1 stopped']);
+      expect(out().at(-1)).toBe('stopped');
+      const record = readClusterFile(directory);
+      expect(record?.supervisor).toBeNull();
+      expect(record?.processes.map(({ exit }) => exit)).toEqual(Array(3).fill({ code: 0, signal: null }));
+    },
+  );
 
   it('stops everything in order even if nobody reads its output any more', async () => {
     const { child, ended } = await started();
@@ -131,7 +141,10 @@ describe('npm start', () => {
     const program = start({ STUB_SILENT: 'gateway-a' });
     const pids = await eventually('a gateway starts', () => {
       const record = readClusterFile(directory);
-      return record?.processes.some(({ name, state }) => name === 'gateway-a' && state === 'starting') && record.processes.flatMap(({ pid }) => pid ?? []);
+      return (
+        record?.processes.some(({ name, state }) => name === 'gateway-a' && state === 'starting') &&
+        record.processes.flatMap(({ pid }) => pid ?? [])
+      );
     });
     program.child.kill('SIGINT');
     expect(await program.ended).toEqual({ code: 0, signal: null });
@@ -181,7 +194,12 @@ describe('npm start', () => {
   });
 
   it.each([
-    ['a child that fails', { STUB_FAILS: 'a1' }, SMALL, /^triptych: a1 exited with code 3 during the start \(asked to fail\); see \S+\/a1\/log$/],
+    [
+      'a child that fails',
+      { STUB_FAILS: 'a1' },
+      SMALL,
+      /^triptych: a1 exited with code 3 during the start \(asked to fail\); see \S+\/a1\/log$/,
+    ],
     ['a wrong flag', {}, ['--zones', 'three'], /^triptych: --zones is "three": expected a whole number from 1 to 9$/],
     ['an unknown flag', {}, ['--zoens', '3'], /^triptych: Unknown option '--zoens': expected --zones N/],
   ])('reports %s in one line, with exit code 1', async (_, settings, words, line) => {
@@ -192,7 +210,9 @@ describe('npm start', () => {
     const { processes, child, ended, pid } = await started();
     expect(await refused()).toEqual({
       code: 1,
-      err: [`triptych: ${directory} is in use by a running cluster (supervisor pid ${pid}): stop it first, or choose another one with --data`],
+      err: [
+        `triptych: ${directory} is in use by a running cluster (supervisor pid ${pid}): stop it first, or choose another one with --data`,
+      ],
     });
     const port = String(processes[0]?.port);
     directory += '-other';

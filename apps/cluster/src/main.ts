@@ -4,7 +4,15 @@ import { fileURLToPath } from 'node:url';
 import { clusterConfiguration, ConfigurationError } from '@app/environment';
 import { CommandError, commandTo } from '@app/terminal';
 import { onStopSignals, nodeVersionProblem } from '@app/runtime';
-import { announcementOf, restoreCluster, cassandraOptionsOf, layoutFor, entriesIn, filmLoading, Supervisor } from '@app/local-cluster';
+import {
+  announcementOf,
+  restoreCluster,
+  cassandraOptionsOf,
+  layoutFor,
+  entriesIn,
+  filmLoading,
+  Supervisor,
+} from '@app/local-cluster';
 import { readClusterFile } from '@app/cluster-admin';
 
 /** This file is dist/apps/cluster/main.js. */
@@ -38,10 +46,26 @@ async function main(): Promise<number> {
   const problem = nodeVersionProblem(process.versions.node);
   if (problem !== null) throw new CommandError(problem);
   const configuration = clusterConfiguration(process.argv.slice(2), process.env);
-  const { port, dataDirectory, fresh, restore, backupKey: keyFile = null, survive, faults, tls, auth, console: withConsole, cors, logLevel } = configuration;
+  const {
+    port,
+    dataDirectory,
+    fresh,
+    restore,
+    backupKey: keyFile = null,
+    survive,
+    faults,
+    tls,
+    auth,
+    console: withConsole,
+    cors,
+    logLevel,
+  } = configuration;
   if (restore !== undefined) {
     const { isGiven } = configuration;
-    const layout = { ...(isGiven.zones && { zones: configuration.zones }), ...(isGiven.nodesPerZone && { nodesPerZone: configuration.nodesPerZone }) };
+    const layout = {
+      ...(isGiven.zones && { zones: configuration.zones }),
+      ...(isGiven.nodesPerZone && { nodesPerZone: configuration.nodesPerZone }),
+    };
     await restoreCluster({ ...restore, keyFile, dataDirectory, layout, say });
   }
   const { engine, contactPoints, migrateTo } = configuration;
@@ -70,7 +94,9 @@ async function main(): Promise<number> {
     ...filmLoading(path.dirname(programs), cassandra, say),
   });
   const stopped = stoppedBySignal(supervisor);
-  say(`Starting a cluster with --zones ${zones} ${cassandra === null ? `--nodes-per-zone ${nodesPerZone}` : '--engine cassandra'} ...`);
+  say(
+    `Starting a cluster with --zones ${zones} ${cassandra === null ? `--nodes-per-zone ${nodesPerZone}` : '--engine cassandra'} ...`,
+  );
   try {
     await supervisor.launch();
   } catch (error) {
@@ -88,7 +114,10 @@ async function main(): Promise<number> {
 /** The first signal stops the cluster in order; the second kills it. */
 function stoppedBySignal(supervisor: Supervisor): { asked: boolean; readonly done: Promise<void> } {
   let finish: (stopping: Promise<unknown>) => void;
-  const stopped = { asked: false, done: new Promise<void>((resolve) => (finish = (stopping) => resolve(stopping.then(() => {})))) };
+  const stopped = {
+    asked: false,
+    done: new Promise<void>((resolve) => (finish = (stopping) => resolve(stopping.then(() => {})))),
+  };
   const stop = () => {
     stopped.asked = true;
     say('\nStopping ... press Ctrl-C again to kill all processes.');

@@ -20,12 +20,23 @@ export async function actOnZone(token: string, zone: string, action: ZoneAction)
   return done ? text : `${action} ${zone} failed: ${text}`;
 }
 
-export async function writeFavorite(token: string, method: 'PUT' | 'DELETE', zone: string, user: string, film: string): Promise<string> {
+export async function writeFavorite(
+  token: string,
+  method: 'PUT' | 'DELETE',
+  zone: string,
+  user: string,
+  film: string,
+): Promise<string> {
   const url = `/console/zones/${encodeURIComponent(zone)}/users/${encodeURIComponent(user)}/favorites/${encodeURIComponent(film)}`;
   return describeWrite(method, zone, film, await call<WriteAnswer>(token, method, url));
 }
 
-export function describeWrite(method: 'PUT' | 'DELETE', zone: string, film: string, { status, tookMs, achieved, problem }: WriteAnswer): string {
+export function describeWrite(
+  method: 'PUT' | 'DELETE',
+  zone: string,
+  film: string,
+  { status, tookMs, achieved, problem }: WriteAnswer,
+): string {
   const what = method === 'PUT' ? `Adding ${film}` : `Removing ${film}`;
   const took = `${what} through ${zone} took ${milliseconds(tookMs)}`;
   if (problem !== null) return `${took} and failed: ${status === null ? '' : `${status} `}${problem}`;

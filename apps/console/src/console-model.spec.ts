@@ -2,8 +2,17 @@ import type { ConsoleState, ZoneSample } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { initialModel, summaryOf, withEvent } from './console-model.js';
 
-const sample = (atMs: number): ZoneSample => ({ atMs, requestsPerSecond: atMs, errorsPerSecond: 0, p50Ms: null, p99Ms: null, inFlight: 0 });
-const zones = (atMs: number | null): ConsoleState['zones'] => [{ zone: 'zone-a', sample: atMs === null ? null : sample(atMs), harm: null }];
+const sample = (atMs: number): ZoneSample => ({
+  atMs,
+  requestsPerSecond: atMs,
+  errorsPerSecond: 0,
+  p50Ms: null,
+  p99Ms: null,
+  inFlight: 0,
+});
+const zones = (atMs: number | null): ConsoleState['zones'] => [
+  { zone: 'zone-a', sample: atMs === null ? null : sample(atMs), harm: null },
+];
 const STATE: ConsoleState = {
   cluster: { clusterId: 'c', replicationFactor: 3, epoch: 1, phase: 'stable', faults: false },
   processes: [],

@@ -15,7 +15,13 @@ export interface ConsoleModel {
   readonly notice: string;
 }
 
-export const initialModel = (user: string): ConsoleModel => ({ connection: 'connecting', state: null, user, samples: {}, notice: '' });
+export const initialModel = (user: string): ConsoleModel => ({
+  connection: 'connecting',
+  state: null,
+  user,
+  samples: {},
+  notice: '',
+});
 
 /** Applies an event of the stream: a whole state, or the parts that changed. */
 export function withEvent(model: ConsoleModel, event: string, data: string): ConsoleModel {
@@ -23,7 +29,12 @@ export function withEvent(model: ConsoleModel, event: string, data: string): Con
   const parts = JSON.parse(data) as Partial<ConsoleState>;
   if (event === 'changed' && model.state === null) return model;
   const state = event === 'state' ? (parts as ConsoleState) : { ...model.state!, ...parts };
-  return { ...model, connection: 'live', state, samples: parts.zones === undefined ? model.samples : samplesWith(model.samples, state.zones) };
+  return {
+    ...model,
+    connection: 'live',
+    state,
+    samples: parts.zones === undefined ? model.samples : samplesWith(model.samples, state.zones),
+  };
 }
 
 /** The status of all zones in one line, which screen readers read out when it changes. */

@@ -22,28 +22,58 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
   return h('main', { class: connection }, [
     h('header', { class: 'top' }, [
       h('h1', {}, 'Triptych'),
-      state === null ? null : h('p', { class: 'quiet' }, `cluster ${state.cluster.clusterId.slice(0, 8)}, ${state.cluster.epoch === null ? 'membership not known yet' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} copies`),
+      state === null
+        ? null
+        : h(
+            'p',
+            { class: 'quiet' },
+            `cluster ${state.cluster.clusterId.slice(0, 8)}, ${state.cluster.epoch === null ? 'membership not known yet' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} copies`,
+          ),
       h('p', { class: 'connection', role: 'status' }, CONNECTIONS[connection]),
     ]),
     h('p', { class: 'summary', role: 'status' }, summaryOf(model)),
     h('p', { class: 'said', role: 'status' }, notice),
-    connection === 'refused' ? h('p', { class: 'notice' }, 'Open the URL that the cluster printed when it started (its command `status` shows it again). It contains the token that this page needs.') : null,
-    state === null ? null : [
-      h('div', { key: 'overview', class: 'overview' }, [
-        h('section', { class: 'panel ring-panel', 'aria-labelledby': 'ring-title' }, [
-          h('h2', { id: 'ring-title' }, 'Ring'),
-          ringView(state, list === null ? null : replicaTable(list), user),
-          h('p', { class: 'legend quiet' }, `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if it does not answer. Red arcs join nodes that cannot reach each other.`),
-        ]),
-        h('section', { class: 'zones', 'aria-labelledby': 'zones-title' }, [
-          h('h2', { id: 'zones-title' }, 'Zones'),
-          h('div', { class: 'cards' }, state.zones.map(({ zone }, index) => zoneCard(state, { zone, index, samples: samples[zone] ?? [], nowMs }, actions))),
-          state.cluster.faults ? null : h('p', { key: 'no-faults', class: 'notice' }, ['To kill, pause, slow or cut zones from here, start the cluster with ', h('code', {}, '--faults'), '.']),
-        ]),
-        listView({ user, list, zones: state.zones.map(({ zone }) => zone) }, actions),
-      ]),
-      nodeTable(state),
-      h('div', { key: 'lower', class: 'lower' }, [circuitTable(state), timeline(state)]),
-    ],
+    connection === 'refused'
+      ? h(
+          'p',
+          { class: 'notice' },
+          'Open the URL that the cluster printed when it started (its command `status` shows it again). It contains the token that this page needs.',
+        )
+      : null,
+    state === null
+      ? null
+      : [
+          h('div', { key: 'overview', class: 'overview' }, [
+            h('section', { class: 'panel ring-panel', 'aria-labelledby': 'ring-title' }, [
+              h('h2', { id: 'ring-title' }, 'Ring'),
+              ringView(state, list === null ? null : replicaTable(list), user),
+              h(
+                'p',
+                { class: 'legend quiet' },
+                `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if it does not answer. Red arcs join nodes that cannot reach each other.`,
+              ),
+            ]),
+            h('section', { class: 'zones', 'aria-labelledby': 'zones-title' }, [
+              h('h2', { id: 'zones-title' }, 'Zones'),
+              h(
+                'div',
+                { class: 'cards' },
+                state.zones.map(({ zone }, index) =>
+                  zoneCard(state, { zone, index, samples: samples[zone] ?? [], nowMs }, actions),
+                ),
+              ),
+              state.cluster.faults
+                ? null
+                : h('p', { key: 'no-faults', class: 'notice' }, [
+                    'To kill, pause, slow or cut zones from here, start the cluster with ',
+                    h('code', {}, '--faults'),
+                    '.',
+                  ]),
+            ]),
+            listView({ user, list, zones: state.zones.map(({ zone }) => zone) }, actions),
+          ]),
+          nodeTable(state),
+          h('div', { key: 'lower', class: 'lower' }, [circuitTable(state), timeline(state)]),
+        ],
   ]);
 }

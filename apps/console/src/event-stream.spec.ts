@@ -3,8 +3,13 @@ import { expect, it } from 'vitest';
 import { EventParser, type StreamedEvent } from './event-stream.js';
 
 it('parses the same events however the text is split', () => {
-  const text = 'retry: 1000\n\nevent: state\ndata: {"a":1}\n\n: a comment\n\nevent: changed\ndata: {"b":"x: y"}\n\ndata: bare\n\n';
-  const expected: StreamedEvent[] = [{ event: 'state', data: '{"a":1}' }, { event: 'changed', data: '{"b":"x: y"}' }, { event: 'message', data: 'bare' }];
+  const text =
+    'retry: 1000\n\nevent: state\ndata: {"a":1}\n\n: a comment\n\nevent: changed\ndata: {"b":"x: y"}\n\ndata: bare\n\n';
+  const expected: StreamedEvent[] = [
+    { event: 'state', data: '{"a":1}' },
+    { event: 'changed', data: '{"b":"x: y"}' },
+    { event: 'message', data: 'bare' },
+  ];
   fc.assert(
     fc.property(fc.array(fc.nat(text.length), { maxLength: 8 }), (cuts) => {
       const places = [0, ...cuts.sort((a, b) => a - b), text.length];

@@ -24,8 +24,17 @@ export class EventParser {
 }
 
 /** Settles when the stream ends; rejects when it breaks or cannot be opened. @throws TokenRefused */
-export async function readEvents(url: string, token: string, signal: AbortSignal, take: (event: StreamedEvent) => void): Promise<void> {
-  const response = await fetch(url, { headers: { authorization: `Bearer ${token}`, accept: 'text/event-stream' }, cache: 'no-store', signal });
+export async function readEvents(
+  url: string,
+  token: string,
+  signal: AbortSignal,
+  take: (event: StreamedEvent) => void,
+): Promise<void> {
+  const response = await fetch(url, {
+    headers: { authorization: `Bearer ${token}`, accept: 'text/event-stream' },
+    cache: 'no-store',
+    signal,
+  });
   if (response.status === 401) throw new TokenRefused();
   if (!response.ok || response.body === null) throw new Error(`the console answered ${response.status}`);
   const parser = new EventParser();

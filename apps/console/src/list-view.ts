@@ -9,7 +9,16 @@ import { replicaTable, summarize, type FilmCell, type ReplicaColumn } from './re
 /** A user or film id; '.' and '..' would be lost in a path. */
 const NAME = '(?!\\.{1,2}$)[A-Za-z0-9._~\\-]{1,128}';
 /** Suggestions; any other film id can be typed. */
-const FILMS = ['inception-2010', 'pulp-fiction-1994', 'the-matrix-1999', 'spirited-away-2002', 'fargo-1996', 'amadeus-1984', 'brazil-1985', 'the-dark-knight-2008'];
+const FILMS = [
+  'inception-2010',
+  'pulp-fiction-1994',
+  'the-matrix-1999',
+  'spirited-away-2002',
+  'fargo-1996',
+  'amadeus-1984',
+  'brazil-1985',
+  'the-dark-knight-2008',
+];
 
 export interface ListPanel {
   readonly user: string;
@@ -31,7 +40,10 @@ function watchForm(user: string, actions: ConsoleActions): JSX.Element {
     actions.watch(field(event, 'user'));
   };
   return h('form', { onSubmit, 'aria-label': 'Whose list' }, [
-    h('label', {}, ['User', h('input', { name: 'user', defaultValue: user, required: true, pattern: NAME, autocomplete: 'off', spellcheck: false })]),
+    h('label', {}, [
+      'User',
+      h('input', { name: 'user', defaultValue: user, required: true, pattern: NAME, autocomplete: 'off', spellcheck: false }),
+    ]),
     h('button', { type: 'submit' }, 'Watch'),
   ]);
 }
@@ -43,9 +55,31 @@ function writeForm(user: string, zones: readonly string[], actions: ConsoleActio
     actions.write(isRemoval ? 'DELETE' : 'PUT', field(event, 'zone'), user, field(event, 'film'));
   };
   return h('form', { onSubmit, 'aria-label': `Change the list of ${user}` }, [
-    h('label', {}, ['Film', h('input', { name: 'film', list: 'films', defaultValue: FILMS[0], required: true, pattern: NAME, autocomplete: 'off', spellcheck: false })]),
-    h('datalist', { id: 'films' }, FILMS.map((film) => h('option', { key: film, value: film }))),
-    h('label', {}, ['Through', h('select', { name: 'zone' }, zones.map((zone) => h('option', { key: zone, value: zone }, zone)))]),
+    h('label', {}, [
+      'Film',
+      h('input', {
+        name: 'film',
+        list: 'films',
+        defaultValue: FILMS[0],
+        required: true,
+        pattern: NAME,
+        autocomplete: 'off',
+        spellcheck: false,
+      }),
+    ]),
+    h(
+      'datalist',
+      { id: 'films' },
+      FILMS.map((film) => h('option', { key: film, value: film })),
+    ),
+    h('label', {}, [
+      'Through',
+      h(
+        'select',
+        { name: 'zone' },
+        zones.map((zone) => h('option', { key: zone, value: zone }, zone)),
+      ),
+    ]),
     h('button', { type: 'submit', value: 'add', class: 'primary' }, 'Add'),
     h('button', { type: 'submit', value: 'remove' }, 'Remove'),
   ]);
@@ -59,39 +93,74 @@ function replicas(list: ConsoleList): JSX.Element {
   const { text, tone } = summarize(table);
   return h('div', {}, [
     h('p', { class: 'verdict', id: 'verdict' }, [`Favorites of ${list.user}. `, h('strong', { class: tone }, text)]),
-    h('div', { class: 'scroll', role: 'region', 'aria-label': 'Replicas side by side', tabIndex: 0 }, h('table', { class: 'replicas', 'aria-labelledby': 'verdict' }, [
-      h('thead', {}, h('tr', {}, [h('th', { scope: 'col' }, 'Film'), ...columns.map(heading)])),
-      h('tbody', {}, [
-        ...films.map(({ film, cells, isEqual: isAlike }) =>
-          h('tr', { key: film, class: isAlike ? '' : 'different' }, [
-            h('th', { scope: 'row' }, film),
-            ...cells.map((versions, i) => h('td', { key: columns[i]!.node }, columns[i]!.status === 'silent' ? h('span', { class: 'quiet' }, 'no answer') : cell(versions))),
-          ]),
-        ),
-        films.length === 0 ? h('tr', { key: 'empty' }, [h('th', { scope: 'row', class: 'quiet' }, 'no films'), ...columns.map(({ node }) => h('td', { key: node }, '–'))]) : null,
+    h(
+      'div',
+      { class: 'scroll', role: 'region', 'aria-label': 'Replicas side by side', tabIndex: 0 },
+      h('table', { class: 'replicas', 'aria-labelledby': 'verdict' }, [
+        h('thead', {}, h('tr', {}, [h('th', { scope: 'col' }, 'Film'), ...columns.map(heading)])),
+        h('tbody', {}, [
+          ...films.map(({ film, cells, isEqual: isAlike }) =>
+            h('tr', { key: film, class: isAlike ? '' : 'different' }, [
+              h('th', { scope: 'row' }, film),
+              ...cells.map((versions, i) =>
+                h(
+                  'td',
+                  { key: columns[i]!.node },
+                  columns[i]!.status === 'silent' ? h('span', { class: 'quiet' }, 'no answer') : cell(versions),
+                ),
+              ),
+            ]),
+          ),
+          films.length === 0
+            ? h('tr', { key: 'empty' }, [
+                h('th', { scope: 'row', class: 'quiet' }, 'no films'),
+                ...columns.map(({ node }) => h('td', { key: node }, '–')),
+              ])
+            : null,
+        ]),
+        h('tfoot', {}, [
+          footing('films', columns, ({ films: count }) =>
+            count === null ? '–' : count.told < count.held ? `first ${count.told} of ${count.held}` : String(count.held),
+          ),
+          footing('digest', columns, ({ digest }) => (digest === null ? '–' : h('code', {}, digest.slice(0, 8)))),
+          footing('operations applied', columns, ({ applied }) => (applied === null ? '–' : String(applied))),
+          footing('counts for a quorum', columns, ({ vote, status }) => (status === 'silent' ? '–' : vote ? 'yes' : 'no')),
+        ]),
       ]),
-      h('tfoot', {}, [
-        footing('films', columns, ({ films: count }) => (count === null ? '–' : count.told < count.held ? `first ${count.told} of ${count.held}` : String(count.held))),
-        footing('digest', columns, ({ digest }) => (digest === null ? '–' : h('code', {}, digest.slice(0, 8)))),
-        footing('operations applied', columns, ({ applied }) => (applied === null ? '–' : String(applied))),
-        footing('counts for a quorum', columns, ({ vote, status }) => (status === 'silent' ? '–' : vote ? 'yes' : 'no')),
-      ]),
-    ])),
+    ),
   ]);
 }
 
 const heading = ({ node, zone, status }: ReplicaColumn): JSX.Element =>
   h('th', { key: node, scope: 'col', class: status }, [node, ' ', h('span', { class: 'quiet' }, zone)]);
 
-const footing = (name: string, columns: readonly ReplicaColumn[], shown: (column: ReplicaColumn) => JSX.Element | string): JSX.Element =>
+const footing = (
+  name: string,
+  columns: readonly ReplicaColumn[],
+  shown: (column: ReplicaColumn) => JSX.Element | string,
+): JSX.Element =>
   h('tr', {}, [h('th', { scope: 'row' }, name), ...columns.map((column) => h('td', { key: column.node }, shown(column)))]);
 
 /** A version, shown by its dot; all of it on hover and for screen readers. */
 function cell(versions: FilmCell): JSX.Element {
   if (versions === 'absent') return h('span', { class: 'missing' }, 'missing');
   if (versions === 'unknown') return h('span', { class: 'quiet' }, 'unknown');
-  return h('span', { class: 'versions' }, versions.map(({ dot, facet, atMs, superseded, value }) => {
-    const story = [`${facet} ${dot}`, timeOfDay(atMs), value?.replace(/^[^{]*/, ''), superseded.length > 0 ? `supersedes ${superseded.join(', ')}` : ''];
-    return h('span', { key: dot, class: `version ${facet}`, title: story.filter(Boolean).join('\n') }, [h('code', {}, shortDot(dot)), ' ', h('time', {}, timeOfDay(atMs)), superseded.length > 0 ? h('span', { class: 'quiet' }, ` −${superseded.length}`) : null]);
-  }));
+  return h(
+    'span',
+    { class: 'versions' },
+    versions.map(({ dot, facet, atMs, superseded, value }) => {
+      const story = [
+        `${facet} ${dot}`,
+        timeOfDay(atMs),
+        value?.replace(/^[^{]*/, ''),
+        superseded.length > 0 ? `supersedes ${superseded.join(', ')}` : '',
+      ];
+      return h('span', { key: dot, class: `version ${facet}`, title: story.filter(Boolean).join('\n') }, [
+        h('code', {}, shortDot(dot)),
+        ' ',
+        h('time', {}, timeOfDay(atMs)),
+        superseded.length > 0 ? h('span', { class: 'quiet' }, ` −${superseded.length}`) : null,
+      ]);
+    }),
+  );
 }

@@ -58,7 +58,8 @@ function start(root: object): void {
   };
   const actions: ConsoleActions = {
     act: (zone, action) => attempt(`${action} ${zone} …`, actOnZone(token ?? '', zone, action)),
-    write: (method, zone, user, film) => attempt(`${method === 'PUT' ? 'Adding' : 'Removing'} ${film} …`, writeFavorite(token ?? '', method, zone, user, film)),
+    write: (method, zone, user, film) =>
+      attempt(`${method === 'PUT' ? 'Adding' : 'Removing'} ${film} …`, writeFavorite(token ?? '', method, zone, user, film)),
     watch(user) {
       if (user === model.user) return;
       leave.abort();

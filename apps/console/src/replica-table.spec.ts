@@ -2,8 +2,23 @@ import type { HeldItem, HeldRow, ReplicaRow } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
 import { replicaTable, summarize } from './replica-table.js';
 
-const item = (name: string, dot: string): HeldItem => ({ item: name, position: 'm', versions: [{ facet: 'cell', dot, atMs: 1, superseded: [], value: '' }] });
-const row = (digest: string, ...items: HeldItem[]): HeldRow => ({ digest, vote: true, damaged: false, itemCount: items.length, context: [{ actor: 'x', from: 1, to: 2 }, { actor: 'y', from: 5, to: 5 }], void: [], items });
+const item = (name: string, dot: string): HeldItem => ({
+  item: name,
+  position: 'm',
+  versions: [{ facet: 'cell', dot, atMs: 1, superseded: [], value: '' }],
+});
+const row = (digest: string, ...items: HeldItem[]): HeldRow => ({
+  digest,
+  vote: true,
+  damaged: false,
+  itemCount: items.length,
+  context: [
+    { actor: 'x', from: 1, to: 2 },
+    { actor: 'y', from: 5, to: 5 },
+  ],
+  void: [],
+  items,
+});
 const replica = (node: string, held: HeldRow | null): ReplicaRow => ({ node, zone: `zone-${node[0]}`, row: held });
 const shown = (...replicas: ReplicaRow[]) => replicaTable({ user: 'ann', replicas });
 
@@ -12,22 +27,45 @@ describe('one list side by side', () => {
     const same = row('d1', item('heat', 'x:1'), item('ran', 'x:2'));
     const table = shown(replica('a1', same), replica('b1', same), replica('c1', same));
     expect(table.isEqual).toBe(true);
-    expect(table.films.map(({ film, isEqual }) => [film, isEqual])).toEqual([['heat', true], ['ran', true]]);
-    expect(table.replicas[0]).toEqual({ node: 'a1', zone: 'zone-a', status: 'equal', digest: 'd1', applied: 3, vote: true, films: { held: 2, told: 2 } });
+    expect(table.films.map(({ film, isEqual }) => [film, isEqual])).toEqual([
+      ['heat', true],
+      ['ran', true],
+    ]);
+    expect(table.replicas[0]).toEqual({
+      node: 'a1',
+      zone: 'zone-a',
+      status: 'equal',
+      digest: 'd1',
+      applied: 3,
+      vote: true,
+      films: { held: 2, told: 2 },
+    });
   });
 
   it('shows which replica lacks a film, and marks that one as different', () => {
-    const table = shown(replica('a1', row('d1', item('heat', 'x:1'))), replica('b1', row('d2', item('heat', 'x:1'), item('ran', 'x:2'))), replica('c1', row('d2', item('heat', 'x:1'), item('ran', 'x:2'))));
+    const table = shown(
+      replica('a1', row('d1', item('heat', 'x:1'))),
+      replica('b1', row('d2', item('heat', 'x:1'), item('ran', 'x:2'))),
+      replica('c1', row('d2', item('heat', 'x:1'), item('ran', 'x:2'))),
+    );
     expect(table.isEqual).toBe(false);
     expect(table.replicas.map(({ status }) => status)).toEqual(['different', 'equal', 'equal']);
-    expect(table.films.map(({ film, isEqual, cells }) => [film, isEqual, cells.map((cell) => (typeof cell === 'string' ? cell : cell.length))])).toEqual([
+    expect(
+      table.films.map(({ film, isEqual, cells }) => [
+        film,
+        isEqual,
+        cells.map((cell) => (typeof cell === 'string' ? cell : cell.length)),
+      ]),
+    ).toEqual([
       ['heat', true, [1, 1, 1]],
       ['ran', false, ['absent', 1, 1]],
     ]);
   });
 
   it('tells apart a film that was added by two operations', () => {
-    expect(shown(replica('a1', row('d1', item('heat', 'x:1'))), replica('b1', row('d2', item('heat', 'y:1')))).films[0]!.isEqual).toBe(false);
+    expect(
+      shown(replica('a1', row('d1', item('heat', 'x:1'))), replica('b1', row('d2', item('heat', 'y:1')))).films[0]!.isEqual,
+    ).toBe(false);
   });
 
   it('does not know whether a damaged replica has a film', () => {
@@ -41,7 +79,15 @@ describe('one list side by side', () => {
     const table = shown(replica('a1', same), replica('b1', null), replica('c1', same));
     expect(table.isEqual).toBe(true);
     expect(table.films[0]).toMatchObject({ isEqual: true, cells: [expect.any(Array), 'unknown', expect.any(Array)] });
-    expect(table.replicas[1]).toEqual({ node: 'b1', zone: 'zone-b', status: 'silent', digest: null, applied: null, vote: false, films: null });
+    expect(table.replicas[1]).toEqual({
+      node: 'b1',
+      zone: 'zone-b',
+      status: 'silent',
+      digest: null,
+      applied: null,
+      vote: false,
+      films: null,
+    });
     expect(shown()).toEqual({ replicas: [], films: [], isEqual: true });
   });
 
@@ -49,12 +95,18 @@ describe('one list side by side', () => {
     const whole = row('d1', item('heat', 'x:1'), item('ran', 'x:2'));
     const first = { ...row('d2', item('heat', 'x:1')), itemCount: 340 };
     const table = shown(replica('a1', whole), replica('b1', first));
-    expect(table.films.map(({ film, isEqual, cells }) => [film, isEqual, cells[1]])).toEqual([['heat', true, expect.any(Array)], ['ran', true, 'unknown']]);
+    expect(table.films.map(({ film, isEqual, cells }) => [film, isEqual, cells[1]])).toEqual([
+      ['heat', true, expect.any(Array)],
+      ['ran', true, 'unknown'],
+    ]);
     expect(table.replicas[1]!.films).toEqual({ held: 340, told: 1 });
   });
 
   it('marks every replica as different if no row has a majority among those that answered', () => {
-    const statuses = (...digests: (string | null)[]) => shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))).replicas.map(({ status }) => status);
+    const statuses = (...digests: (string | null)[]) =>
+      shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))).replicas.map(
+        ({ status }) => status,
+      );
     expect(statuses('d1', 'd2', null)).toEqual(['different', 'different', 'silent']);
     expect(statuses('d1', 'd2', 'd3')).toEqual(['different', 'different', 'different']);
     expect(statuses('d1', 'd2', 'd2')).toEqual(['different', 'equal', 'equal']);
@@ -69,6 +121,9 @@ describe('one list side by side', () => {
     [['d1', 'd1', 'd1'], 'All 3 replicas agree.', 'alike'],
     [['d1', null, null], '1 replica has this; a1, a2 do not answer.', 'alike'],
   ])('of %j is summed up: %s', (digests, text, tone) => {
-    expect(summarize(shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))))).toEqual({ text, tone });
+    expect(summarize(shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))))).toEqual({
+      text,
+      tone,
+    });
   });
 });

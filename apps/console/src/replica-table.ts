@@ -62,12 +62,21 @@ function cellOf(row: HeldRow | null, film: string): FilmCell {
   return row === null || row.damaged || row.items.length < row.itemCount ? 'unknown' : 'absent';
 }
 
-const dotsOf = (cell: readonly HeldVersion[] | 'absent'): string => (cell === 'absent' ? '' : cell.map(({ dot }) => dot).sort().join(' '));
+const dotsOf = (cell: readonly HeldVersion[] | 'absent'): string =>
+  cell === 'absent'
+    ? ''
+    : cell
+        .map(({ dot }) => dot)
+        .sort()
+        .join(' ');
 
 const majorityDigest = (digests: readonly string[]): string | undefined =>
   digests.find((digest) => 2 * digests.filter((other) => other === digest).length > digests.length);
 
-export function summarize({ replicas, isEqual }: ReplicaTable): { readonly text: string; readonly tone: 'alike' | 'bad' | 'quiet' } {
+export function summarize({ replicas, isEqual }: ReplicaTable): {
+  readonly text: string;
+  readonly tone: 'alike' | 'bad' | 'quiet';
+} {
   const silent = replicas.filter(({ status }) => status === 'silent').map(({ node }) => node);
   const answered = replicas.length - silent.length;
   if (replicas.length === 0) return { text: 'No replica has answered yet.', tone: 'quiet' };

@@ -2,12 +2,25 @@ import { describe, expect, it } from 'vitest';
 import { ringLayout } from './ring-layout.js';
 
 const members = (zones: number, nodes: number) =>
-  Array.from({ length: zones * nodes }, (_, i) => ({ node: `${'abcdefghi'[i % zones]}${Math.floor(i / zones) + 1}`, zone: `zone-${'abcdefghi'[i % zones]}` }));
+  Array.from({ length: zones * nodes }, (_, i) => ({
+    node: `${'abcdefghi'[i % zones]}${Math.floor(i / zones) + 1}`,
+    zone: `zone-${'abcdefghi'[i % zones]}`,
+  }));
 
 describe('the ring as it is drawn', () => {
-  it.each([[1, 1], [1, 9], [3, 2], [9, 9]])('%i zones of %i nodes stand apart, on the ring, each node in the sector of its zone', (zones, nodes) => {
+  it.each([
+    [1, 1],
+    [1, 9],
+    [3, 2],
+    [9, 9],
+  ])('%i zones of %i nodes stand apart, on the ring, each node in the sector of its zone', (zones, nodes) => {
     const layout = ringLayout(members(zones, nodes), 140, 210);
-    expect(layout.zones.map(({ zone }) => zone)).toEqual('abcdefghi'.slice(0, zones).split('').map((letter) => `zone-${letter}`));
+    expect(layout.zones.map(({ zone }) => zone)).toEqual(
+      'abcdefghi'
+        .slice(0, zones)
+        .split('')
+        .map((letter) => `zone-${letter}`),
+    );
     expect(layout.nodes).toHaveLength(zones * nodes);
     const sector = (2 * Math.PI) / zones;
     for (const { x, y, index } of layout.nodes) {

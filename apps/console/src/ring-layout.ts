@@ -13,10 +13,17 @@ export interface Point {
 const GAP = 0.16;
 
 /** @param members in any order   @param radius of the ring   @param centre both coordinates of the centre */
-export function ringLayout(members: readonly { readonly node: string; readonly zone: string }[], radius: number, centre: number): RingLayout {
+export function ringLayout(
+  members: readonly { readonly node: string; readonly zone: string }[],
+  radius: number,
+  centre: number,
+): RingLayout {
   const zones = [...new Set(members.map(({ zone }) => zone))].sort();
   const sector = (2 * Math.PI) / Math.max(1, zones.length);
-  const at = (angle: number, distance: number): Point => ({ x: round(centre + distance * Math.sin(angle)), y: round(centre - distance * Math.cos(angle)) });
+  const at = (angle: number, distance: number): Point => ({
+    x: round(centre + distance * Math.sin(angle)),
+    y: round(centre - distance * Math.cos(angle)),
+  });
   return {
     zones: zones.map((zone, index) => {
       const middle = index * sector;
@@ -24,8 +31,16 @@ export function ringLayout(members: readonly { readonly node: string; readonly z
       return { zone, index, arc: arcPath(at(from, radius), at(to, radius), radius, to - from), label: at(middle, radius + 34) };
     }),
     nodes: zones.flatMap((zone, index) => {
-      const nodes = members.filter((member) => member.zone === zone).map(({ node }) => node).sort();
-      return nodes.map((node, i) => ({ node, zone, index, ...at((index - 0.5 + (i + 1) / (nodes.length + 1)) * sector, radius) }));
+      const nodes = members
+        .filter((member) => member.zone === zone)
+        .map(({ node }) => node)
+        .sort();
+      return nodes.map((node, i) => ({
+        node,
+        zone,
+        index,
+        ...at((index - 0.5 + (i + 1) / (nodes.length + 1)) * sector, radius),
+      }));
     }),
   };
 }

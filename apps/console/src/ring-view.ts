@@ -17,28 +17,66 @@ export function ringView(state: ConsoleState, list: ReplicaTable | null, user: s
   const { zones, nodes } = ringLayout(state.nodes, RADIUS, CENTRE);
   const stateOf = (name: string) => state.processes.find((process) => process.name === name)?.state ?? 'exited';
   const placeOf = (name: string) => nodes.find(({ node }) => node === name);
-  return h('svg', { class: 'ring', viewBox: `${-NAME_ROOM} 0 ${SIZE + 2 * NAME_ROOM} ${SIZE}`, role: 'img', 'aria-label': `Ring of ${plural(nodes.length, 'node')} in ${plural(zones.length, 'zone')}: ${describeZones(state)}` }, [
-    ...zones.map(({ zone, index, arc, label }) => [
-      h('path', { key: `arc ${zone}`, class: `arc zone-${index % 6} ${cssName(zoneStatus(state, zone))}`, d: arc }),
-      h('text', { key: `name ${zone}`, class: 'zone-name', x: label.x, y: label.y, 'text-anchor': anchorAt(label.x), 'dominant-baseline': 'middle' }, zone),
-    ]),
-    ...cutLinks(state).map(([one, other]) => {
-      const [from, to] = [placeOf(one), placeOf(other)];
-      return from && to && h('path', { key: `cut ${one} ${other}`, class: 'cut-link', d: `M ${from.x} ${from.y} Q ${CENTRE} ${CENTRE} ${to.x} ${to.y}` });
-    }),
-    ...(list?.replicas ?? []).map(({ node, status }) => {
-      const place = placeOf(node);
-      return place && h('line', { key: `spoke ${node}`, class: `spoke ${status}`, x1: CENTRE, y1: CENTRE, x2: place.x, y2: place.y });
-    }),
-    ...nodes.map(({ node, index, x, y }) =>
-      h('g', { key: node, class: `node zone-${index % 6} ${stateOf(node)}` }, [
-        h('circle', { cx: x, cy: y, r: NODE_RADIUS }),
-        h('text', { x, y: y + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' }, stateOf(node) === 'exited' ? '✕' : stateOf(node) === 'paused' ? '‖' : node),
+  return h(
+    'svg',
+    {
+      class: 'ring',
+      viewBox: `${-NAME_ROOM} 0 ${SIZE + 2 * NAME_ROOM} ${SIZE}`,
+      role: 'img',
+      'aria-label': `Ring of ${plural(nodes.length, 'node')} in ${plural(zones.length, 'zone')}: ${describeZones(state)}`,
+    },
+    [
+      ...zones.map(({ zone, index, arc, label }) => [
+        h('path', { key: `arc ${zone}`, class: `arc zone-${index % 6} ${cssName(zoneStatus(state, zone))}`, d: arc }),
+        h(
+          'text',
+          {
+            key: `name ${zone}`,
+            class: 'zone-name',
+            x: label.x,
+            y: label.y,
+            'text-anchor': anchorAt(label.x),
+            'dominant-baseline': 'middle',
+          },
+          zone,
+        ),
       ]),
-    ),
-    h('circle', { class: 'hub', cx: CENTRE, cy: CENTRE, r: 36 }),
-    h('text', { class: 'hub-name', x: CENTRE, y: CENTRE + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' }, user.length > 7 ? `${user.slice(0, 6)}…` : user),
-  ]);
+      ...cutLinks(state).map(([one, other]) => {
+        const [from, to] = [placeOf(one), placeOf(other)];
+        return (
+          from &&
+          to &&
+          h('path', {
+            key: `cut ${one} ${other}`,
+            class: 'cut-link',
+            d: `M ${from.x} ${from.y} Q ${CENTRE} ${CENTRE} ${to.x} ${to.y}`,
+          })
+        );
+      }),
+      ...(list?.replicas ?? []).map(({ node, status }) => {
+        const place = placeOf(node);
+        return (
+          place && h('line', { key: `spoke ${node}`, class: `spoke ${status}`, x1: CENTRE, y1: CENTRE, x2: place.x, y2: place.y })
+        );
+      }),
+      ...nodes.map(({ node, index, x, y }) =>
+        h('g', { key: node, class: `node zone-${index % 6} ${stateOf(node)}` }, [
+          h('circle', { cx: x, cy: y, r: NODE_RADIUS }),
+          h(
+            'text',
+            { x, y: y + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' },
+            stateOf(node) === 'exited' ? '✕' : stateOf(node) === 'paused' ? '‖' : node,
+          ),
+        ]),
+      ),
+      h('circle', { class: 'hub', cx: CENTRE, cy: CENTRE, r: 36 }),
+      h(
+        'text',
+        { class: 'hub-name', x: CENTRE, y: CENTRE + 1, 'text-anchor': 'middle', 'dominant-baseline': 'middle' },
+        user.length > 7 ? `${user.slice(0, 6)}…` : user,
+      ),
+    ],
+  );
 }
 
 /** Names grow away from the ring, or they would lie below the nodes. */

@@ -26,15 +26,19 @@ export function sparkline(samples: readonly ZoneSample[], nowMs: number, width: 
     if (last === undefined || sample.atMs - last.at(-1)!.atMs > GAP_MS) stretches.push([sample]);
     else last.push(sample);
   }
-  const lines = stretches.filter(({ length }) => length > 1).map((stretch) => ({
-    path: `M ${stretch.map((sample) => `${xOf(sample)} ${round(height - (sample.requestsPerSecond / top) * height)}`).join(' L ')}`,
-    close: ` L ${xOf(stretch.at(-1)!)} ${height} L ${xOf(stretch[0]!)} ${height} Z`,
-  }));
+  const lines = stretches
+    .filter(({ length }) => length > 1)
+    .map((stretch) => ({
+      path: `M ${stretch.map((sample) => `${xOf(sample)} ${round(height - (sample.requestsPerSecond / top) * height)}`).join(' L ')}`,
+      close: ` L ${xOf(stretch.at(-1)!)} ${height} L ${xOf(stretch[0]!)} ${height} Z`,
+    }));
   return {
     line: lines.map(({ path }) => path).join(' '),
     area: lines.map(({ path, close }) => path + close).join(' '),
     errors: shown.flatMap((sample) =>
-      sample.errorsPerSecond > 0 ? [{ x: xOf(sample), height: round(Math.max(2, Math.min(1, sample.errorsPerSecond / top) * height)) }] : [],
+      sample.errorsPerSecond > 0
+        ? [{ x: xOf(sample), height: round(Math.max(2, Math.min(1, sample.errorsPerSecond / top) * height)) }]
+        : [],
     ),
     top,
   };

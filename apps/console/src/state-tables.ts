@@ -4,24 +4,56 @@ import type { ConsoleCircuit, ConsoleNode, ConsoleState } from '@app/contracts';
 import { percent, timeOfDay } from './quantities.js';
 
 export function nodeTable({ nodes, processes }: ConsoleState): JSX.Element {
-  const columns = ['Node', 'State', 'Share', 'Disk', 'Hints waiting', 'Delivered', 'Rows repaired', 'Damaged', 'Slots unsynced', 'Last in sync', 'Peers down'];
+  const columns = [
+    'Node',
+    'State',
+    'Share',
+    'Disk',
+    'Hints waiting',
+    'Delivered',
+    'Rows repaired',
+    'Damaged',
+    'Slots unsynced',
+    'Last in sync',
+    'Peers down',
+  ];
   return h('section', { class: 'panel', 'aria-labelledby': 'nodes-title' }, [
     h('h2', { id: 'nodes-title' }, 'Store nodes'),
-    h('div', { class: 'scroll', role: 'region', 'aria-labelledby': 'nodes-title', tabIndex: 0 },
+    h(
+      'div',
+      { class: 'scroll', role: 'region', 'aria-labelledby': 'nodes-title', tabIndex: 0 },
       h('table', { class: 'nodes' }, [
-        h('thead', {}, h('tr', {}, columns.map((name) => h('th', { key: name, scope: 'col' }, name)))),
-        h('tbody', {}, nodes.map((node) => nodeLine(node, processes.find(({ name }) => name === node.node)?.state ?? 'exited'))),
+        h(
+          'thead',
+          {},
+          h(
+            'tr',
+            {},
+            columns.map((name) => h('th', { key: name, scope: 'col' }, name)),
+          ),
+        ),
+        h(
+          'tbody',
+          {},
+          nodes.map((node) => nodeLine(node, processes.find(({ name }) => name === node.node)?.state ?? 'exited')),
+        ),
       ]),
     ),
   ]);
 }
 
 function nodeLine({ node, zone, share, told }: ConsoleNode, state: string): JSX.Element {
-  const figure = (name: string, value: number | string | undefined, isBad = false) => h('td', { key: name, class: isBad ? 'bad' : '' }, value ?? '–');
-  const names = (all: readonly string[] | undefined) => (all === undefined ? undefined : all.length === 0 ? 'none' : all.join(' '));
+  const figure = (name: string, value: number | string | undefined, isBad = false) =>
+    h('td', { key: name, class: isBad ? 'bad' : '' }, value ?? '–');
+  const names = (all: readonly string[] | undefined) =>
+    all === undefined ? undefined : all.length === 0 ? 'none' : all.join(' ');
   return h('tr', { key: node }, [
     h('th', { scope: 'row' }, [node, ' ', h('span', { class: 'quiet' }, zone)]),
-    figure('state', told === null && state === 'running' ? 'no answer' : state === 'exited' ? 'dead' : state, state !== 'running' || told === null),
+    figure(
+      'state',
+      told === null && state === 'running' ? 'no answer' : state === 'exited' ? 'dead' : state,
+      state !== 'running' || told === null,
+    ),
     figure('share', share === null ? 'not a member' : percent(share)),
     figure('storage', told?.storage, told !== null && told.storage !== 'open'),
     figure('waiting', told?.hintsWaiting, (told?.hintsWaiting ?? 0) > 0),
@@ -52,16 +84,35 @@ export function circuitTable({ circuits }: ConsoleState): JSX.Element {
   const names = [...new Set(circuits.map(({ circuit }) => circuit))].sort();
   const shown = (gateway: string, name: string) => {
     const state = circuits.find((one) => one.gateway === gateway && one.circuit === name)?.state;
-    return h('td', { key: gateway, class: state ?? 'quiet' }, state === undefined ? 'unused' : [h('span', { 'aria-hidden': 'true' }, `${MARKS[state]} `), state]);
+    return h(
+      'td',
+      { key: gateway, class: state ?? 'quiet' },
+      state === undefined ? 'unused' : [h('span', { 'aria-hidden': 'true' }, `${MARKS[state]} `), state],
+    );
   };
   return h('section', { class: 'panel', 'aria-labelledby': 'circuits-title' }, [
     h('h2', { id: 'circuits-title' }, 'Circuits'),
     circuits.length === 0
       ? h('p', { class: 'quiet' }, 'No gateway has made a call yet.')
-      : h('div', { class: 'scroll', role: 'region', 'aria-labelledby': 'circuits-title', tabIndex: 0 },
+      : h(
+          'div',
+          { class: 'scroll', role: 'region', 'aria-labelledby': 'circuits-title', tabIndex: 0 },
           h('table', { class: 'circuits' }, [
-            h('thead', {}, h('tr', {}, [h('th', { scope: 'col' }, 'Dependency'), ...gateways.map((gateway) => h('th', { key: gateway, scope: 'col' }, gateway))])),
-            h('tbody', {}, names.map((name) => h('tr', { key: name }, [h('th', { scope: 'row' }, name), ...gateways.map((gateway) => shown(gateway, name))]))),
+            h(
+              'thead',
+              {},
+              h('tr', {}, [
+                h('th', { scope: 'col' }, 'Dependency'),
+                ...gateways.map((gateway) => h('th', { key: gateway, scope: 'col' }, gateway)),
+              ]),
+            ),
+            h(
+              'tbody',
+              {},
+              names.map((name) =>
+                h('tr', { key: name }, [h('th', { scope: 'row' }, name), ...gateways.map((gateway) => shown(gateway, name))]),
+              ),
+            ),
           ]),
         ),
   ]);
@@ -73,8 +124,18 @@ export function timeline({ events }: ConsoleState): JSX.Element {
     h('h2', { id: 'timeline-title' }, 'Events'),
     events.length === 0
       ? h('p', { class: 'quiet' }, 'Nothing has happened since the cluster started.')
-      : h('ol', { class: 'timeline', tabIndex: 0, 'aria-labelledby': 'timeline-title' }, events.toReversed().map(({ id, atMs, kind, text }) =>
-          h('li', { key: id, class: kind }, [h('time', { dateTime: new Date(atMs).toISOString() }, timeOfDay(atMs)), h('span', { class: 'kind' }, kind), h('span', { class: 'text' }, text)]),
-        )),
+      : h(
+          'ol',
+          { class: 'timeline', tabIndex: 0, 'aria-labelledby': 'timeline-title' },
+          events
+            .toReversed()
+            .map(({ id, atMs, kind, text }) =>
+              h('li', { key: id, class: kind }, [
+                h('time', { dateTime: new Date(atMs).toISOString() }, timeOfDay(atMs)),
+                h('span', { class: 'kind' }, kind),
+                h('span', { class: 'text' }, text),
+              ]),
+            ),
+        ),
   ]);
 }

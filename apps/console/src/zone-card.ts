@@ -27,29 +27,72 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
   const status = zoneStatus(state, zone);
   const sample = state.zones.find((one) => one.zone === zone)?.sample ?? null;
   const { line, area, errors, top } = sparkline(samples, nowMs, WIDTH, HEIGHT);
-  const figure = (name: string, value: string, isBad = false) => h('div', {}, [h('dt', {}, name), h('dd', { class: isBad ? 'bad' : '' }, value)]);
-  return h('section', { key: zone, class: `card zone-${index % 6} ${status.replace(' ', '-')}`, 'aria-labelledby': `zone-${index}-title` }, [
-    h('header', {}, [
-      h('h3', { id: `zone-${index}-title` }, zone),
-      h('span', { class: 'standing', 'data-zone': zone }, [h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `), status]),
-    ]),
-    h('div', { class: 'scale', 'aria-hidden': 'true' }, [h('span', {}, `${rate(top)} requests/s`), h('span', {}, 'last minute')]),
-    h('svg', { class: 'sparkline', viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: 'none', role: 'img', 'aria-label': `Requests of ${zone} in the last minute, up to ${rate(top)} a second` }, [
-      h('path', { class: 'area', d: area }),
-      h('path', { class: 'line', d: line }),
-      ...errors.map(({ x, height }) => h('rect', { key: x, class: 'error', x: x - 1.5, y: HEIGHT - height, width: 3, height })),
-    ]),
-    h('dl', { class: 'figures' }, [
-      figure('requests/s', sample === null ? '–' : rate(sample.requestsPerSecond)),
-      figure('errors/s', sample === null ? '–' : rate(sample.errorsPerSecond), (sample?.errorsPerSecond ?? 0) > 0),
-      figure('p50', milliseconds(sample?.p50Ms ?? null)),
-      figure('p99', milliseconds(sample?.p99Ms ?? null)),
-    ]),
-    h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
-      ...HARMS.map(([action, name, title]) =>
-        h('button', { key: action, type: 'button', class: 'harm', title, disabled: !state.cluster.faults, 'aria-label': `${name} ${zone}`, onClick: () => actions.act(zone, action) }, name),
+  const figure = (name: string, value: string, isBad = false) =>
+    h('div', {}, [h('dt', {}, name), h('dd', { class: isBad ? 'bad' : '' }, value)]);
+  return h(
+    'section',
+    { key: zone, class: `card zone-${index % 6} ${status.replace(' ', '-')}`, 'aria-labelledby': `zone-${index}-title` },
+    [
+      h('header', {}, [
+        h('h3', { id: `zone-${index}-title` }, zone),
+        h('span', { class: 'standing', 'data-zone': zone }, [h('span', { 'aria-hidden': 'true' }, `${MARKS[status]} `), status]),
+      ]),
+      h('div', { class: 'scale', 'aria-hidden': 'true' }, [
+        h('span', {}, `${rate(top)} requests/s`),
+        h('span', {}, 'last minute'),
+      ]),
+      h(
+        'svg',
+        {
+          class: 'sparkline',
+          viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
+          preserveAspectRatio: 'none',
+          role: 'img',
+          'aria-label': `Requests of ${zone} in the last minute, up to ${rate(top)} a second`,
+        },
+        [
+          h('path', { class: 'area', d: area }),
+          h('path', { class: 'line', d: line }),
+          ...errors.map(({ x, height }) =>
+            h('rect', { key: x, class: 'error', x: x - 1.5, y: HEIGHT - height, width: 3, height }),
+          ),
+        ],
       ),
-      h('button', { key: 'heal', type: 'button', class: 'heal', title: 'Start, resume and reconnect it', 'aria-label': `Heal ${zone}`, onClick: () => actions.act(zone, 'heal') }, 'Heal'),
-    ]),
-  ]);
+      h('dl', { class: 'figures' }, [
+        figure('requests/s', sample === null ? '–' : rate(sample.requestsPerSecond)),
+        figure('errors/s', sample === null ? '–' : rate(sample.errorsPerSecond), (sample?.errorsPerSecond ?? 0) > 0),
+        figure('p50', milliseconds(sample?.p50Ms ?? null)),
+        figure('p99', milliseconds(sample?.p99Ms ?? null)),
+      ]),
+      h('div', { class: 'buttons', role: 'group', 'aria-label': `Actions on ${zone}` }, [
+        ...HARMS.map(([action, name, title]) =>
+          h(
+            'button',
+            {
+              key: action,
+              type: 'button',
+              class: 'harm',
+              title,
+              disabled: !state.cluster.faults,
+              'aria-label': `${name} ${zone}`,
+              onClick: () => actions.act(zone, action),
+            },
+            name,
+          ),
+        ),
+        h(
+          'button',
+          {
+            key: 'heal',
+            type: 'button',
+            class: 'heal',
+            title: 'Start, resume and reconnect it',
+            'aria-label': `Heal ${zone}`,
+            onClick: () => actions.act(zone, 'heal'),
+          },
+          'Heal',
+        ),
+      ]),
+    ],
+  );
 }

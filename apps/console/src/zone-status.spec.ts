@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { cutLinks, zoneStatus } from './zone-status.js';
 
 type State = ConsoleProcess['state'];
-const zoneOf = (...states: State[]): ConsoleProcess[] => states.map((state, i) => ({ name: `a${i}`, role: 'store', zone: 'zone-a', state }));
+const zoneOf = (...states: State[]): ConsoleProcess[] =>
+  states.map((state, i) => ({ name: `a${i}`, role: 'store', zone: 'zone-a', state }));
 const withHarm = (harm: 'slow' | 'cut' | null) => [{ zone: 'zone-a', sample: null, harm }];
 
 describe('the status of a zone', () => {
@@ -29,7 +30,12 @@ describe('the status of a zone', () => {
 });
 
 describe('a cut', () => {
-  const node = (name: string, down: string[]): ConsoleNode => ({ node: name, zone: 'z', share: null, told: { down } as unknown as NodeTold });
+  const node = (name: string, down: string[]): ConsoleNode => ({
+    node: name,
+    zone: 'z',
+    share: null,
+    told: { down } as unknown as NodeTold,
+  });
   const process = (name: string, state: State): ConsoleProcess => ({ name, role: 'store', zone: 'z', state });
 
   it('joins two running nodes if either cannot reach the other; a dead node is not cut off', () => {

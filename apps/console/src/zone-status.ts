@@ -32,7 +32,9 @@ export const describeZones = (state: Pick<ConsoleState, 'processes' | 'zones'>):
 /** Pairs of running nodes of which at least one considers the other down: they are cut off, not dead. */
 export function cutLinks({ processes, nodes }: Pick<ConsoleState, 'processes' | 'nodes'>): [string, string][] {
   const isRunning = (name: string): boolean => processes.some((process) => process.name === name && process.state === 'running');
-  const pairs = nodes.flatMap(({ node, told }) => (told?.down ?? []).map((other): [string, string] => (node < other ? [node, other] : [other, node])));
+  const pairs = nodes.flatMap(({ node, told }) =>
+    (told?.down ?? []).map((other): [string, string] => (node < other ? [node, other] : [other, node])),
+  );
   const distinct = new Map(pairs.map((pair) => [pair.join(' '), pair]));
   return [...distinct.values()].filter((pair) => pair.every(isRunning));
 }

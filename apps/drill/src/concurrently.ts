@@ -1,5 +1,9 @@
 /** Calls `act` for each item, at most `atOnce` at a time. Rejects with the first failure; calls already under way go on. */
-export async function concurrently<T>(items: readonly T[], atOnce: number, act: (item: T, index: number) => Promise<unknown>): Promise<void> {
+export async function concurrently<T>(
+  items: readonly T[],
+  atOnce: number,
+  act: (item: T, index: number) => Promise<unknown>,
+): Promise<void> {
   const remaining = items.entries();
   const worker = async (): Promise<void> => {
     for (const [index, item] of remaining) await act(item, index);

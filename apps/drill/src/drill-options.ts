@@ -34,7 +34,11 @@ export const USAGE = `Usage: ${commandTo('drill', '[DRILL]', '[options]')}
 const text = { type: 'string' } as const;
 const flag = { type: 'boolean' } as const;
 
-const number = (least: number, most: number) => z.coerce.number({ error: `a number from ${least} to ${most}` }).min(least, { error: `a number from ${least} to ${most}` }).max(most, { error: `a number from ${least} to ${most}` });
+const number = (least: number, most: number) =>
+  z.coerce
+    .number({ error: `a number from ${least} to ${most}` })
+    .min(least, { error: `a number from ${least} to ${most}` })
+    .max(most, { error: `a number from ${least} to ${most}` });
 const whole = (least: number, most: number) => number(least, most).int({ error: 'a whole number' });
 
 export const DEFAULT_REPORT = '.triptych-drill';
@@ -58,7 +62,12 @@ const Options = z.object({
   skew: number(0, 2).default(0.8),
   mix: z.string().transform(readMix).default(DEFAULT_MIX),
   duration: number(1, 3_600).optional(),
-  push: z.string().refine((url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ''), { error: 'the URL of a Pushgateway, such as http://127.0.0.1:9091' }).optional(),
+  push: z
+    .string()
+    .refine((url) => /^https?:$/.test(URL.parse(url)?.protocol ?? ''), {
+      error: 'the URL of a Pushgateway, such as http://127.0.0.1:9091',
+    })
+    .optional(),
   report: localPathSetting.prefault(DEFAULT_REPORT),
 });
 export type DrillOptions = z.output<typeof Options> & {
@@ -72,10 +81,21 @@ export function readOptions(args: readonly string[]): DrillOptions {
   const { values, positionals } = parsed(args);
   const [name, ...more] = positionals;
   const isAll = (values as { all?: boolean }).all === true;
-  if ((more.length > 0 && !isAll) || !positionals.every(isDrillName)) throw new CommandError(`no drill ${JSON.stringify(positionals.join(' '))}\n${USAGE}`);
+  if ((more.length > 0 && !isAll) || !positionals.every(isDrillName))
+    throw new CommandError(`no drill ${JSON.stringify(positionals.join(' '))}\n${USAGE}`);
   const read = Options.safeParse(values);
-  if (!read.success) throw new CommandError(read.error.issues.map(({ path: [option], message }) => `--${String(option)} is ${JSON.stringify((values as Record<string, unknown>)[String(option)])}: expected ${message}`).join('\n'));
-  const chosen = [name !== undefined && !isAll, read.data.all, read.data.script !== undefined, read.data.peak].filter(Boolean).length;
+  if (!read.success)
+    throw new CommandError(
+      read.error.issues
+        .map(
+          ({ path: [option], message }) =>
+            `--${String(option)} is ${JSON.stringify((values as Record<string, unknown>)[String(option)])}: expected ${message}`,
+        )
+        .join('\n'),
+    );
+  const chosen = [name !== undefined && !isAll, read.data.all, read.data.script !== undefined, read.data.peak].filter(
+    Boolean,
+  ).length;
   if (chosen > 1) throw new CommandError('choose only one: a drill, --all, --script or --peak');
   if (isAll) return { ...read.data, drill: null, drills: positionals };
   return { ...read.data, drill: name === undefined ? null : (name as DrillName), drills: [] };
@@ -88,10 +108,15 @@ const FILES: ReadonlySet<string> = new Set(['script', 'slo']);
 const LAYOUT: ReadonlySet<string> = new Set(['zones', 'nodes-per-zone']);
 
 /** The words after `compare` or `results`: files, and the directory of the reports. @param counts how many files there may be   @throws CommandError */
-export function readReportWords(command: string, args: readonly string[], counts: readonly number[]): { readonly files: readonly string[]; readonly directory: string } {
+export function readReportWords(
+  command: string,
+  args: readonly string[],
+  counts: readonly number[],
+): { readonly files: readonly string[]; readonly directory: string } {
   const { values, positionals: files } = parsed(args);
   const others = Object.keys(values).filter((option) => option !== 'report');
-  if (others.length > 0 || !counts.includes(files.length)) throw new CommandError(`${command} takes ${counts.join(' or ')} files, and --report DIR\n${USAGE}`);
+  if (others.length > 0 || !counts.includes(files.length))
+    throw new CommandError(`${command} takes ${counts.join(' or ')} files, and --report DIR\n${USAGE}`);
   const { report } = values as { report?: string };
   return { files, directory: report === undefined ? DEFAULT_REPORT : readOptions([`--report=${report}`]).report };
 }
@@ -111,7 +136,8 @@ export function commandAgain({ args, seed, ratePerS, layout }: RepeatedRun): str
   const given = new Set(tokens.flatMap((token) => (token.kind === 'option' ? [token.name] : [])));
   const repeated = tokens.flatMap((token) => {
     if (token.kind === 'positional') return [token.value];
-    if (token.kind !== 'option' || token.name === 'seed' || PLACES.has(token.name) || (layout !== null && LAYOUT.has(token.name))) return [];
+    if (token.kind !== 'option' || token.name === 'seed' || PLACES.has(token.name) || (layout !== null && LAYOUT.has(token.name)))
+      return [];
     if (token.value === undefined) return [`--${token.name}`];
     return [`--${token.name}`, quoted(FILES.has(token.name) ? path.basename(token.value) : token.value)];
   });
@@ -132,8 +158,26 @@ function parsed(args: readonly string[]) {
       allowPositionals: true,
       tokens: true,
       options: {
-        all: flag, peak: flag, brief: flag, script: text, slo: text, data: text, target: text, zones: text, 'nodes-per-zone': text, engine: text, rate: text,
-        arrivals: text, users: text, 'list-size': text, seed: text, skew: text, mix: text, duration: text, report: text, push: text,
+        all: flag,
+        peak: flag,
+        brief: flag,
+        script: text,
+        slo: text,
+        data: text,
+        target: text,
+        zones: text,
+        'nodes-per-zone': text,
+        engine: text,
+        rate: text,
+        arrivals: text,
+        users: text,
+        'list-size': text,
+        seed: text,
+        skew: text,
+        mix: text,
+        duration: text,
+        report: text,
+        push: text,
       },
     });
   } catch (error) {
@@ -151,7 +195,9 @@ function readOrigins(value: string, context: z.RefinementCtx): string[] {
 
 function readMix(value: string, context: z.RefinementCtx): Mix {
   const weights = Object.fromEntries(value.split(',').map((part) => [part.split('=')[0]!, Number(part.split('=')[1])]));
-  const isGood = Object.entries(weights).every(([kind, weight]) => kind in DEFAULT_MIX && weight >= 0) && Object.values(weights).some((weight) => weight > 0);
+  const isGood =
+    Object.entries(weights).every(([kind, weight]) => kind in DEFAULT_MIX && weight >= 0) &&
+    Object.values(weights).some((weight) => weight > 0);
   if (isGood) return { list: 0, add: 0, remove: 0, move: 0, home: 0, ...weights };
   context.addIssue({ code: 'custom', message: `weights of ${Object.keys(DEFAULT_MIX).join(', ')}, for example list=60,add=20` });
   return z.NEVER;

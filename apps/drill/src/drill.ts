@@ -34,7 +34,17 @@ const CONVERGE_POLL_MS = 500;
 const COMPARED_MAX = 1_000;
 
 /** @throws the reason of `signal`. Faults may then still be in place; no call to the cluster is under way any more */
-export async function runDrill({ script, plan, zones, generator, cluster, undoList, peakPerS, log, signal }: DrillPorts): Promise<Evidence> {
+export async function runDrill({
+  script,
+  plan,
+  zones,
+  generator,
+  cluster,
+  undoList,
+  peakPerS,
+  log,
+  signal,
+}: DrillPorts): Promise<Evidence> {
   const status = cluster === null ? null : await cluster.status();
   const stores = status?.processes.filter(({ role }) => role === 'store') ?? [];
   const compared = allUsers(plan).slice(0, COMPARED_MAX);

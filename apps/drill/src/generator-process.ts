@@ -10,7 +10,12 @@ export interface GeneratorProcess extends GeneratorCalls {
 
 /** @param entry the built generator, an absolute path   @param token of a service, if the gateways want one */
 export function startGenerator(entry: string, token: string | undefined): GeneratorProcess {
-  const child: ChildProcess = fork(entry, { env: { ...process.env, TRIPTYCH_TOKEN: token }, serialization: 'advanced', detached: true, execArgv: ['--max-old-space-size=2048'] });
+  const child: ChildProcess = fork(entry, {
+    env: { ...process.env, TRIPTYCH_TOKEN: token },
+    serialization: 'advanced',
+    detached: true,
+    execArgv: ['--max-old-space-size=2048'],
+  });
   const pending = new Map<number, { resolve: (answer: unknown) => void; reject: (error: Error) => void }>();
   let lastCall = 0;
   let onLive: (figures: readonly LiveFigures[]) => void = () => {};

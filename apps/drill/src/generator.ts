@@ -49,13 +49,28 @@ class Generator implements GeneratorCalls {
     const films = Array.from({ length: plan.listSize }, (_, index) => filmName(2 * index));
     const adds = [
       ...Array.from({ length: plan.users }, (_, index) => ({ user: userName(plan, index), films, level: 'QUORUM' as Level })),
-      ...linearizableUsers(plan).map((user) => ({ user, films: films.slice(0, LINEARIZABLE_FILMS / 2), level: 'LINEARIZABLE' as Level })),
+      ...linearizableUsers(plan).map((user) => ({
+        user,
+        films: films.slice(0, LINEARIZABLE_FILMS / 2),
+        level: 'LINEARIZABLE' as Level,
+      })),
     ];
     await concurrently(adds, AT_ONCE, async ({ user, films, level }, index) => {
-      const profile = { name: `fill-${user}`, user, kind: 'roaming', readLevel: level, writeLevel: level, fallback: null, keepsToken: false, home: index % plan.gateways.length } as const;
+      const profile = {
+        name: `fill-${user}`,
+        user,
+        kind: 'roaming',
+        readLevel: level,
+        writeLevel: level,
+        fallback: null,
+        keepsToken: false,
+        home: index % plan.gateways.length,
+      } as const;
       const device = new Device(profile, { ...environment, patience: { ...plan.patience, patienceMs: 5_000, giveUpMs: 30_000 } });
       for (const film of films) {
-        const { ok, status, code } = await new Promise<Sample>((resolve) => device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve));
+        const { ok, status, code } = await new Promise<Sample>((resolve) =>
+          device.perform({ kind: 'add', film }, clock.monotonicMs(), resolve),
+        );
         if (!ok) throw new Error(`could not fill the lists: ${status} ${code}`);
       }
     });
@@ -115,9 +130,14 @@ class Generator implements GeneratorCalls {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
     const untilMs = clock.monotonicMs() + READ_WITHIN_MS;
     while (clock.monotonicMs() < untilMs) {
-      const record = level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;
+      const record =
+        level === 'QUORUM' ? this.#recorder.beginRead({ session: `afterwards-${gateway}`, user, level: asked }) : null;
       const films = await new Promise<string[] | null>((resolve) => {
-        const request = { method: 'GET', path: `/v1/users/${user}/favorites?limit=${PAGE}`, headers: { consistency: asked.toLowerCase() } } as const;
+        const request = {
+          method: 'GET',
+          path: `/v1/users/${user}/favorites?limit=${PAGE}`,
+          headers: { consistency: asked.toLowerCase() },
+        } as const;
         const cancel = this.#http.send(gateway, request, (result) => {
           timeout();
           resolve(result.kind === 'answer' && result.status === 200 ? filmsIn(result.body) : null);
@@ -140,7 +160,12 @@ class Generator implements GeneratorCalls {
   #watchers(): Watchers | null {
     const { watchersPerZone, gateways } = this.#plan;
     if (watchersPerZone === 0) return null;
-    return new Watchers(gateways.flatMap((url) => Array.from({ length: watchersPerZone }, (_, index) => `${url}/v1/users/${userName(this.#plan, index)}/favorites/events`)), TOKEN);
+    return new Watchers(
+      gateways.flatMap((url) =>
+        Array.from({ length: watchersPerZone }, (_, index) => `${url}/v1/users/${userName(this.#plan, index)}/favorites/events`),
+      ),
+      TOKEN,
+    );
   }
 }
 

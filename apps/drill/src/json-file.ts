@@ -12,6 +12,8 @@ export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.Zo
   }
   const parsed = schema.safeParse(json);
   if (parsed.success) return parsed.data;
-  const lines = parsed.error.issues.map(({ path, message }) => `${name}: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`);
+  const lines = parsed.error.issues.map(
+    ({ path, message }) => `${name}: ${path.length === 0 ? '' : `${path.join('.')}: `}${message}`,
+  );
   throw new CommandError(lines.join('\n'));
 }

@@ -74,12 +74,20 @@ async function main(args: readonly string[]): Promise<number> {
     tested = await connect(options, { programs, undoList, signal: interruption.signal, log });
     const { targets } = tested;
     if (customScript !== null) requireTargets(customScript, tested.processes);
-    const times = { ...(options.all || options.brief ? BRIEF_TIMES : DEFAULT_TIMES), ...(options.duration !== undefined && { faultS: options.duration }) };
+    const times = {
+      ...(options.all || options.brief ? BRIEF_TIMES : DEFAULT_TIMES),
+      ...(options.duration !== undefined && { faultS: options.duration }),
+    };
     const namedScript = (name: (typeof DRILL_NAMES)[number]): DrillScript => {
-      if (targets === null) throw new CommandError('faults need the data directory of the cluster: pass --data DIR, or --peak to only measure its peak');
+      if (targets === null)
+        throw new CommandError(
+          'faults need the data directory of the cluster: pass --data DIR, or --peak to only measure its peak',
+        );
       return namedDrill(name, targets, times);
     };
-    const names = options.all ? DRILL_NAMES.filter((name) => options.drills.length === 0 || options.drills.includes(name)) : [options.drill ?? 'zone-kill'];
+    const names = options.all
+      ? DRILL_NAMES.filter((name) => options.drills.length === 0 || options.drills.includes(name))
+      : [options.drill ?? 'zone-kill'];
     const scripts = options.peak ? [] : customScript !== null ? [customScript] : names.map(namedScript);
     if (customGoals !== null && !options.peak) requireGoals(customGoals, scripts, options.slo!);
     const load = await loadOf(tested, options, interruption.signal);
@@ -89,7 +97,9 @@ async function main(args: readonly string[]): Promise<number> {
     const files = { name: reportName(latest, new Date()), latest };
     let pageFile = '';
     for (const [index, script] of scripts.entries()) {
-      reports.push(await runAndReport({ script, tested, goals, options, load, undoList, args, index, signal: interruption.signal }));
+      reports.push(
+        await runAndReport({ script, tested, goals, options, load, undoList, args, index, signal: interruption.signal }),
+      );
       // Written after each drill, so that a later failure does not lose earlier results.
       pageFile = writeReport(options.report, files, options.all ? reports : reports[0]!, pageOf(reports));
     }
@@ -117,7 +127,8 @@ function requireGoals(goals: readonly Goal[], scripts: readonly DrillScript[], f
 function requireTargets({ steps }: DrillScript, processes: readonly ClusterProcess[]): void {
   for (const { fault } of steps) {
     if (fault.kind === 'load') continue;
-    if (processes.length === 0) throw new CommandError(`${fault.target} cannot be harmed without the cluster's data directory: pass --data DIR`);
+    if (processes.length === 0)
+      throw new CommandError(`${fault.target} cannot be harmed without the cluster's data directory: pass --data DIR`);
     processesNamed(fault.target, processes);
   }
 }
@@ -127,7 +138,11 @@ interface Load {
   readonly peakPerS: number | null;
 }
 
-async function loadOf({ gateways, token, isCassandra }: TestedCluster, options: DrillOptions, signal: AbortSignal): Promise<Load> {
+async function loadOf(
+  { gateways, token, isCassandra }: TestedCluster,
+  options: DrillOptions,
+  signal: AbortSignal,
+): Promise<Load> {
   const paths = await pathsOf(gateways[0]!);
   const hasHome = paths.some((one) => one.endsWith('/home'));
   const hasEvents = paths.some((one) => one.endsWith('/favorites/events'));
@@ -155,7 +170,9 @@ async function loadOf({ gateways, token, isCassandra }: TestedCluster, options: 
     await unlessAborted(generator.peak({ inFlight: PEAK_IN_FLIGHT, durationMs: PEAK_MS / 2 }), signal);
     const { perSecond } = await unlessAborted(generator.peak({ inFlight: PEAK_IN_FLIGHT, durationMs: PEAK_MS }), signal);
     const ratePerS = options.rate ?? Math.max(LEAST_RATE_PER_S, Math.round(SHARE_OF_PEAK * perSecond));
-    log(`peak: ${Math.round(perSecond)} operations per second with ${PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`);
+    log(
+      `peak: ${Math.round(perSecond)} operations per second with ${PEAK_IN_FLIGHT} in flight; the drill sends ${ratePerS} per second`,
+    );
     return { plan: { ...plan, ratePerS }, peakPerS: perSecond };
   } finally {
     generator.end();
@@ -174,10 +191,24 @@ interface DrillRun {
   readonly signal: AbortSignal;
 }
 
-async function runAndReport({ script, tested, goals, options, load, undoList, args, index, signal }: DrillRun): Promise<DrillReport> {
-  log(`\n== ${script.name}${script.about && `: ${script.about}`}\n      operations per second, then latencies as p50/p99/p99.9 in ms`);
+async function runAndReport({
+  script,
+  tested,
+  goals,
+  options,
+  load,
+  undoList,
+  args,
+  index,
+  signal,
+}: DrillRun): Promise<DrillReport> {
+  log(
+    `\n== ${script.name}${script.about && `: ${script.about}`}\n      operations per second, then latencies as p50/p99/p99.9 in ms`,
+  );
   const environment = environmentOf(tested, options, args, load.plan.ratePerS);
-  const steps = script.steps.flatMap(({ atS, forS, fault }) => (fault.kind === 'load' ? [{ fromMs: 1_000 * atS, toMs: 1_000 * (atS + forS), factor: fault.factor }] : []));
+  const steps = script.steps.flatMap(({ atS, forS, fault }) =>
+    fault.kind === 'load' ? [{ fromMs: 1_000 * atS, toMs: 1_000 * (atS + forS), factor: fault.factor }] : [],
+  );
   const plan: LoadPlan = { ...load.plan, steps, durationMs: 1_000 * script.durationS, userPrefix: `d${stamp()}-${index}-` };
   const generator: GeneratorProcess = startGenerator(path.join(programs, 'drill', 'generator.js'), tested.token);
   let phase = 'warm-up';
@@ -195,21 +226,46 @@ async function runAndReport({ script, tested, goals, options, load, undoList, ar
       log(`      ${line}`);
     };
     const { zones, cluster } = tested;
-    const evidence = await runDrill({ script, plan, zones, generator, cluster, undoList, peakPerS: load.peakPerS, log: logPhase, signal });
+    const evidence = await runDrill({
+      script,
+      plan,
+      zones,
+      generator,
+      cluster,
+      undoList,
+      peakPerS: load.peakPerS,
+      log: logPhase,
+      signal,
+    });
     const verdict = judge(evidence);
-    const report = reportOf(evidence, verdict, judgeGoals(script.name, verdict.figures, goals, verdict.bounds), environment, Date.now() - (machineClock.monotonicMs() - evidence.run.startMs));
+    const report = reportOf(
+      evidence,
+      verdict,
+      judgeGoals(script.name, verdict.figures, goals, verdict.bounds),
+      environment,
+      Date.now() - (machineClock.monotonicMs() - evidence.run.startMs),
+    );
     linesOf(report).forEach(log);
     // The verdict stands without it.
-    if (options.push !== undefined) await pushFigures(options.push, report).catch((error: Error) => console.error(`the figures were not pushed: ${error.message}`));
+    if (options.push !== undefined)
+      await pushFigures(options.push, report).catch((error: Error) =>
+        console.error(`the figures were not pushed: ${error.message}`),
+      );
     return report;
   } finally {
     generator.end();
   }
 }
 
-function environmentOf({ about, zones, processes }: TestedCluster, { seed, data, script, slo }: DrillOptions, args: readonly string[], ratePerS: number): DrillEnvironment {
+function environmentOf(
+  { about, zones, processes }: TestedCluster,
+  { seed, data, script, slo }: DrillOptions,
+  args: readonly string[],
+  ratePerS: number,
+): DrillEnvironment {
   const stores = processes.filter(({ role }) => role === 'store').length;
-  const layout = data === undefined || stores === 0 ? null : { zones: zones.length, nodesPerZone: Math.ceil(stores / zones.length) };
+  const layout =
+    data === undefined || stores === 0 ? null : { zones: zones.length, nodesPerZone: Math.ceil(stores / zones.length) };
   const files = [script, slo].flatMap((file) => (file === undefined ? [] : [[path.basename(file), bytesOf(file).toString()]]));
   return {
     date: new Date().toISOString(),
@@ -233,7 +289,10 @@ function exitCodeOf(reports: readonly DrillReport[]): number {
 
 function commit(): string {
   try {
-    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
+    return execFileSync('git', ['rev-parse', '--short', 'HEAD'], {
+      encoding: 'utf8',
+      stdio: ['ignore', 'pipe', 'ignore'],
+    }).trim();
   } catch {
     return 'unknown';
   }

@@ -20,8 +20,16 @@ const gateway = () => `http://127.0.0.1:${(server.address() as AddressInfo).port
 it('sends every measured figure in base units, under the name of the drill', async () => {
   const report = madeUpReport();
   await pushFigures(`${gateway()}/`, report);
-  expect(received).toEqual([{ method: 'PUT', url: `/metrics/job/triptych_drill/drill@base64/${Buffer.from('zone-kill').toString('base64url')}`, body: metricsOf(report) }]);
-  expect(metricsOf(report)).toMatch(/^# TYPE triptych_drill_device_slowest_seconds gauge\ntriptych_drill_device_slowest_seconds 0\.004$/m);
+  expect(received).toEqual([
+    {
+      method: 'PUT',
+      url: `/metrics/job/triptych_drill/drill@base64/${Buffer.from('zone-kill').toString('base64url')}`,
+      body: metricsOf(report),
+    },
+  ]);
+  expect(metricsOf(report)).toMatch(
+    /^# TYPE triptych_drill_device_slowest_seconds gauge\ntriptych_drill_device_slowest_seconds 0\.004$/m,
+  );
   expect(metricsOf(report)).toMatch(/^triptych_drill_promises_kept 1$/m);
   expect(metricsOf(report)).not.toMatch(/cut_off|NaN|null/);
 });

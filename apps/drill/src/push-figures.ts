@@ -6,7 +6,12 @@ const PUSH_TIMEOUT_MS = 10_000;
 /** @param gateway its URL   @throws Error if it does not take them */
 export async function pushFigures(gateway: string, report: DrillReport): Promise<void> {
   const url = `${gateway.replace(/\/+$/, '')}/metrics/job/triptych_drill/drill@base64/${Buffer.from(report.drill).toString('base64url')}`;
-  const response = await fetch(url, { method: 'PUT', headers: { 'content-type': 'text/plain; version=0.0.4' }, body: metricsOf(report), signal: AbortSignal.timeout(PUSH_TIMEOUT_MS) });
+  const response = await fetch(url, {
+    method: 'PUT',
+    headers: { 'content-type': 'text/plain; version=0.0.4' },
+    body: metricsOf(report),
+    signal: AbortSignal.timeout(PUSH_TIMEOUT_MS),
+  });
   if (!response.ok) throw new Error(`${url} answered ${response.status}: ${(await response.text()).slice(0, 300)}`);
 }
 
@@ -17,9 +22,16 @@ export function metricsOf({ figures, answers, goals, environment }: DrillReport)
     ['service_good', 'Whether all other goals were measured and met', Number(answers.service === 'good')],
     ['goals_missed', 'Goals that were missed or not measured', goals.filter(({ passed }) => !passed).length],
     ['started_timestamp_seconds', 'When the drill began', Date.parse(environment.date) / 1_000],
-    ...Object.entries(figures).flatMap(([name, value]): typeof gauges => (value === null || !Number.isFinite(value) ? [] : [gaugeOf(name, value)])),
+    ...Object.entries(figures).flatMap(([name, value]): typeof gauges =>
+      value === null || !Number.isFinite(value) ? [] : [gaugeOf(name, value)],
+    ),
   ];
-  return gauges.map(([name, help, value]) => `# HELP triptych_drill_${name} ${help}\n# TYPE triptych_drill_${name} gauge\ntriptych_drill_${name} ${value}\n`).join('');
+  return gauges
+    .map(
+      ([name, help, value]) =>
+        `# HELP triptych_drill_${name} ${help}\n# TYPE triptych_drill_${name} gauge\ntriptych_drill_${name} ${value}\n`,
+    )
+    .join('');
 }
 
 /** `device.slowestMs` becomes device_slowest_seconds, and a share a ratio: Prometheus wants base units. */

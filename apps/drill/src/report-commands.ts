@@ -34,16 +34,22 @@ export async function addResults(words: readonly string[], print: Print): Promis
   const stored = readOwnReports(file);
   const reports = [stored].flat() as DrillReport[];
   const runs = reports.map(timeOfRun).filter((run) => run !== null);
-  if (runs.length === 0) throw new CommandError(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
+  if (runs.length === 0)
+    throw new CommandError(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
   const isInRun = ({ startMs }: OtherRequest): boolean => runs.some(({ fromMs, toMs }) => startMs >= fromMs && startMs < toMs);
   const requests = await readResults(results!, isInRun);
   if (requests.length === 0) {
-    const times = runs.map(({ fromMs, toMs }) => `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`).join(', ');
-    throw new CommandError(`${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`);
+    const times = runs
+      .map(({ fromMs, toMs }) => `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`)
+      .join(', ');
+    throw new CommandError(
+      `${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`,
+    );
   }
   const name = path.basename(results!);
   const extended = reports.map((report) => withOtherLoad(report, name, requests));
   const page = rewriteReport(file, Array.isArray(stored) ? extended : extended[0]!, pageOf(extended));
-  for (const { drill, others = [] } of extended) for (const other of others) if (other.name === name) [`\n== ${drill}`, ...linesOfOther(other)].forEach(print);
+  for (const { drill, others = [] } of extended)
+    for (const other of others) if (other.name === name) [`\n== ${drill}`, ...linesOfOther(other)].forEach(print);
   print(`\nreport: ${page}`);
 }

@@ -53,22 +53,26 @@ async function freePort(): Promise<number> {
 async function run(over: NodeJS.ProcessEnv = {}, output?: number, limit?: string): Promise<RunningService & { port: number }> {
   const [port, adminPort] = [await freePort(), await freePort()];
   const member = { node: 'a1', zone: 'zone-a', region: 'local', host: HOST, port, weight: 1 };
-  const started = service.run({
-    TRIPTYCH_NODE_ID: 'a1',
-    TRIPTYCH_ZONE: 'zone-a',
-    TRIPTYCH_REGION: 'local',
-    TRIPTYCH_HOST: HOST,
-    TRIPTYCH_CLUSTER_ID: 'cluster-1',
-    TRIPTYCH_PORT_WIRE: String(port),
-    TRIPTYCH_PORT_ADMIN: String(adminPort),
-    TRIPTYCH_SECRET_FILE: tokenFile,
-    TRIPTYCH_ADMIN_TOKEN_FILE: tokenFile,
-    TRIPTYCH_MEMBERS: JSON.stringify([member]),
-    TRIPTYCH_SEEDS: `${HOST}:${port}`,
-    TRIPTYCH_REPLICATION_FACTOR: '1',
-    TRIPTYCH_DATA_DIR: dataOf(),
-    ...over,
-  }, output, limit);
+  const started = service.run(
+    {
+      TRIPTYCH_NODE_ID: 'a1',
+      TRIPTYCH_ZONE: 'zone-a',
+      TRIPTYCH_REGION: 'local',
+      TRIPTYCH_HOST: HOST,
+      TRIPTYCH_CLUSTER_ID: 'cluster-1',
+      TRIPTYCH_PORT_WIRE: String(port),
+      TRIPTYCH_PORT_ADMIN: String(adminPort),
+      TRIPTYCH_SECRET_FILE: tokenFile,
+      TRIPTYCH_ADMIN_TOKEN_FILE: tokenFile,
+      TRIPTYCH_MEMBERS: JSON.stringify([member]),
+      TRIPTYCH_SEEDS: `${HOST}:${port}`,
+      TRIPTYCH_REPLICATION_FACTOR: '1',
+      TRIPTYCH_DATA_DIR: dataOf(),
+      ...over,
+    },
+    output,
+    limit,
+  );
   runs.push(started);
   return { ...started, port };
 }
@@ -86,26 +90,46 @@ describe('a favorites-service', () => {
     const { wire, admin } = await listening;
     expect(wire).toBe(port);
     expect(await stateOf(admin)).toMatchObject({ node: 'a1', faults: 'off', recovery: { isNew: true } });
-    expect(logged()).toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringContaining('there is no access control') }));
+    expect(logged()).toContainEqual(
+      expect.objectContaining({ level: 'warn', msg: expect.stringContaining('there is no access control') }),
+    );
     child.kill('SIGTERM');
     expect(await ended).toEqual({ code: 0, signal: null, err: '' });
     expect(identity()).toMatchObject({ cleanStopLsn: expect.any(Number) });
     const again = await run({ TRIPTYCH_FAULTS: 'on' });
-    expect(await stateOf((await again.listening).admin)).toMatchObject({ faults: 'on', recovery: { isNew: false, cleanStop: true } });
-    expect(again.logged()).toContainEqual(expect.objectContaining({ level: 'warn', msg: expect.stringContaining('faults can be injected') }));
+    expect(await stateOf((await again.listening).admin)).toMatchObject({
+      faults: 'on',
+      recovery: { isNew: false, cleanStop: true },
+    });
+    expect(again.logged()).toContainEqual(
+      expect.objectContaining({ level: 'warn', msg: expect.stringContaining('faults can be injected') }),
+    );
   });
 
   it('requires TLS if it is told to, and says what is wrong with its certificates', async () => {
-    const processes = [{ role: 'store', name: 'a1' }, { role: 'store', name: 'device' }];
+    const processes = [
+      { role: 'store', name: 'a1' },
+      { role: 'store', name: 'device' },
+    ];
     const certificates = path.join(directory, 'certificates');
     const tls = { TRIPTYCH_TLS: 'required', TRIPTYCH_TLS_DIR: certificateDirectory(certificates, processes[0]!) };
     const early = await run(tls);
     expect((await early.ended).err).toMatch(/^a1: the certificates in .*store.a1 cannot be used: ENOENT.*\n$/);
     makeCertificates({ directory: certificates, clusterId: 'cluster-1', processes, nowMs: Date.now() });
     const { listening, logged, port } = await run(tls);
-    expect(await stateOf((await listening).admin)).toMatchObject({ tls: { mode: 'required', failure: null, unprotectedConnections: 0 } });
-    expect(logged().filter(({ level }) => level === 'warn').map(({ msg }) => msg)).toEqual([expect.stringContaining('loss of a zone')]);
-    const network = tlsNetwork({ mode: 'required', directory: certificateDirectory(certificates, processes[1]!), clock: systemClock });
+    expect(await stateOf((await listening).admin)).toMatchObject({
+      tls: { mode: 'required', failure: null, unprotectedConnections: 0 },
+    });
+    expect(
+      logged()
+        .filter(({ level }) => level === 'warn')
+        .map(({ msg }) => msg),
+    ).toEqual([expect.stringContaining('loss of a zone')]);
+    const network = tlsNetwork({
+      mode: 'required',
+      directory: certificateDirectory(certificates, processes[1]!),
+      clock: systemClock,
+    });
     const [client, stranger] = [storeClient(port, network), storeClient(port)];
     // On a busy machine the first attempt to connect may take too long.
     await vi.waitFor(() => client.add('inception-2010'), 30_000);
@@ -160,57 +184,77 @@ describe('a favorites-service', () => {
   });
 
   // Only Linux has prlimit. store-process.spec.ts tests the same with a simulated failure.
-  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)('refuses writes and says so when its disk is full, and restarts with everything it acknowledged', async () => {
-    const { child, listening, ended, logged, port } = await run();
-    await listening;
-    const client = storeClient(port);
-    await client.add('before');
-    // No file may grow beyond 4 KiB, so the log cannot store the next write.
-    execFileSync('prlimit', ['--pid', String(child.pid), '--fsize=4096']);
-    await expect(client.add('beyond', 8_000)).rejects.toMatchObject({ code: expect.stringMatching(/^(STORE|WIRE_CONNECTION_LOST)/) });
-    await vi.waitFor(() => expect(logged().at(-1)).toMatchObject({ level: 'fatal', msg: expect.stringContaining('storage has failed') }));
-    await expect(client.add('beyond-too')).rejects.toMatchObject({ code: 'STORE_READ_ONLY' });
-    client.wire.close();
-    child.kill('SIGKILL');
-    await ended;
+  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)(
+    'refuses writes and says so when its disk is full, and restarts with everything it acknowledged',
+    async () => {
+      const { child, listening, ended, logged, port } = await run();
+      await listening;
+      const client = storeClient(port);
+      await client.add('before');
+      // No file may grow beyond 4 KiB, so the log cannot store the next write.
+      execFileSync('prlimit', ['--pid', String(child.pid), '--fsize=4096']);
+      await expect(client.add('beyond', 8_000)).rejects.toMatchObject({
+        code: expect.stringMatching(/^(STORE|WIRE_CONNECTION_LOST)/),
+      });
+      await vi.waitFor(() =>
+        expect(logged().at(-1)).toMatchObject({ level: 'fatal', msg: expect.stringContaining('storage has failed') }),
+      );
+      await expect(client.add('beyond-too')).rejects.toMatchObject({ code: 'STORE_READ_ONLY' });
+      client.wire.close();
+      child.kill('SIGKILL');
+      await ended;
 
-    const again = await run();
-    expect(await stateOf((await again.listening).admin)).toMatchObject({ recovery: { cleanStop: false }, storage: { state: 'open' } });
-  });
+      const again = await run();
+      expect(await stateOf((await again.listening).admin)).toMatchObject({
+        recovery: { cleanStop: false },
+        storage: { state: 'open' },
+      });
+    },
+  );
 });
 
 describe('a favorites-service that cannot start', () => {
-  it.each(['TRIPTYCH_PORT_WIRE', 'TRIPTYCH_PORT_ADMIN'])('says in one line that %s is in use, and ends with code 1', async (variable) => {
-    const taken = createServer().listen(0, HOST);
-    await new Promise((resolve) => taken.once('listening', resolve));
-    const { port } = taken.address() as AddressInfo;
-    const { ended } = await run({ [variable]: String(port) });
-    expect(await ended).toEqual({ code: 1, signal: null, err: `a1 cannot listen on ${HOST}:${port}: the port is in use\n` });
-    taken.close();
-  });
+  it.each(['TRIPTYCH_PORT_WIRE', 'TRIPTYCH_PORT_ADMIN'])(
+    'says in one line that %s is in use, and ends with code 1',
+    async (variable) => {
+      const taken = createServer().listen(0, HOST);
+      await new Promise((resolve) => taken.once('listening', resolve));
+      const { port } = taken.address() as AddressInfo;
+      const { ended } = await run({ [variable]: String(port) });
+      expect(await ended).toEqual({ code: 1, signal: null, err: `a1 cannot listen on ${HOST}:${port}: the port is in use\n` });
+      taken.close();
+    },
+  );
 
-  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)('serves with a limited address space, and names the limit if its table does not fit', async () => {
-    const limit = `--as=${8 * 2 ** 30}`;
-    const first = await run({}, undefined, limit);
-    const client = storeClient((await first.listening).wire);
-    await vi.waitFor(() => client.add('alien-1979'), 10_000);
-    client.wire.close();
-    first.child.kill('SIGTERM');
-    expect(await first.ended).toMatchObject({ code: 0 });
+  it.skipIf(spawnSync('prlimit', ['--version']).error !== undefined)(
+    'serves with a limited address space, and names the limit if its table does not fit',
+    async () => {
+      const limit = `--as=${8 * 2 ** 30}`;
+      const first = await run({}, undefined, limit);
+      const client = storeClient((await first.listening).wire);
+      await vi.waitFor(() => client.add('alien-1979'), 10_000);
+      client.wire.close();
+      first.child.kill('SIGTERM');
+      expect(await first.ended).toMatchObject({ code: 0 });
 
-    // Sparse, so it takes no room.
-    const table = path.join(dataOf(), 'live.table');
-    truncateSync(table, 6 * 2 ** 30);
-    const { code, err } = await (await run({}, undefined, limit)).ended;
-    expect([code, err]).toEqual([1, expect.stringMatching(/^a1: the address space is limited to 8192 MiB.*ulimit -v.*\n$/)]);
-    expect(statSync(table).size).toBe(6 * 2 ** 30);
-  });
+      // Sparse, so it takes no room.
+      const table = path.join(dataOf(), 'live.table');
+      truncateSync(table, 6 * 2 ** 30);
+      const { code, err } = await (await run({}, undefined, limit)).ended;
+      expect([code, err]).toEqual([1, expect.stringMatching(/^a1: the address space is limited to 8192 MiB.*ulimit -v.*\n$/)]);
+      expect(statSync(table).size).toBe(6 * 2 ** 30);
+    },
+  );
 
   it('does not touch the data of a running node', async () => {
     const first = await run();
     const { admin } = await first.listening;
     const { ended } = await run();
-    expect(await ended).toEqual({ code: 1, signal: null, err: `a1: data directory refused: another process has ${dataOf()} open\n` });
+    expect(await ended).toEqual({
+      code: 1,
+      signal: null,
+      err: `a1: data directory refused: another process has ${dataOf()} open\n`,
+    });
     expect(await stateOf(admin)).toMatchObject({ storage: { state: 'open' } });
   });
 });

@@ -36,7 +36,8 @@ async function main(): Promise<void> {
   const overZones = checkLayout(members, replicationFactor, 'zone');
   if (!overZones.ok) log.warn({ reason: overZones.reason }, 'this layout does not survive the loss of a zone');
   const unbalanced = imbalancesOf(initialMembership(members, replicationFactor, survive)).find(({ node }) => node === nodeId);
-  if (unbalanced !== undefined) log.warn(unbalanced, 'this node holds more or fewer rows than its weight asks for: each zone needs a copy');
+  if (unbalanced !== undefined)
+    log.warn(unbalanced, 'this node holds more or fewer rows than its weight asks for: each zone needs a copy');
   const token = adminToken(configuration.adminTokenFile);
 
   const die = (why: string, error?: unknown): void => {
@@ -53,7 +54,10 @@ async function main(): Promise<void> {
       process.exit(0);
     };
     // A failed start has closed its data, and is reported below.
-    starting.then((store) => store.stop(graceMs).then(stopped, (error: unknown) => die('the stop failed', error)), () => {});
+    starting.then(
+      (store) => store.stop(graceMs).then(stopped, (error: unknown) => die('the stop failed', error)),
+      () => {},
+    );
   };
   // Before the data is opened, so that a signal during the start closes it too.
   process.once('SIGTERM', () => stop('SIGTERM', DRAIN_GRACE_MS));
@@ -67,15 +71,23 @@ async function main(): Promise<void> {
   const fullable: { disk?: FullableDisk } = {};
   const wrapDisk: LmdbEngineOptions['wrapDisk'] = (disk) => (faults ? (fullable.disk = new FullableDisk(disk)) : disk);
   const opened = openOrSetAside({ directory: dataDirectory, clusterId, nodeId, clock, settings, wrapDisk });
-  if (opened.setAside !== null) log.error(opened.setAside, 'the data directory could not be opened and was set aside: this node will be rebuilt from the other replicas');
+  if (opened.setAside !== null)
+    log.error(
+      opened.setAside,
+      'the data directory could not be opened and was set aside: this node will be rebuilt from the other replicas',
+    );
   log.info({ recovery: opened.recovery, dataDirectory }, 'data directory open');
   const network = configuration.tls === undefined ? null : tlsNetwork({ ...configuration.tls, clock: systemClock });
-  if (network?.state().mode !== 'required') log.warn('there is no access control: everyone who can reach this node can read and change every row');
+  if (network?.state().mode !== 'required')
+    log.warn('there is no access control: everyone who can reach this node can read and change every row');
   if (configuration.faults) log.warn('faults can be injected through the admin port: do not use this in production');
 
   const injectable = { ...(clock instanceof SkewedClock && { clock }), ...fullable };
   const release = releaseIn(BUILD);
-  const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
+  const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, {
+    log,
+    problems: new SummarizedLog(log, systemClock),
+  });
   const ports = { configuration, release, opened, adminToken: token, clock, network, injectable, tracing, log, die };
   const warm = configuration.warmsUp ? warmUp(dataDirectory, log, stopping.signal) : Promise.resolve();
   const starting = warm.then(() => startStoreProcess(ports));

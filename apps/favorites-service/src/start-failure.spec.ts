@@ -18,7 +18,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-const open = (dataDirectory = data) => openLmdbEngine({ directory: dataDirectory, clusterId: 'cluster-1', nodeId: 'a1', clock: systemClock });
+const open = (dataDirectory = data) =>
+  openLmdbEngine({ directory: dataDirectory, clusterId: 'cluster-1', nodeId: 'a1', clock: systemClock });
 
 /** The message of a start that fails in `step`. */
 function saidOf(step: () => unknown): string {
@@ -57,7 +58,10 @@ describe('a node that cannot start reports in one line', () => {
 
   it('that acknowledged writes may be missing from its data', () => {
     mkdirSync(data);
-    writeFileSync(path.join(data, 'identity.json'), JSON.stringify({ format: 1, clusterId: 'cluster-1', nodeId: 'a1', fingerprint: 'x', cleanStopLsn: null }));
+    writeFileSync(
+      path.join(data, 'identity.json'),
+      JSON.stringify({ format: 1, clusterId: 'cluster-1', nodeId: 'a1', fingerprint: 'x', cleanStopLsn: null }),
+    );
     // The log begins with batch 5, and there is no checkpoint for the batches before.
     appendFileSync(path.join(data, 'log-0000000000000005'), 'not a log');
     expect(saidOf(open)).toMatch(/^a1: nothing to recover from: the log does not reach back to batch 1.* \(.*data\)$/);
@@ -71,8 +75,12 @@ describe('a node that cannot start reports in one line', () => {
   });
 
   it('which port it cannot listen on', () => {
-    const refused = (code: string) => Object.assign(new Error(`listen ${code}: 127.0.0.1:3004`), { code, syscall: 'listen', address: '127.0.0.1', port: 3004 });
-    const saidOfPort = (code: string) => saidOf(() => { throw refused(code); });
+    const refused = (code: string) =>
+      Object.assign(new Error(`listen ${code}: 127.0.0.1:3004`), { code, syscall: 'listen', address: '127.0.0.1', port: 3004 });
+    const saidOfPort = (code: string) =>
+      saidOf(() => {
+        throw refused(code);
+      });
     expect(saidOfPort('EADDRINUSE')).toBe('a1 cannot listen on 127.0.0.1:3004: the port is in use');
     expect(saidOfPort('EACCES')).toBe('a1 cannot listen on 127.0.0.1:3004: listen EACCES: 127.0.0.1:3004');
   });
@@ -80,11 +88,22 @@ describe('a node that cannot start reports in one line', () => {
   it('that the number of copies has changed', async () => {
     const members = ['a1', 'b1', 'c1'].map((node, i) => ({ node, zone: `zone-${node[0]}`, host: '127.0.0.1', port: 4_000 + i }));
     const start = (replicationFactor: number): Promise<RunningNode> =>
-      startNode({ ...members[0]!, port: 0, directory: data, tables: [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 10 }], members, replicationFactor });
+      startNode({
+        ...members[0]!,
+        port: 0,
+        directory: data,
+        tables: [{ name: 'notes', siblings: 'latest', maxItemsPerRow: 10 }],
+        members,
+        replicationFactor,
+      });
     const first = await start(3);
     await first.stop(0);
     const failure = await start(2).catch((error: unknown) => error);
-    expect(saidOf(() => { throw failure; })).toBe(`a1: TRIPTYCH_REPLICATION_FACTOR is 2, but this cluster was founded with 3, which cannot change (${data})`);
+    expect(
+      saidOf(() => {
+        throw failure;
+      }),
+    ).toBe(`a1: TRIPTYCH_REPLICATION_FACTOR is 2, but this cluster was founded with 3, which cannot change (${data})`);
   });
 
   it('which setting is wrong', () => {
@@ -93,8 +112,15 @@ describe('a node that cannot start reports in one line', () => {
 });
 
 it('a bug is reported with its stack', () => {
-  for (const [error, said] of [[new TypeError('x is not a function'), 'TypeError'], [new InvariantViolation('two handlers'), 'InvariantViolation']] as const) {
-    expect(saidOf(() => { throw error; })).toMatch(new RegExp(`^${said}: .*\\n +at .*start-failure\\.spec`));
+  for (const [error, said] of [
+    [new TypeError('x is not a function'), 'TypeError'],
+    [new InvariantViolation('two handlers'), 'InvariantViolation'],
+  ] as const) {
+    expect(
+      saidOf(() => {
+        throw error;
+      }),
+    ).toMatch(new RegExp(`^${said}: .*\\n +at .*start-failure\\.spec`));
     expect(startFailure(error, null)).toContain('start-failure.spec');
   }
 });

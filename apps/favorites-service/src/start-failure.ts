@@ -16,7 +16,10 @@ export function startFailure(error: unknown, configuration: Pick<StoreConfigurat
     return `${nodeId} cannot listen on ${address}:${port}: ${code === 'EADDRINUSE' ? 'the port is in use' : error.message}`;
   }
   if (error instanceof TriptychError) {
-    const message = error.details['setting'] === 'replicationFactor' ? error.message.replace('replicationFactor', 'TRIPTYCH_REPLICATION_FACTOR') : error.message;
+    const message =
+      error.details['setting'] === 'replicationFactor'
+        ? error.message.replace('replicationFactor', 'TRIPTYCH_REPLICATION_FACTOR')
+        : error.message;
     return `${nodeId}: ${message}${error.message.includes(dataDirectory) ? '' : ` (${dataDirectory})`}`;
   }
   const isOutside = syscall !== undefined || error.name === 'Error';

@@ -23,7 +23,9 @@ function scene(cause: string, code = 'STORE_READ_ONLY') {
   });
   const fail = (): void => {
     engine.state = 'failed';
-    engine.failure = Object.assign(new Error('storage failed', { cause: Object.assign(new Error(cause), { code: cause }) }), { code });
+    engine.failure = Object.assign(new Error('storage failed', { cause: Object.assign(new Error(cause), { code: cause }) }), {
+      code,
+    });
   };
   return { fail, died, disk, unwatch };
 }

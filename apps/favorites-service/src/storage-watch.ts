@@ -39,7 +39,11 @@ const FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'STORE_RECORD_CO
 /** Returns a function that ends the watch. */
 export function watchStorage(ports: StorageWatchPorts): () => void {
   const { engine, directory, log, die } = ports;
-  const { freeBytes = () => freeBytesIn(directory), takes = (byteCount) => takesBytes(directory, byteCount), isFull = () => false } = ports;
+  const {
+    freeBytes = () => freeBytesIn(directory),
+    takes = (byteCount) => takesBytes(directory, byteCount),
+    isFull = () => false,
+  } = ports;
   let spaceTimer: NodeJS.Timeout | undefined;
   let hasEnded = false;
   const checkSpaceIn = (delayMs: number): void => {

@@ -93,7 +93,10 @@ async function started(over: Partial<StoreConfiguration> = {}): Promise<Started>
     return { status: response.status, body: await response.json() };
   };
   // Wait until everything that a start writes is on disk, so that faults hit the test's own writes only.
-  await vi.waitFor(async () => expect((await ask('GET', '/admin/state')).body.store.witness.standing).not.toBe('unknown'), 10_000);
+  await vi.waitFor(
+    async () => expect((await ask('GET', '/admin/state')).body.store.witness.standing).not.toBe('unknown'),
+    10_000,
+  );
   return { store, disk, died, ...client, ask };
 }
 
@@ -121,11 +124,23 @@ describe('the admin port of a store node', () => {
     const node = await started();
     node.disk.hold();
     const adding = node.add('alien-1979');
-    await vi.waitFor(async () => expect((await node.ask('GET', '/admin/state')).body).toMatchObject({ wire: { callsInFlight: 1 }, store: { engine: { pendingBatches: 1 } } }), 10_000);
+    await vi.waitFor(
+      async () =>
+        expect((await node.ask('GET', '/admin/state')).body).toMatchObject({
+          wire: { callsInFlight: 1 },
+          store: { engine: { pendingBatches: 1 } },
+        }),
+      10_000,
+    );
     node.disk.release();
     await adding;
     await node.call(PATTERNS.peer, { hlc: 0, epoch: 0, kind: 'ping' });
-    expect((await node.ask('GET', '/admin/state')).body.wire).toMatchObject({ connections: 1, callsInFlight: 0, heard: { device: { ping: 1 } }, served: { oldest: [] } });
+    expect((await node.ask('GET', '/admin/state')).body.wire).toMatchObject({
+      connections: 1,
+      callsInFlight: 0,
+      heard: { device: { ping: 1 } },
+      served: { oldest: [] },
+    });
   });
 
   it('writes the mark of a backup into its log, and names the file that has it', async () => {
@@ -133,7 +148,12 @@ describe('the admin port of a store node', () => {
     await node.add('alien-1979');
     const { status, body } = await node.ask('POST', '/admin/marks', { id: 'mark-1', sentAtMs: 1 });
     expect(status).toBe(200);
-    expect(body).toMatchObject({ isComplete: true, phase: 'stable', members: [{ node: 'a1' }], directory: expect.stringMatching(/^[0-9a-f]+$/) });
+    expect(body).toMatchObject({
+      isComplete: true,
+      phase: 'stable',
+      members: [{ node: 'a1' }],
+      directory: expect.stringMatching(/^[0-9a-f]+$/),
+    });
     const file = path.join(directory, 'data', body.segment as string);
     const content = readFileSync(file, 'latin1');
     expect(content).toContain('mark-1');
@@ -145,7 +165,11 @@ describe('the admin port of a store node', () => {
   it('tells a backup its standing, and accepts the news that the backup is complete', async () => {
     const node = await started();
     await node.add('alien-1979');
-    expect((await node.ask('GET', '/admin/backup-standing')).body).toMatchObject({ isComplete: true, phase: 'stable', next: null });
+    expect((await node.ask('GET', '/admin/backup-standing')).body).toMatchObject({
+      isComplete: true,
+      phase: 'stable',
+      next: null,
+    });
     expect((await node.ask('POST', '/admin/completed-marks', { id: 'mark-1', sentAtMs: 1 })).status).toBe(200);
   });
 
@@ -180,7 +204,9 @@ describe('faults injected through the admin port', () => {
       { peer: 'b1', fault: 'refuse' },
     ];
     for (const rule of rules) await node.ask('POST', '/admin/faults', rule);
-    expect((await node.ask('GET', '/admin/faults')).body).toEqual({ faults: rules.map((rule, i) => ({ id: String(i + 1), ...rule })) });
+    expect((await node.ask('GET', '/admin/faults')).body).toEqual({
+      faults: rules.map((rule, i) => ({ id: String(i + 1), ...rule })),
+    });
     await expect(node.call(...GET, 100)).rejects.toMatchObject({ code: 'WIRE_DEADLINE' });
     const beganMs = performance.now();
     await node.call(PATTERNS.list, { ...ROW, limit: 10, level: 'ONE' });
@@ -210,7 +236,12 @@ describe('faults injected through the admin port', () => {
     ];
     for (const [body, detail] of wrong) {
       const reply = await node.ask('POST', '/admin/faults', body);
-      expect([body, reply.status, reply.body.code, reply.body.detail]).toEqual([body, 400, 'REQUEST_INVALID', expect.stringMatching(detail)]);
+      expect([body, reply.status, reply.body.code, reply.body.detail]).toEqual([
+        body,
+        400,
+        'REQUEST_INVALID',
+        expect.stringMatching(detail),
+      ]);
     }
     const unknown = await node.ask('DELETE', '/admin/faults/7');
     expect([unknown.status, unknown.body.code]).toEqual([404, 'ROUTE_UNKNOWN']);
@@ -227,7 +258,12 @@ describe('faults injected through the admin port', () => {
     ];
     for (const [method, url, body] of calls) {
       const reply = await node.ask(method, url, body);
-      expect([method, reply.status, reply.body.code, reply.body.detail]).toEqual([method, 403, 'ACCESS_DENIED', expect.stringContaining('TRIPTYCH_FAULTS=on')]);
+      expect([method, reply.status, reply.body.code, reply.body.detail]).toEqual([
+        method,
+        403,
+        'ACCESS_DENIED',
+        expect.stringContaining('TRIPTYCH_FAULTS=on'),
+      ]);
     }
     expect((await node.ask('GET', '/admin/state')).body.faults).toBe('off');
     expect(await node.call(...GET)).toMatchObject({ items: [null] });
@@ -241,9 +277,14 @@ describe('a store node', () => {
     node.disk.failSyncs(new Error('EIO'));
     await expect(node.add('heat-1995')).rejects.toMatchObject({ code: expect.stringMatching(/^STORE_/) });
     await expect(node.add('brazil-1985')).rejects.toMatchObject({ code: 'STORE_READ_ONLY', applied: 'no' });
-    expect(await node.call(PATTERNS.get, { ...ROW, items: ['alien-1979'], level: 'ONE' })).toMatchObject({ items: [{ item: 'alien-1979' }] });
+    expect(await node.call(PATTERNS.get, { ...ROW, items: ['alien-1979'], level: 'ONE' })).toMatchObject({
+      items: [{ item: 'alien-1979' }],
+    });
     expect(await node.call(PATTERNS.get, { ...ROW, items: ['heat-1995'], level: 'ONE' })).toMatchObject({ items: [null] });
-    expect((await node.ask('GET', '/admin/state')).body.storage).toMatchObject({ state: 'failed', failure: expect.stringContaining('EIO') });
+    expect((await node.ask('GET', '/admin/state')).body.storage).toMatchObject({
+      state: 'failed',
+      failure: expect.stringContaining('EIO'),
+    });
     expect(node.died).toEqual([]);
   });
 
@@ -253,7 +294,13 @@ describe('a store node', () => {
     cleanups.push(() => taken.close());
     const { port } = taken.address() as AddressInfo;
     for (const ports of [{ wirePort: port }, { adminPort: port }]) {
-      const start = startStoreProcess({ configuration: configurationOf(ports), opened: open(), adminToken: TOKEN, log: pino({ level: 'silent' }), die: () => {} });
+      const start = startStoreProcess({
+        configuration: configurationOf(ports),
+        opened: open(),
+        adminToken: TOKEN,
+        log: pino({ level: 'silent' }),
+        die: () => {},
+      });
       await expect(start).rejects.toMatchObject({ code: 'EADDRINUSE', port });
     }
     const { engine, recovery } = open();

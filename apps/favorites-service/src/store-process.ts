@@ -49,7 +49,18 @@ export interface StoreProcess {
 }
 
 /** Settles once the node serves. @throws the system's error when it cannot listen on one of its ports */
-export async function startStoreProcess({ configuration, release = null, opened, adminToken, clock = systemClock, network = null, injectable, tracing = null, log, die }: StoreProcessPorts): Promise<StoreProcess> {
+export async function startStoreProcess({
+  configuration,
+  release = null,
+  opened,
+  adminToken,
+  clock = systemClock,
+  network = null,
+  injectable,
+  tracing = null,
+  log,
+  die,
+}: StoreProcessPorts): Promise<StoreProcess> {
   const { nodeId: node, wirePort: port, dataDirectory: directory, durability, adminPort } = configuration;
   const links = configuration.faults ? new LinkFaults() : null;
   const connections = new ConnectionLog(log, systemClock);
@@ -70,7 +81,8 @@ export async function startStoreProcess({ configuration, release = null, opened,
       logReport(log, report);
       connections.incoming(report);
       // A node with a broken invariant would spread wrong state.
-      if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation) die('an invariant is broken', report.error);
+      if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation)
+        die('an invariant is broken', report.error);
     },
   });
   const monitor = storeMonitor({ running, zone: configuration.zone, network, connections, log, clock: systemClock });
@@ -93,7 +105,14 @@ export async function startStoreProcess({ configuration, release = null, opened,
     tls: () => network?.state() ?? null,
     status: () => monitor.status(),
   };
-  const endMetrics = configuration.metrics === undefined ? () => {} : serveMetrics(configuration.metrics, { metrics: () => storeMetrics(figures), obstacle: () => monitor.notReadyReason(), log });
+  const endMetrics =
+    configuration.metrics === undefined
+      ? () => {}
+      : serveMetrics(configuration.metrics, {
+          metrics: () => storeMetrics(figures),
+          obstacle: () => monitor.notReadyReason(),
+          log,
+        });
   const stop = async (graceMs: number): Promise<void> => {
     unwatch();
     monitor.stop();

@@ -32,5 +32,7 @@ it('a signal ends the warm-up early', { timeout: 60_000 }, async () => {
 it('without a temporary directory it says so and starts cold', async () => {
   vi.stubEnv('TMPDIR', path.join(temporary, 'missing'));
   await warmUp(path.join(temporary, 'data'), log, NEVER_ABORTED);
-  expect(log.warn.mock.calls).toMatchObject([[{ reason: expect.stringContaining('ENOENT') }, expect.stringContaining('could not warm up')]]);
+  expect(log.warn.mock.calls).toMatchObject([
+    [{ reason: expect.stringContaining('ENOENT') }, expect.stringContaining('could not warm up')],
+  ]);
 });

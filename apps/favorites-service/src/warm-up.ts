@@ -10,7 +10,19 @@ import { mkdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import type { Logger } from 'pino';
-import { concatMap, count, fromEvent, lastValueFrom, merge, mergeMap, type Observable, range, retry, takeUntil, timer } from 'rxjs';
+import {
+  concatMap,
+  count,
+  fromEvent,
+  lastValueFrom,
+  merge,
+  mergeMap,
+  type Observable,
+  range,
+  retry,
+  takeUntil,
+  timer,
+} from 'rxjs';
 import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
@@ -52,7 +64,9 @@ export async function warmUp(
   try {
     rmSync(directory, { recursive: true, force: true });
     mkdirSync(directory, { mode: 0o700 });
-    const rounds = await runScratchCluster(directory, signal, size).finally(() => rmSync(directory, { recursive: true, force: true }));
+    const rounds = await runScratchCluster(directory, signal, size).finally(() =>
+      rmSync(directory, { recursive: true, force: true }),
+    );
     log.info({ adds: rounds, lists: rounds, durationMs: Math.round(systemClock.monotonicMs() - beganMs) }, 'warmed up');
   } catch (error) {
     log.warn({ reason: String(error) }, 'could not warm up: the first requests will be slow');
@@ -78,7 +92,12 @@ async function runScratchCluster(directory: string, signal: AbortSignal, size: W
 function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
   const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
-  const context: CallContext = { deadlineMs, traceId: 'warm-up', priority: 'write', principal: { kind: 'service', name: 'warm-up' } };
+  const context: CallContext = {
+    deadlineMs,
+    traceId: 'warm-up',
+    priority: 'write',
+    principal: { kind: 'service', name: 'warm-up' },
+  };
   const run = (round: number): Observable<unknown> => {
     const user = `user-${round % USERS}`;
     return favorites.add({ user, film: `film-${round}` }, context).pipe(

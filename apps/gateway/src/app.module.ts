@@ -44,9 +44,15 @@ export class AppModule {
     ];
     return {
       module: AppModule,
-      imports: [CircuitModule.forRoot({ policies: circuitPolicies(ports.settings), machine: ports.circuitMachine, clock: ports.clock })],
+      imports: [
+        CircuitModule.forRoot({ policies: circuitPolicies(ports.settings), machine: ports.circuitMachine, clock: ports.clock }),
+      ],
       providers: [
-        { provide: ServiceLayer, useFactory: (circuits: CircuitRegistry) => new ServiceLayer(ports, circuits), inject: [CircuitRegistry] },
+        {
+          provide: ServiceLayer,
+          useFactory: (circuits: CircuitRegistry) => new ServiceLayer(ports, circuits),
+          inject: [CircuitRegistry],
+        },
         { provide: WarmUp, useFactory: (layer: ServiceLayer) => new WarmUp(layer, ports), inject: [ServiceLayer] },
         { provide: ROUTES, useFactory: routesOver, inject: [ServiceLayer, WarmUp] },
       ],

@@ -49,7 +49,10 @@ async function main(): Promise<void> {
   const release = releaseIn(BUILD);
   const named = release === null ? {} : { release };
   const log = createLogger({ role: 'gateway', node: nodeId, zone }, rest.logLevel);
-  const tracing = tracingOf(BUILD, { role: 'gateway', node: nodeId, zone, release }, process.env, { log, problems: new SummarizedLog(log, systemClock) });
+  const tracing = tracingOf(BUILD, { role: 'gateway', node: nodeId, zone, release }, process.env, {
+    log,
+    problems: new SummarizedLog(log, systemClock),
+  });
   const secrets = clusterSecrets(rest.secretFile);
   const token = adminToken(rest.adminTokenFile);
   const accessControl = rest.auth === null ? null : startAccessControl(rest.auth, systemClock, log);
@@ -75,7 +78,14 @@ async function main(): Promise<void> {
     return known === undefined ? genreOf(film, context) : known;
   };
   const identity = processIdentity({ clusterId, name: nodeId, role: 'gateway', ...named });
-  const hosted = hostedServices(rest.hostedServices, { identity, network, onConnection, clock: systemClock, random: systemRandom, ...(faults && { faults }) });
+  const hosted = hostedServices(rest.hostedServices, {
+    identity,
+    network,
+    onConnection,
+    clock: systemClock,
+    random: systemRandom,
+    ...(faults && { faults }),
+  });
   // The store is being connected meanwhile.
   const access = await accessControl;
   const levels = new AchievedLevels();
@@ -106,16 +116,42 @@ async function main(): Promise<void> {
   };
   if (access === null) warnOfOpenDoor(host, log);
   if (faults !== null) log.warn('faults can be injected through the admin port: do not use this in production');
-  const { app, drain, counters, admission, services, warmUp } = await createGateway(ports, undefined, undefined, [...ENDPOINTS, ...endpoints]);
+  const { app, drain, counters, admission, services, warmUp } = await createGateway(ports, undefined, undefined, [
+    ...ENDPOINTS,
+    ...endpoints,
+  ]);
   const followingSettings = followSettings(settings, { store: lists.store, clock: systemClock }).subscribe();
   lists.begin();
   const endWarmUp = warmUp.begin(configuration.warmsUp ? rehearse(ports, lists) : undefined);
   admission.eventLoopLag.start();
-  const changePorts = { store: lists.migration?.unheld ?? lists.store, clock: systemClock, random: systemRandom, copies: configuration.replicationFactor };
+  const changePorts = {
+    store: lists.migration?.unheld ?? lists.store,
+    clock: systemClock,
+    random: systemRandom,
+    copies: configuration.replicationFactor,
+  };
   const obstacle = () => readinessObstacle(ports, drain, warmUp)?.message ?? null;
-  const monitor = gatewayMonitor({ ports, identity, lists, services, admission, counters, connections, notReadyReason: obstacle });
-  const calls = [adminState(ports, drain, counters, admission, monitor), servicesState(services), loopDelayRoute(), ...settingsRoutes(settings, process.env, changePorts)];
-  const admin = adminServer([...calls, ...faultRoutes(faults && { links: faults }, log, systemClock)], { token, random: systemRandom, log });
+  const monitor = gatewayMonitor({
+    ports,
+    identity,
+    lists,
+    services,
+    admission,
+    counters,
+    connections,
+    notReadyReason: obstacle,
+  });
+  const calls = [
+    adminState(ports, drain, counters, admission, monitor),
+    servicesState(services),
+    loopDelayRoute(),
+    ...settingsRoutes(settings, process.env, changePorts),
+  ];
+  const admin = adminServer([...calls, ...faultRoutes(faults && { links: faults }, log, systemClock)], {
+    token,
+    random: systemRandom,
+    log,
+  });
   await admin.listen({ host: ADMIN_HOST, port: adminPort });
   const figures = {
     names: { role: 'gateway', node: nodeId, zone, clusterId, release },
@@ -130,7 +166,8 @@ async function main(): Promise<void> {
     settings,
     migration: lists.migration,
   };
-  const endMetrics = rest.metrics === undefined ? () => {} : serveMetrics(rest.metrics, { metrics: () => gatewayMetrics(figures), obstacle, log });
+  const endMetrics =
+    rest.metrics === undefined ? () => {} : serveMetrics(rest.metrics, { metrics: () => gatewayMetrics(figures), obstacle, log });
   // They say which of two stores serves.
   if (lists.migration !== null) await settingsKnown.promise;
   const extraServers = await listen(app, { host, port: httpPort });
@@ -177,7 +214,8 @@ async function main(): Promise<void> {
 
 main().catch((error: unknown) => {
   // Problems that the operator can fix (a setting, a file, a port in use) are printed as one line, others with their stack.
-  const isFixable = error instanceof ConfigurationError || (error instanceof Error && ('syscall' in error || error.name === 'Error'));
+  const isFixable =
+    error instanceof ConfigurationError || (error instanceof Error && ('syscall' in error || error.name === 'Error'));
   const text = error instanceof Error ? (isFixable ? error.message : error.stack) : String(error);
   process.stderr.write(`${text}\n`);
   process.exit(1);

@@ -9,7 +9,23 @@ import { type CheckPorts, GatewaysBehind, otherSide, type Side } from '@app/migr
 import type { MigrationSettings } from '@app/settings';
 import { systemClock } from '@app/time';
 import { firstValueFrom, lastValueFrom, type Observable } from 'rxjs';
-import { checkLists, environmentOfCluster, connect, type Connection, copyLists, guarded, isCopying, markCopying, paceOf, ProgressFiles, recordEngines, runUntilStopped, storeId, laggingLines, standingLines } from '@app/migration-control';
+import {
+  checkLists,
+  environmentOfCluster,
+  connect,
+  type Connection,
+  copyLists,
+  guarded,
+  isCopying,
+  markCopying,
+  paceOf,
+  ProgressFiles,
+  recordEngines,
+  runUntilStopped,
+  storeId,
+  laggingLines,
+  standingLines,
+} from '@app/migration-control';
 import { commandLineOf, USAGE } from './command-line.js';
 import { importLists, SourceError } from '@app/import';
 
@@ -25,7 +41,10 @@ async function main(ending: AbortSignal): Promise<number> {
   }
   const { verb, argument, values } = line;
   const directory = localPath(values.data ?? (process.env['TRIPTYCH_DATA'] || '.triptych'), '--data');
-  const environment = process.env['TRIPTYCH_SEEDS'] === undefined || values.data !== undefined ? environmentOfCluster(directory, process.env) : process.env;
+  const environment =
+    process.env['TRIPTYCH_SEEDS'] === undefined || values.data !== undefined
+      ? environmentOfCluster(directory, process.env)
+      : process.env;
   const workers = Number(values.workers ?? 8);
   if (!Number.isInteger(workers) || workers < 1 || workers > 256) {
     throw new CommandError('--workers: expected a whole number from 1 to 256');
@@ -36,14 +55,18 @@ async function main(ending: AbortSignal): Promise<number> {
   const connection = await unlessAborted(connect(configuration, userName(), writesAs), ending);
   const names = namesOf(configuration);
   /** @param change a step that the settings, as read last, may not have yet */
-  const record = (change: Partial<MigrationSettings> = {}): void => recordEngines(directory, configuration.clusterId, { ...connection.settings(), ...change });
+  const record = (change: Partial<MigrationSettings> = {}): void =>
+    recordEngines(directory, configuration.clusterId, { ...connection.settings(), ...change });
   const progressTo = async (side: Side): Promise<ProgressFiles> => {
     const sides = connection.sides();
     const [from, to] = await Promise.all([sides[otherSide(side)], sides[side]].map(({ store }) => storeId(store)));
     return new ProgressFiles(path.join(directory, 'migration', `${from}-to-${to}`));
   };
   /** With the stores that lists are copied from and to. The second takes no more writes once the plan has changed. */
-  const whileMarked = async <T>(run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>, onRefusal: (refusal: CommandError) => void = () => {}): Promise<T> => {
+  const whileMarked = async <T>(
+    run: (source: CheckPorts['target'], target: CheckPorts['target']) => Promise<T>,
+    onRefusal: (refusal: CommandError) => void = () => {},
+  ): Promise<T> => {
     const sides = connection.sides();
     if (await unlessAborted(isCopying(connection.reports, systemClock), ending)) {
       throw new CommandError('another command is already copying lists: stop that command first');
@@ -91,7 +114,10 @@ async function main(ending: AbortSignal): Promise<number> {
             return null;
           },
         );
-        standingLines({ plan, names, coveredMs, isCopying: await isCopying(connection.reports, systemClock), nowMs: systemClock.wallMs() }, command).forEach(say);
+        standingLines(
+          { plan, names, coveredMs, isCopying: await isCopying(connection.reports, systemClock), nowMs: systemClock.wallMs() },
+          command,
+        ).forEach(say);
         laggingLines(reports, connection.version()).forEach(say);
         return 0;
       }
@@ -111,7 +137,10 @@ async function main(ending: AbortSignal): Promise<number> {
             ending,
             print: say,
           });
-        const different = values.mend === true ? whileMarked((source, target) => compare(source, target, true)) : compare(sides[serving].store, sides[otherSide(serving)].store, false);
+        const different =
+          values.mend === true
+            ? whileMarked((source, target) => compare(source, target, true))
+            : compare(sides[serving].store, sides[otherSide(serving)].store, false);
         return (await different) === 0 ? 0 : 1;
       }
       case 'shadow':
@@ -176,7 +205,8 @@ async function serve(
     say(`the ${side} store serves already`);
     return 0;
   }
-  if (!plan.writesBoth) throw new CommandError(`devices could miss writes: first ${command('copy', '--once')}, then ${command('both', 'on')}`);
+  if (!plan.writesBoth)
+    throw new CommandError(`devices could miss writes: first ${command('copy', '--once')}, then ${command('both', 'on')}`);
   // Some gateways may not have followed it yet, if that command was ended.
   await follow(connection.steps.follow({ writesBoth: true }), ending);
   const version = connection.version();
@@ -185,8 +215,13 @@ async function serve(
   await follow(connection.steps.ready(), ending);
   const startMs = systemClock.monotonicMs();
   // A cutover is not interrupted, because it holds device writes until it ends.
-  await lastValueFrom(connection.steps.serveFrom(side, () => connection.objectionSince(version)), { defaultValue: null });
-  say(`the ${side} store serves. Writes waited for ${Math.round(systemClock.monotonicMs() - startMs)} ms at most, and go to both stores until ${command('both', 'off')}`);
+  await lastValueFrom(
+    connection.steps.serveFrom(side, () => connection.objectionSince(version)),
+    { defaultValue: null },
+  );
+  say(
+    `the ${side} store serves. Writes waited for ${Math.round(systemClock.monotonicMs() - startMs)} ms at most, and go to both stores until ${command('both', 'off')}`,
+  );
   return 0;
 }
 
@@ -198,16 +233,22 @@ async function follow(step$: Observable<never>, ending: AbortSignal): Promise<vo
 
 function shareIn(option: string, text: string): number {
   const share = /^\d{1,3}(\.\d{1,2})?%$/.test(text) ? Number(text.slice(0, -1)) / 100 : NaN;
-  if (!(share >= 0 && share <= 1)) throw new CommandError(`${option} is ${JSON.stringify(text)}: expected a percentage such as 5%`);
+  if (!(share >= 0 && share <= 1))
+    throw new CommandError(`${option} is ${JSON.stringify(text)}: expected a percentage such as 5%`);
   return share;
 }
 
-const namesOf = ({ engine }: { readonly engine: string }): Readonly<Record<Side, string>> => ({ old: engine, new: engine === 'cassandra' ? 'triptych' : 'cassandra' });
+const namesOf = ({ engine }: { readonly engine: string }): Readonly<Record<Side, string>> => ({
+  old: engine,
+  new: engine === 'cassandra' ? 'triptych' : 'cassandra',
+});
 
 try {
   await runUntilStopped(main);
 } catch (error) {
-  const isKnown = [CommandError, SourceError, ConfigurationError, GatewaysBehind, TriptychError].some((kind) => error instanceof kind);
+  const isKnown = [CommandError, SourceError, ConfigurationError, GatewaysBehind, TriptychError].some(
+    (kind) => error instanceof kind,
+  );
   if (!isKnown) throw error;
   console.error(`triptych: ${(error as Error).message}`);
   process.exitCode = 1;

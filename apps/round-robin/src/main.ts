@@ -23,12 +23,18 @@ function metricsOf(names: ProcessNames): string {
 
 answerHelp(usageOfProcess('Passes requests to the gateways in turn.', PROCESS_VARIABLES.roundRobin));
 try {
-  const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(process.env);
+  const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(
+    process.env,
+  );
   const log = createLogger({ role: 'round-robin', node: nodeId }, logLevel);
   const rejections = new SummarizedLog(log, systemClock);
   const onOverload = (method: string): void => {
     shed.set(method, (shed.get(method) ?? 0) + 1);
-    rejections.record('overload', { level: 'warn', message: 'request rejected', fields: { code: 'GATEWAY_OVERLOADED', status: 503 } });
+    rejections.record('overload', {
+      level: 'warn',
+      message: 'request rejected',
+      fields: { code: 'GATEWAY_OVERLOADED', status: 503 },
+    });
   };
   const server = createRoundRobin(gateways, { cors: new Cors(corsOrigins), onOverload });
   process.once('disconnect', () => process.exit(1));
@@ -37,7 +43,12 @@ try {
   if (warmsUp) log.info(await warmUpRoundRobin(), 'warmed up');
   servers = [server, ...(await listenOnSharedPort(server, { host, port: httpPort }))];
   log.info({ host, port: httpPort, gateways }, 'listening');
-  if (metrics !== undefined) serveMetrics(metrics, { metrics: () => metricsOf({ role: 'round-robin', node: nodeId, clusterId, release: null }), obstacle: () => null, log });
+  if (metrics !== undefined)
+    serveMetrics(metrics, {
+      metrics: () => metricsOf({ role: 'round-robin', node: nodeId, clusterId, release: null }),
+      obstacle: () => null,
+      log,
+    });
   process.send?.({ type: 'listening', ports: { http: httpPort } });
 } catch (error) {
   // The supervisor writes standard error to the log too.

@@ -1,5 +1,13 @@
 import { once } from 'node:events';
-import { Agent, createServer, request, type IncomingMessage, type OutgoingHttpHeaders, type Server, type ServerResponse } from 'node:http';
+import {
+  Agent,
+  createServer,
+  request,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type Server,
+  type ServerResponse,
+} from 'node:http';
 import { connect, createServer as createTcpServer, type AddressInfo, type Socket } from 'node:net';
 import { Readable } from 'node:stream';
 import { Cors } from '@app/http';
@@ -57,7 +65,10 @@ interface Reply {
   readonly headers: IncomingMessage['headers'];
   readonly body: string;
 }
-async function send(port: number, options: { method?: string; path?: string; headers?: OutgoingHttpHeaders; body?: Readable | string; agent?: Agent } = {}): Promise<Reply> {
+async function send(
+  port: number,
+  options: { method?: string; path?: string; headers?: OutgoingHttpHeaders; body?: Readable | string; agent?: Agent } = {},
+): Promise<Reply> {
   const { body, ...rest } = options;
   const outgoing = request({ host: HOST, port, agent: false, ...rest });
   if (body instanceof Readable) body.pipe(outgoing);
@@ -117,7 +128,12 @@ describe('the round robin', () => {
     const { port } = await listen(createRoundRobin([await refused(), alive]));
     const body = 'x'.repeat(200_000);
     for (const turn of [1, 2]) {
-      const reply = await send(port, { method: 'PUT', path: '/v1/a%20b?c=%2F', headers: { 'X-Turn': String(turn) }, body: Readable.from([body]) });
+      const reply = await send(port, {
+        method: 'PUT',
+        path: '/v1/a%20b?c=%2F',
+        headers: { 'X-Turn': String(turn) },
+        body: Readable.from([body]),
+      });
       expect(reply).toMatchObject({ status: 200, body: 'b' });
     }
     expect(alive.seen.map(({ method, url, body: got }) => [method, url, got.length])).toEqual([
@@ -236,20 +252,30 @@ describe('the round robin', () => {
     expect(await eventually('the gateway sees its connection closed', () => left)).toBe(true);
   });
 
-  it.each([{ 'Content-Length': '100' }, {}])('cuts the answer off where the gateway did, instead of ending it well: %o', async (headers) => {
-    const cut = createServer((incoming, outgoing) => {
-      outgoing.writeHead(200, headers);
-      outgoing.write('half', () => incoming.socket.destroy());
-    });
-    const { port } = await listen(createRoundRobin([await listen(cut)]));
-    await expect(send(port)).rejects.toThrow('aborted');
-  });
+  it.each([{ 'Content-Length': '100' }, {}])(
+    'cuts the answer off where the gateway did, instead of ending it well: %o',
+    async (headers) => {
+      const cut = createServer((incoming, outgoing) => {
+        outgoing.writeHead(200, headers);
+        outgoing.write('half', () => incoming.socket.destroy());
+      });
+      const { port } = await listen(createRoundRobin([await listen(cut)]));
+      await expect(send(port)).rejects.toThrow('aborted');
+    },
+  );
 
   it('forwards headers unchanged, without those about one connection', async () => {
     const only = await gateway('a');
     const { port } = await listen(createRoundRobin([only]));
     await send(port, {
-      headers: { 'X-CaSe': 'Kept', 'X-Twice': ['a=1', 'b=2'], Connection: 'close, X-Hop', 'X-Hop': 'one', TE: 'trailers', 'Keep-Alive': 'timeout=1' },
+      headers: {
+        'X-CaSe': 'Kept',
+        'X-Twice': ['a=1', 'b=2'],
+        Connection: 'close, X-Hop',
+        'X-Hop': 'one',
+        TE: 'trailers',
+        'Keep-Alive': 'timeout=1',
+      },
     });
     const headers = only.seen[0]?.rawHeaders ?? [];
     expect(headers).toContain('X-CaSe');
@@ -306,16 +332,26 @@ describe('the round robin', () => {
   it('tells an EventSource when to come back, since it would give up for good on any status but 200', async () => {
     const silent = await listen(createServer(() => {}));
     const dying = await listen(createServer((incoming) => incoming.socket.destroy()));
-    for (const [gateways, code] of [[[silent], 'DEADLINE_EXCEEDED'], [[await refused()], 'WIRE_UNREACHABLE'], [[dying], 'WIRE_CONNECTION_LOST']] as const) {
+    for (const [gateways, code] of [
+      [[silent], 'DEADLINE_EXCEEDED'],
+      [[await refused()], 'WIRE_UNREACHABLE'],
+      [[dying], 'WIRE_CONNECTION_LOST'],
+    ] as const) {
       const { port } = await listen(createRoundRobin(gateways, code === 'DEADLINE_EXCEEDED' ? { answerTimeoutMs: 50 } : {}));
       const { status, headers, body } = await send(port, { headers: { accept: 'text/event-stream' } });
-      expect([status, headers['content-type'], headers['cache-control']]).toEqual([200, 'text/event-stream', 'no-store, no-transform']);
+      expect([status, headers['content-type'], headers['cache-control']]).toEqual([
+        200,
+        'text/event-stream',
+        'no-store, no-transform',
+      ]);
       expect(body).toMatch(new RegExp(`^retry: \\d+\n\nevent: unavailable\ndata: {.*"code":"${code}".*}\n\n$`));
     }
   });
 
   it('ends an event stream that is silent for longer than gateways are', async () => {
-    const paused = createServer((_, outgoing) => void outgoing.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('retry: 1\n\n'));
+    const paused = createServer(
+      (_, outgoing) => void outgoing.writeHead(200, { 'Content-Type': 'text/event-stream' }).write('retry: 1\n\n'),
+    );
     const { port } = await listen(createRoundRobin([await listen(paused)], { streamTimeoutMs: 50 }));
     await expect(send(port)).rejects.toThrow('aborted');
   });
@@ -328,7 +364,11 @@ describe('the round robin', () => {
     socket.write('\u0016\u0003\u0001 hello\r\n\r\n');
     await once(socket, 'close');
     expect(answer).toMatch(/^HTTP\/1\.1 400 [^]*application\/problem\+json/);
-    expect(JSON.parse(answer.slice(answer.indexOf('{')))).toMatchObject({ status: 400, code: 'REQUEST_INVALID', detail: 'the request is not valid HTTP' });
+    expect(JSON.parse(answer.slice(answer.indexOf('{')))).toMatchObject({
+      status: 400,
+      code: 'REQUEST_INVALID',
+      detail: 'the request is not valid HTTP',
+    });
   });
 
   it('adds CORS headers to its own refusals, so that pages can read them', async () => {

@@ -5,7 +5,18 @@
  * repeated, since its write may have been applied.
  */
 import { Agent, createServer, request as httpRequest, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { acceptsEvents, Cors, EVENT_STREAM, EVENT_STREAM_HEADERS, keepRequestOrder, PROBLEM_JSON, ProtocolErrors, readRestBeforeClosing, traceIds, unavailableStream } from '@app/http';
+import {
+  acceptsEvents,
+  Cors,
+  EVENT_STREAM,
+  EVENT_STREAM_HEADERS,
+  keepRequestOrder,
+  PROBLEM_JSON,
+  ProtocolErrors,
+  readRestBeforeClosing,
+  traceIds,
+  unavailableStream,
+} from '@app/http';
 import type { ErrorCode } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { Backlog } from './round-robin-backlog.js';
@@ -91,7 +102,11 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     upstream.on('response', (answer) => {
       settle('response');
       readRestBeforeClosing(incoming, outgoing);
-      outgoing.writeHead(answer.statusCode as number, answer.statusMessage, endToEnd(answer.rawHeaders, answer.headers.connection, true));
+      outgoing.writeHead(
+        answer.statusCode as number,
+        answer.statusMessage,
+        endToEnd(answer.rawHeaders, answer.headers.connection, true),
+      );
       if (answer.headers['content-type'] === EVENT_STREAM) answer.socket.setTimeout(streamTimeoutMs);
       answer.on('error', () => outgoing.destroy());
       answer.pipe(outgoing);
@@ -100,12 +115,15 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       settle('failure');
       outgoing.off('close', leave);
       if (outgoing.destroyed || outgoing.writableEnded) return;
-      const refuse = (status: number, code: ErrorCode, detail: string) => refuseWith(incoming, outgoing, cors, { status, code, detail });
+      const refuse = (status: number, code: ErrorCode, detail: string) =>
+        refuseWith(incoming, outgoing, cors, { status, code, detail });
       if (outgoing.headersSent) outgoing.destroy();
       else if (error.code === 'ECONNREFUSED' && attempt === 0) forward(incoming, outgoing, first, 1);
-      else if (error.code === 'ECONNREFUSED') refuse(503, 'WIRE_UNREACHABLE', 'two gateways refused the connection; nothing was sent');
+      else if (error.code === 'ECONNREFUSED')
+        refuse(503, 'WIRE_UNREACHABLE', 'two gateways refused the connection; nothing was sent');
       else if (timedOut) refuse(504, 'DEADLINE_EXCEEDED', `no answer within ${answerTimeoutMs} ms; the gateway may still act`);
-      else if (!upstream.writableFinished) refuse(503, 'WIRE_UNREACHABLE', 'the connection broke before the gateway had the whole request');
+      else if (!upstream.writableFinished)
+        refuse(503, 'WIRE_UNREACHABLE', 'the connection broke before the gateway had the whole request');
       else refuse(502, 'WIRE_CONNECTION_LOST', 'the connection broke before the gateway answered; it may have acted');
     });
     if (hasBody(incoming)) whenConnected(upstream, () => incoming.pipe(upstream));
@@ -183,17 +201,34 @@ const OVERLOADED: Refusal = {
  * Answers like the gateways: with a problem, which an EventSource gets as an event, because it would give up for good on any other
  * status.
  */
-function refuseWith(incoming: IncomingMessage, outgoing: ServerResponse, cors: Cors, { status, code, detail, headers: own }: Refusal): void {
+function refuseWith(
+  incoming: IncomingMessage,
+  outgoing: ServerResponse,
+  cors: Cors,
+  { status, code, detail, headers: own }: Refusal,
+): void {
   const { headers } = incoming;
   readRestBeforeClosing(incoming, outgoing);
   incoming.unpipe().resume();
   const instance = traceIdOf(headers);
-  const problem = JSON.stringify({ type: `urn:triptych:error:${code}`, title: 'No gateway answered', status, detail, instance, code });
+  const problem = JSON.stringify({
+    type: `urn:triptych:error:${code}`,
+    title: 'No gateway answered',
+    status,
+    detail,
+    instance,
+    code,
+  });
   if (acceptsEvents(headers)) {
     outgoing.writeHead(200, { ...cors.headersFor(headers), ...EVENT_STREAM_HEADERS });
     outgoing.end(unavailableStream(problem, Math.round(500 + 1_000 * systemRandom.fraction())));
     return;
   }
-  outgoing.writeHead(status, { ...cors.headersFor(headers), ...own, 'Content-Type': PROBLEM_JSON, 'Content-Length': Buffer.byteLength(problem) });
+  outgoing.writeHead(status, {
+    ...cors.headersFor(headers),
+    ...own,
+    'Content-Type': PROBLEM_JSON,
+    'Content-Length': Buffer.byteLength(problem),
+  });
   outgoing.end(problem);
 }

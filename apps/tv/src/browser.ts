@@ -30,7 +30,11 @@ export interface BrowserEvent {
   preventDefault(): void;
 }
 
-type Listen = (type: string, listener: (event: BrowserEvent) => void, options?: boolean | { readonly passive?: boolean; readonly capture?: boolean }) => void;
+type Listen = (
+  type: string,
+  listener: (event: BrowserEvent) => void,
+  options?: boolean | { readonly passive?: boolean; readonly capture?: boolean },
+) => void;
 
 export interface Page {
   readonly document: {

@@ -12,12 +12,21 @@ it('knows the keys of keyboards and remote controls, by name or by number', () =
 });
 
 it('lets most keys write in the search field', () => {
-  const types = (text: string) => ['Backspace', 'ArrowRight', 'ArrowDown', 'Escape', 'Home', '1', 'a'].map((key) => pressInField(keyOf(key), text)?.type ?? 'writes');
+  const types = (text: string) =>
+    ['Backspace', 'ArrowRight', 'ArrowDown', 'Escape', 'Home', '1', 'a'].map(
+      (key) => pressInField(keyOf(key), text)?.type ?? 'writes',
+    );
   expect(types('god')).toEqual(['writes', 'writes', 'go', 'back', 'writes', 'writes', 'writes']);
   expect(types('')).toEqual(['back', 'go', 'go', 'back', 'writes', 'writes', 'writes']);
   expect(['g', 'É', '1', ' ', 'F1'].map((key) => isLetter(keyOf(key)))).toEqual([true, true, false, false, false]);
 });
 
 it('leaves the rest to the browser', () => {
-  expect([press('Tab'), press('a'), press('0'), press('ArrowLeft', { altKey: true }), press('1', { ctrlKey: true })]).toEqual([null, null, null, null, null]);
+  expect([press('Tab'), press('a'), press('0'), press('ArrowLeft', { altKey: true }), press('1', { ctrlKey: true })]).toEqual([
+    null,
+    null,
+    null,
+    null,
+    null,
+  ]);
 });

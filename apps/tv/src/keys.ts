@@ -30,7 +30,13 @@ const OTHERS: Readonly<Record<string, 'enter' | 'back' | 'play'>> = {
   MediaPause: 'play',
 };
 /** webOS, Tizen, and their play and pause keys. */
-const NUMBERED: Readonly<Record<number, 'back' | 'play'>> = { 461: 'back', 10009: 'back', 415: 'play', 19: 'play', 10252: 'play' };
+const NUMBERED: Readonly<Record<number, 'back' | 'play'>> = {
+  461: 'back',
+  10009: 'back',
+  415: 'play',
+  19: 'play',
+  10252: 'play',
+};
 
 export interface Key {
   readonly key: string;
@@ -49,7 +55,8 @@ export function pressInField(key: Key, text: string): Press | null {
 }
 
 /** Whether the key writes a letter, which begins a search. Digits are zones. */
-export const isLetter = ({ key, altKey, ctrlKey, metaKey }: Key): boolean => key.length === 1 && /[^\s\d]/.test(key) && !(altKey || ctrlKey || metaKey);
+export const isLetter = ({ key, altKey, ctrlKey, metaKey }: Key): boolean =>
+  key.length === 1 && /[^\s\d]/.test(key) && !(altKey || ctrlKey || metaKey);
 
 /** Null: the browser's own business. */
 export function pressOf({ key, keyCode, altKey, ctrlKey, metaKey }: Key): Press | null {

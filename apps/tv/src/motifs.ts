@@ -4,13 +4,30 @@ import type { Palette } from './palettes.js';
 /** An SVG element. */
 export type Shape = readonly [name: 'circle' | 'rect' | 'path', attributes: Readonly<Record<string, string | number>>];
 export type Motif =
-  | 'sun' | 'moon' | 'rings' | 'rays' | 'peaks' | 'lovers' | 'bars' | 'teeth' | 'tiles' | 'dots' | 'halves' | 'steps' | 'waves' | 'doorway' | 'chevrons';
+  | 'sun'
+  | 'moon'
+  | 'rings'
+  | 'rays'
+  | 'peaks'
+  | 'lovers'
+  | 'bars'
+  | 'teeth'
+  | 'tiles'
+  | 'dots'
+  | 'halves'
+  | 'steps'
+  | 'waves'
+  | 'doorway'
+  | 'chevrons';
 type Draw = () => number;
 
 const WIDTH = 200;
 const HEIGHT = 190;
 
-const circle = (cx: number, cy: number, r: number, fill: string): Shape => ['circle', { cx: round(cx), cy: round(cy), r: round(r), fill }];
+const circle = (cx: number, cy: number, r: number, fill: string): Shape => [
+  'circle',
+  { cx: round(cx), cy: round(cy), r: round(r), fill },
+];
 const rect = (x: number, y: number, width: number, height: number, fill: string): Shape => [
   'rect',
   { x: round(x), y: round(y), width: round(width), height: round(height), fill },
@@ -37,7 +54,12 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
   moon(draw, { ground, shapes: [a, b] }) {
     const [x, y, r] = [between(draw, 80, 130), between(draw, 70, 95), between(draw, 44, 60)];
     const side = oneOf(draw, [-1, 1]);
-    return [circle(x, y, r, a), circle(x + side * r * 0.42, y - r * 0.2, r * 0.86, ground), rect(0, 158, WIDTH, 5, b), rect(0, 170, WIDTH, 2, b)];
+    return [
+      circle(x, y, r, a),
+      circle(x + side * r * 0.42, y - r * 0.2, r * 0.86, ground),
+      rect(0, 158, WIDTH, 5, b),
+      rect(0, 170, WIDTH, 2, b),
+    ];
   },
   rings(draw, { ground, shapes: [a, b] }) {
     const [x, y] = [between(draw, 40, 160), between(draw, 70, 130)];
@@ -63,9 +85,30 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const x = between(draw, 60, 140);
     return [
       circle(x > 100 ? 45 : 155, between(draw, 35, 60), between(draw, 16, 26), c),
-      polygon([[x - 130, HEIGHT], [x, top], [x + 130, HEIGHT]], a),
-      polygon([[x, top], [x + 130, HEIGHT], [x + 12, HEIGHT]], b),
-      polygon([[x - 160, HEIGHT], [x - 78, top + 70], [x - 4, HEIGHT]], c),
+      polygon(
+        [
+          [x - 130, HEIGHT],
+          [x, top],
+          [x + 130, HEIGHT],
+        ],
+        a,
+      ),
+      polygon(
+        [
+          [x, top],
+          [x + 130, HEIGHT],
+          [x + 12, HEIGHT],
+        ],
+        b,
+      ),
+      polygon(
+        [
+          [x - 160, HEIGHT],
+          [x - 78, top + 70],
+          [x - 4, HEIGHT],
+        ],
+        c,
+      ),
     ];
   },
   /** Two circles and what they share. */
@@ -92,8 +135,26 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const width = WIDTH / count;
     const [upper, lower] = [between(draw, 50, 70), between(draw, 45, 65)];
     return [
-      ...times(count, (index) => polygon([[index * width, 0], [(index + 1) * width, 0], [(index + 0.5) * width, upper + (index % 2) * 14]], a)),
-      ...times(count + 1, (index) => polygon([[(index - 0.5) * width, HEIGHT], [(index + 0.5) * width, HEIGHT], [index * width, HEIGHT - lower - (index % 2) * 12]], b)),
+      ...times(count, (index) =>
+        polygon(
+          [
+            [index * width, 0],
+            [(index + 1) * width, 0],
+            [(index + 0.5) * width, upper + (index % 2) * 14],
+          ],
+          a,
+        ),
+      ),
+      ...times(count + 1, (index) =>
+        polygon(
+          [
+            [(index - 0.5) * width, HEIGHT],
+            [(index + 0.5) * width, HEIGHT],
+            [index * width, HEIGHT - lower - (index % 2) * 12],
+          ],
+          b,
+        ),
+      ),
       circle(between(draw, 70, 130), 100, 9, c),
     ];
   },
@@ -108,7 +169,10 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
       const [right, low] = [corner % 2, corner > 1 ? 1 : 0];
       const [cx, cy] = [x + right * size, y + low * size];
       const sweep = right === low ? 1 : 0;
-      return path(`M${cx} ${cy}L${x + (1 - right) * size} ${cy}A${size} ${size} 0 0 ${sweep} ${cx} ${y + (1 - low) * size}Z`, fill);
+      return path(
+        `M${cx} ${cy}L${x + (1 - right) * size} ${cy}A${size} ${size} 0 0 ${sweep} ${cx} ${y + (1 - low) * size}Z`,
+        fill,
+      );
     });
   },
   dots(draw, { shapes: [a, b, c] }) {
@@ -117,7 +181,9 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const small = between(draw, 9, 14);
     return times(columns * rows, (index) => {
       const [x, y] = [20 + (index % columns) * 40, 18 + Math.floor(index / columns) * 39];
-      return index === chosen ? circle(x, y, 32, b) : circle(x, y, small, (index % columns) + Math.floor(index / columns) === 4 ? c : a);
+      return index === chosen
+        ? circle(x, y, 32, b)
+        : circle(x, y, small, (index % columns) + Math.floor(index / columns) === 4 ? c : a);
     }).sort((one, other) => Number(one[1]['r']) - Number(other[1]['r']));
   },
   /** Half circles that have slipped. */
@@ -125,7 +191,8 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const r = between(draw, 52, 68);
     const slip = oneOf(draw, [-1, 1]) * between(draw, 18, 34);
     const y = between(draw, 88, 102);
-    const half = (x: number, sweep: number): string => `M${round(x - r)} ${round(y)}A${round(r)} ${round(r)} 0 0 ${sweep} ${round(x + r)} ${round(y)}Z`;
+    const half = (x: number, sweep: number): string =>
+      `M${round(x - r)} ${round(y)}A${round(r)} ${round(r)} 0 0 ${sweep} ${round(x + r)} ${round(y)}Z`;
     return [path(half(100 + slip, 1), a), path(half(100 - slip, 0), b), circle(100 - slip, y + r * 0.45, r * 0.2, c)];
   },
   steps(draw, { shapes: [a, b, c] }) {
@@ -143,7 +210,10 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const top = between(draw, 40, 60);
     return times(5, (index) => {
       const [x, y] = [-(index % 2) * (length / 2) - length, round(top + index * 32)];
-      const swings = times(Math.ceil((WIDTH + 3 * length) / length), () => `q${length / 4} ${round(-height)} ${length / 2} 0t${length / 2} 0`).join('');
+      const swings = times(
+        Math.ceil((WIDTH + 3 * length) / length),
+        () => `q${length / 4} ${round(-height)} ${length / 2} 0t${length / 2} 0`,
+      ).join('');
       return path(`M${x} ${y}${swings}V${HEIGHT + 40}H${x}Z`, shapes[index % 3]!);
     });
   },
@@ -153,10 +223,26 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const width = between(draw, 26, 40);
     const lean = oneOf(draw, [-1, 1]) * between(draw, 30, 70);
     return [
-      polygon([[x, 112], [x + width, 112], [x + width + lean + 50, HEIGHT], [x + lean - 40, HEIGHT]], b),
+      polygon(
+        [
+          [x, 112],
+          [x + width, 112],
+          [x + width + lean + 50, HEIGHT],
+          [x + lean - 40, HEIGHT],
+        ],
+        b,
+      ),
       rect(x, 14, width, 98, a),
       circle(x + width / 2, 62, 6.5, c),
-      polygon([[x + width / 2 - 5, 112], [x + width / 2 + 5, 112], [x + width / 2 + 7, 74], [x + width / 2 - 7, 74]], c),
+      polygon(
+        [
+          [x + width / 2 - 5, 112],
+          [x + width / 2 + 5, 112],
+          [x + width / 2 + 7, 74],
+          [x + width / 2 - 7, 74],
+        ],
+        c,
+      ),
     ];
   },
   chevrons(draw, { shapes }) {
@@ -164,7 +250,17 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const thick = between(draw, 16, 24);
     return times(5, (index) => {
       const y = index * thick * 1.7 - 10;
-      return polygon([[0, y + rise], [x, y], [WIDTH, y + rise], [WIDTH, y + rise + thick], [x, y + thick], [0, y + rise + thick]], shapes[index % 3]!);
+      return polygon(
+        [
+          [0, y + rise],
+          [x, y],
+          [WIDTH, y + rise],
+          [WIDTH, y + rise + thick],
+          [x, y + thick],
+          [0, y + rise + thick],
+        ],
+        shapes[index % 3]!,
+      );
     });
   },
 };

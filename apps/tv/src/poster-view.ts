@@ -26,27 +26,44 @@ export interface Card {
 
 export function cardView({ film, row, column, isChosen, isInList, isUnsure, watched }: Card): JSX.Element {
   const { palette, titleAt, titleSize } = posterFor(film);
-  const state = [isUnsure ? 'not saved yet' : isInList ? 'in my list' : '', watched === null ? '' : `${Math.round(watched * 100)}% watched`];
-  return h('div', {
-    key: film.id,
-    class: `card ${titleAt}${isChosen ? ' chosen' : ''}${isUnsure ? ' unsure' : ''}`,
-    role: 'gridcell',
-    tabIndex: isChosen ? 0 : -1,
-    'aria-colindex': column + 1,
-    'aria-label': [film.title, factsOf(film), ...state].filter(Boolean).join(', '),
-    'data-row': row,
-    'data-film': film.id,
-    style: `--at:${column};--ground:${palette.ground};--ink:${palette.ink};--size:${titleSize}`,
-  }, [
-    drawing(film),
-    h('span', { class: 'title' }, film.title),
-    h('span', { class: 'year' }, film.year === null ? '' : String(film.year)),
-    isInList && row !== 'my-list' ? h('span', { class: 'tick' }, '✓') : null,
-    isUnsure ? h('span', { class: 'tick' }, '…') : null,
-    watched === null ? null : h('span', { class: 'watched' }, h('i', { style: `width:${Math.round(watched * 100)}%` })),
-  ]);
+  const state = [
+    isUnsure ? 'not saved yet' : isInList ? 'in my list' : '',
+    watched === null ? '' : `${Math.round(watched * 100)}% watched`,
+  ];
+  return h(
+    'div',
+    {
+      key: film.id,
+      class: `card ${titleAt}${isChosen ? ' chosen' : ''}${isUnsure ? ' unsure' : ''}`,
+      role: 'gridcell',
+      tabIndex: isChosen ? 0 : -1,
+      'aria-colindex': column + 1,
+      'aria-label': [film.title, factsOf(film), ...state].filter(Boolean).join(', '),
+      'data-row': row,
+      'data-film': film.id,
+      style: `--at:${column};--ground:${palette.ground};--ink:${palette.ink};--size:${titleSize}`,
+    },
+    [
+      drawing(film),
+      h('span', { class: 'title' }, film.title),
+      h('span', { class: 'year' }, film.year === null ? '' : String(film.year)),
+      isInList && row !== 'my-list' ? h('span', { class: 'tick' }, '✓') : null,
+      isUnsure ? h('span', { class: 'tick' }, '…') : null,
+      watched === null ? null : h('span', { class: 'watched' }, h('i', { style: `width:${Math.round(watched * 100)}%` })),
+    ],
+  );
 }
 
 /** @param fills whether it covers all of its box, and so loses its edges */
 export const drawing = (film: TvFilm, fills = false): JSX.Element =>
-  h('svg', { class: 'drawing', viewBox: '0 0 200 190', preserveAspectRatio: fills ? 'xMidYMid slice' : 'xMidYMid meet', 'aria-hidden': 'true', focusable: 'false' }, posterFor(film).shapes.map(([name, attributes]) => h(name, attributes)));
+  h(
+    'svg',
+    {
+      class: 'drawing',
+      viewBox: '0 0 200 190',
+      preserveAspectRatio: fills ? 'xMidYMid slice' : 'xMidYMid meet',
+      'aria-hidden': 'true',
+      focusable: 'false',
+    },
+    posterFor(film).shapes.map(([name, attributes]) => h(name, attributes)),
+  );

@@ -26,7 +26,11 @@ export const NO_HOME: HomeRows = { rows: [], isPartial: true };
  * arrives while somebody looks for a film must not move it. So a failed row keeps its films, too.
  */
 export function withHome(shown: HomeRows, page: HomePage): HomeRows {
-  const fresh = page.rows.map(({ id, title, cells }): Row => ({ id, title, films: cells.filter(isKnown).map(({ filmId }) => filmId) }));
+  const fresh = page.rows.map(({ id, title, cells }): Row => ({
+    id,
+    title,
+    films: cells.filter(isKnown).map(({ filmId }) => filmId),
+  }));
   const kept = shown.rows.map((row): Row => {
     const more = fresh.filter(({ id }) => id === row.id)[0];
     const films = more ? more.films.filter((film) => row.films.indexOf(film) < 0) : [];
@@ -43,7 +47,12 @@ export function withHome(shown: HomeRows, page: HomePage): HomeRows {
 }
 
 /** A cell whose film the catalog lacks is left out; one whose data is late is not. */
-const isKnown = ({ film, degraded }: HomePage['rows'][number]['cells'][number]): boolean => film !== null || degraded.indexOf('film') >= 0;
+const isKnown = ({ film, degraded }: HomePage['rows'][number]['cells'][number]): boolean =>
+  film !== null || degraded.indexOf('film') >= 0;
 
 export const filmsIn = (page: HomePage): TvFilm[] =>
-  page.rows.reduce<TvFilm[]>((films, { cells }) => films.concat(cells.map(({ film }) => film).filter((film): film is NonNullable<typeof film> => film !== null)), []);
+  page.rows.reduce<TvFilm[]>(
+    (films, { cells }) =>
+      films.concat(cells.map(({ film }) => film).filter((film): film is NonNullable<typeof film> => film !== null)),
+    [],
+  );

@@ -15,7 +15,8 @@ export interface Seen {
   readonly columns: Readonly<Record<string, number>>;
 }
 
-const elements = (selector: string): Element[] => Array.prototype.slice.call(page.document.getElementById('tv')!.querySelectorAll(selector)) as Element[];
+const elements = (selector: string): Element[] =>
+  Array.prototype.slice.call(page.document.getElementById('tv')!.querySelectorAll(selector)) as Element[];
 const element = (selector: string): Element | null => page.document.getElementById('tv')!.querySelector(selector);
 const behavior = (): 'smooth' | 'auto' => (page.matchMedia('(prefers-reduced-motion: reduce)').matches ? 'auto' : 'smooth');
 
@@ -77,7 +78,13 @@ export class Screen {
   }
 
   private focus({ area, button, zone }: TvModel): void {
-    const wanted = { films: '.card.chosen', buttons: `[data-button=${button}]`, search: '[data-search]', zones: `[data-zone="${zone}"]`, player: '[data-player]' }[area];
+    const wanted = {
+      films: '.card.chosen',
+      buttons: `[data-button=${button}]`,
+      search: '[data-search]',
+      zones: `[data-zone="${zone}"]`,
+      player: '[data-player]',
+    }[area];
     const target = element(wanted);
     if (target && target !== page.document.activeElement) target.focus({ preventScroll: true });
   }
@@ -112,7 +119,8 @@ export class Screen {
     const id = target.dataset['track'];
     if (id !== undefined) {
       const column = Math.round(target.scrollLeft / this.step);
-      if (Math.abs(column - (this.seen.columns[id] || 0)) >= 2) this.see({ ...this.seen, columns: { ...this.seen.columns, [id]: column } });
+      if (Math.abs(column - (this.seen.columns[id] || 0)) >= 2)
+        this.see({ ...this.seen, columns: { ...this.seen.columns, [id]: column } });
       this.atEnd(id, () => {
         if (this.scrolled[id] === column || (this.scrolled[id] === undefined && column === 0)) return;
         this.scrolled[id] = column;
@@ -120,7 +128,8 @@ export class Screen {
       });
     } else if (target === element('#rows')) {
       const all = elements('.row');
-      const isSeen = ({ offsetTop, offsetHeight }: Element): boolean => offsetTop + offsetHeight > target.scrollTop && offsetTop < target.scrollTop + target.clientHeight;
+      const isSeen = ({ offsetTop, offsetHeight }: Element): boolean =>
+        offsetTop + offsetHeight > target.scrollTop && offsetTop < target.scrollTop + target.clientHeight;
       const first = all.findIndex(isSeen);
       const last = first + all.filter(isSeen).length - 1;
       if (first !== this.seen.rows[0] || last !== this.seen.rows[1]) this.see({ ...this.seen, rows: [first, last] });

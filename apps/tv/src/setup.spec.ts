@@ -20,14 +20,29 @@ function opened(hash: string, sessionStorage: () => object, search = '?user=bob'
 
 it('the token leaves the address and is kept for a reload', () => {
   const stored = new Map<string, string>();
-  const storage = () => ({ getItem: (key: string) => stored.get(key) ?? null, setItem: (key: string, value: string) => void stored.set(key, value) });
-  expect(opened('#token=t1', storage)).toMatchObject({ gateways: [], hasAuth: false, user: 'bob', device: 'Living room TV', token: 't1', addresses: ['/tv?user=bob'] });
+  const storage = () => ({
+    getItem: (key: string) => stored.get(key) ?? null,
+    setItem: (key: string, value: string) => void stored.set(key, value),
+  });
+  expect(opened('#token=t1', storage)).toMatchObject({
+    gateways: [],
+    hasAuth: false,
+    user: 'bob',
+    device: 'Living room TV',
+    token: 't1',
+    addresses: ['/tv?user=bob'],
+  });
   expect(opened('', storage)).toMatchObject({ token: 't1', addresses: [] });
 });
 
 it('user and device may follow the token at the end of the printed address', () => {
   const storage = () => ({ getItem: () => null, setItem: () => {} });
-  expect(opened('#token=t1?user=bob&device=Kitchen', storage, '')).toMatchObject({ token: 't1', user: 'bob', device: 'Kitchen', addresses: ['/tv?user=bob&device=Kitchen'] });
+  expect(opened('#token=t1?user=bob&device=Kitchen', storage, '')).toMatchObject({
+    token: 't1',
+    user: 'bob',
+    device: 'Kitchen',
+    addresses: ['/tv?user=bob&device=Kitchen'],
+  });
   expect(opened('#token=t1', storage, '')).toMatchObject({ token: 't1', user: 'ann', addresses: ['/tv'] });
 });
 

@@ -15,7 +15,10 @@ export interface Setup {
 const TOKEN_KEY = 'triptych-console-token';
 
 export function readSetup(page: Page): Setup {
-  const { gateways, hasAuth } = JSON.parse(page.document.getElementById('setup')!.textContent) as Pick<Setup, 'gateways' | 'hasAuth'>;
+  const { gateways, hasAuth } = JSON.parse(page.document.getElementById('setup')!.textContent) as Pick<
+    Setup,
+    'gateways' | 'hasAuth'
+  >;
   // Where the printed address ends with a token, people write `?user=bob` behind that.
   const [fragment, added = ''] = page.location.hash.slice(1).split('?');
   const options = new URLSearchParams(`${page.location.search}&${added}`);

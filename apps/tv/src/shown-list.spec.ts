@@ -1,9 +1,21 @@
 import { describe, expect, it } from 'vitest';
-import { EMPTY, filmsOf, isUnsure, type ShownList, type Wish, withList, withOutcome, withoutForgotten, withWish } from './shown-list.js';
+import {
+  EMPTY,
+  filmsOf,
+  isUnsure,
+  type ShownList,
+  type Wish,
+  withList,
+  withOutcome,
+  withoutForgotten,
+  withWish,
+} from './shown-list.js';
 
-const favorites = (films: string) => films.split('').map((filmId) => ({ filmId, addedAt: '', addedFrom: { zone: null, device: null } }));
+const favorites = (films: string) =>
+  films.split('').map((filmId) => ({ filmId, addedAt: '', addedFrom: { zone: null, device: null } }));
 const listed = (films: string): ShownList => withList(EMPTY, favorites(films), null);
-const wish = (list: ShownList, type: Wish['type'], film: string, to: Wish['to'] = 'first', id = 1) => withWish(list, { id, film, type, to });
+const wish = (list: ShownList, type: Wish['type'], film: string, to: Wish['to'] = 'first', id = 1) =>
+  withWish(list, { id, film, type, to });
 const shown = (list: ShownList) => filmsOf(list).join('');
 
 describe('my list', () => {
@@ -30,7 +42,10 @@ describe('my list', () => {
 
   it('lets others undo what this TV did', () => {
     const added = withOutcome(wish(listed('a'), 'add', 'n'), 1, 'done');
-    const changes = [{ type: 'added', filmId: 'n' }, { type: 'removed', filmId: 'n' }] as const;
+    const changes = [
+      { type: 'added', filmId: 'n' },
+      { type: 'removed', filmId: 'n' },
+    ] as const;
     expect(shown(withList(added, favorites('a'), changes))).toBe('a');
     // After a new reading, too.
     expect(shown(withList(added, favorites('a'), null))).toBe('a');
@@ -47,7 +62,11 @@ describe('my list', () => {
   it('marks a film as unsure only when nobody has answered, and takes it back only when it was refused', () => {
     const asked = wish(listed('a'), 'add', 'n');
     const unsure = withOutcome(asked, 1, 'unsure');
-    expect([isUnsure(asked, 'n'), isUnsure(unsure, 'n'), isUnsure(withOutcome(unsure, 1, 'done'), 'n')]).toEqual([false, true, false]);
+    expect([isUnsure(asked, 'n'), isUnsure(unsure, 'n'), isUnsure(withOutcome(unsure, 1, 'done'), 'n')]).toEqual([
+      false,
+      true,
+      false,
+    ]);
     expect([shown(unsure), shown(withOutcome(asked, 1, 'refused'))]).toEqual(['na', 'a']);
   });
 
@@ -64,7 +83,12 @@ describe('my list', () => {
 
   it('keeps what the list does not show yet until it is certain that it never will', () => {
     const added = withOutcome(wish(listed('a'), 'add', 'n'), 1, 'done', 1_000);
-    for (const [followedSinceMs, nowMs] of [[0, 30_999], [5_000, 34_999], [Infinity, 99_999]] as const) expect(withoutForgotten(added, followedSinceMs, nowMs)).toBe(added);
+    for (const [followedSinceMs, nowMs] of [
+      [0, 30_999],
+      [5_000, 34_999],
+      [Infinity, 99_999],
+    ] as const)
+      expect(withoutForgotten(added, followedSinceMs, nowMs)).toBe(added);
     // A phone has removed it at once.
     expect([shown(withoutForgotten(added, 0, 31_000)), shown(withoutForgotten(added, 5_000, 35_000))]).toEqual(['a', 'a']);
   });

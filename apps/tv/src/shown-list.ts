@@ -34,12 +34,16 @@ const known = new WeakMap<ShownList, readonly string[]>();
 export function filmsOf(list: ShownList): readonly string[] {
   const before = known.get(list);
   if (before) return before;
-  const films = list.wishes.reduce(carryOut, (list.items || []).map(({ filmId }) => filmId));
+  const films = list.wishes.reduce(
+    carryOut,
+    (list.items || []).map(({ filmId }) => filmId),
+  );
   known.set(list, films);
   return films;
 }
 
-export const isUnsure = ({ wishes }: ShownList, film: string): boolean => wishes.some((wish) => wish.film === film && wish.state === 'unsure');
+export const isUnsure = ({ wishes }: ShownList, film: string): boolean =>
+  wishes.some((wish) => wish.film === film && wish.state === 'unsure');
 
 function carryOut(films: readonly string[], { film, type, to }: Wish): readonly string[] {
   const has = films.indexOf(film) >= 0;

@@ -21,8 +21,19 @@ export function filmFromId(id: string): TvFilm {
 function guessFrom(id: string): TvFilm {
   const [, slug = id, year = null] = /^(.+)-((?:18|19|20)\d\d)$/.exec(id) || [];
   const words = slug.split(/[-_~]+/).filter(Boolean);
-  const title = words.map((word, index) => (index > 0 && SMALL.test(word) ? word : word.charAt(0).toUpperCase() + word.slice(1))).join(' ');
-  return { id, title: title || id, year: year === null ? null : Number(year), genre: null, director: null, runtimeMinutes: null, imdbRating: null, isGuess: true };
+  const title = words
+    .map((word, index) => (index > 0 && SMALL.test(word) ? word : word.charAt(0).toUpperCase() + word.slice(1)))
+    .join(' ');
+  return {
+    id,
+    title: title || id,
+    year: year === null ? null : Number(year),
+    genre: null,
+    director: null,
+    runtimeMinutes: null,
+    imdbRating: null,
+    isGuess: true,
+  };
 }
 
 /** `2 h 50 min` */

@@ -4,7 +4,8 @@ import { CONTINUE, FOUND, MY_LIST } from './rows.js';
 import { withList, withWish } from './shown-list.js';
 import { buttonsOf, moved, rowsOf, settled, START, type TvModel, wentBack, withChoice, withFound } from './tv-model.js';
 
-const favorites = (...films: string[]) => films.map((filmId) => ({ filmId, addedAt: '', addedFrom: { zone: null, device: null } }));
+const favorites = (...films: string[]) =>
+  films.map((filmId) => ({ filmId, addedAt: '', addedFrom: { zone: null, device: null } }));
 const many = (name: string, count: number) => Array.from({ length: count }, (_, index) => `${name}${index}`);
 
 /** Two rows of ten films, of which four fit on the screen, below `list`. */
@@ -12,7 +13,14 @@ const tv = (...list: string[]): TvModel =>
   settled({
     ...START,
     columns: 4,
-    home: { isPartial: false, rows: [{ id: 'top', title: 'Top', films: many('t', 10) }, { id: 'late', title: 'Late', films: [] }, { id: 'drama', title: 'Drama', films: many('d', 10) }] },
+    home: {
+      isPartial: false,
+      rows: [
+        { id: 'top', title: 'Top', films: many('t', 10) },
+        { id: 'late', title: 'Late', films: [] },
+        { id: 'drama', title: 'Drama', films: many('d', 10) },
+      ],
+    },
     list: withList(START.list, favorites(...list), null),
   });
 const go = (model: TvModel, ...ways: Direction[]) => ways.reduce(moved, model);
@@ -88,7 +96,11 @@ describe('the choice', () => {
 it('a search shows its films first and chooses the best, unless it is over or another one', () => {
   const searching: TvModel = { ...tv('x'), area: 'search', search: 'go' };
   const found = withFound(searching, 'go', ['god', 'gone']);
-  expect([rowsOf(found)[0], at(found), at(go(found, 'down', 'right'))]).toEqual([{ id: FOUND, title: 'Films like “go”', films: ['god', 'gone'] }, 'search found god', 'films found gone']);
+  expect([rowsOf(found)[0], at(found), at(go(found, 'down', 'right'))]).toEqual([
+    { id: FOUND, title: 'Films like “go”', films: ['god', 'gone'] },
+    'search found god',
+    'films found gone',
+  ]);
   expect(withFound(searching, 'g', ['gas'])).toBe(searching);
   expect(rowsOf(withFound(searching, 'go', []))[0]!.title).toBe('No film is called “go”');
   expect([rowsOf(wentBack(found))[0]!.id, at(wentBack(found))]).toEqual([MY_LIST, 'films my-list x']);
@@ -99,5 +111,9 @@ it('a search shows its films first and chooses the best, unless it is over or an
 });
 
 it('films of a list of two or more can be moved', () => {
-  expect([tv('x'), tv('x', 'y'), withChoice(tv('x', 'y'), 'top', 't1')].map(buttonsOf)).toEqual([['list', 'play'], ['list', 'play', 'earlier', 'later'], ['list', 'play']]);
+  expect([tv('x'), tv('x', 'y'), withChoice(tv('x', 'y'), 'top', 't1')].map(buttonsOf)).toEqual([
+    ['list', 'play'],
+    ['list', 'play', 'earlier', 'later'],
+    ['list', 'play'],
+  ]);
 });

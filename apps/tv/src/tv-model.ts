@@ -67,7 +67,13 @@ export const START: TvModel = {
 export const filmOf = ({ films }: Pick<TvModel, 'films'>, id: string): TvFilm => films.get(id) || filmFromId(id);
 export const isInList = ({ list }: TvModel, film: string): boolean => filmsOf(list).indexOf(film) >= 0;
 
-export function rowsOf({ list, begun, home, search, found }: Pick<TvModel, 'list' | 'begun' | 'home' | 'search' | 'found'>): readonly Row[] {
+export function rowsOf({
+  list,
+  begun,
+  home,
+  search,
+  found,
+}: Pick<TvModel, 'list' | 'begun' | 'home' | 'search' | 'found'>): readonly Row[] {
   const started = Array.from(begun.keys());
   const title = found !== null && found.length === 0 ? `No film is called “${search.trim()}”` : `Films like “${search.trim()}”`;
   return [
@@ -102,7 +108,10 @@ export function settled(model: TvModel): TvModel {
   if (column >= 0) return column === model.column ? model : chosen(model, row!, column);
   if (model.film !== null && model.area !== 'films') return model;
   if (row && row.films.length > 0) return chosen(model, row, model.column);
-  const next = rows.slice(rowAt + 1).concat(rows).filter(({ films }) => films.length > 0)[0];
+  const next = rows
+    .slice(rowAt + 1)
+    .concat(rows)
+    .filter(({ films }) => films.length > 0)[0];
   return next ? chosen(model, next, model.scrolled[next.id] || 0) : { ...model, row: null, film: null };
 }
 
@@ -111,7 +120,13 @@ function chosen(model: TvModel, { id, films }: Row, column: number): TvModel {
   const at = Math.max(0, Math.min(films.length - 1, column));
   const first = model.scrolled[id] || 0;
   const scroll = Math.max(Math.min(first, at), at - model.columns + 1);
-  return { ...model, row: id, film: films[at]!, column: at, scrolled: scroll === first ? model.scrolled : { ...model.scrolled, [id]: scroll } };
+  return {
+    ...model,
+    row: id,
+    film: films[at]!,
+    column: at,
+    scrolled: scroll === first ? model.scrolled : { ...model.scrolled, [id]: scroll },
+  };
 }
 
 export function withChoice(model: TvModel, rowId: string, film: string): TvModel {
@@ -134,7 +149,8 @@ export function moved(before: TvModel, to: Direction): TvModel {
   const model = { ...before, isByHand: true };
   if (model.area === 'films') return movedInFilms(model, to);
   const step = PAGES[to] || 0;
-  if (model.area === 'search') return to === 'down' ? backToFilms(model) : to === 'right' && model.zoneCount > 0 ? { ...model, area: 'zones' } : model;
+  if (model.area === 'search')
+    return to === 'down' ? backToFilms(model) : to === 'right' && model.zoneCount > 0 ? { ...model, area: 'zones' } : model;
   if (model.area === 'zones') {
     if (to === 'down') return { ...model, area: 'buttons' };
     if (to === 'left' && model.zone === 0) return { ...model, area: 'search' };
@@ -161,7 +177,14 @@ function movedInFilms(model: TvModel, to: Direction): TvModel {
     return to === 'up' ? { ...model, area: 'buttons', button: 'list' } : model;
   }
   const last = row.films.length - 1;
-  const columns = { left: column - 1, right: column + 1, start: 0, end: last, 'page-left': column - model.columns, 'page-right': column + model.columns };
+  const columns = {
+    left: column - 1,
+    right: column + 1,
+    start: 0,
+    end: last,
+    'page-left': column - model.columns,
+    'page-right': column + model.columns,
+  };
   return chosen(model, row, columns[to]);
 }
 

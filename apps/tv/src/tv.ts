@@ -3,7 +3,20 @@ import { type Activity, type Client, type ClientOptions, type ClientStatus, crea
 import type { Press } from './keys.js';
 import { edgeRuler, Screen } from './screen.js';
 import type { Setup } from './setup.js';
-import { type Button, buttonsOf, filmOf, isInList, moved, rowsOf, settled, START, type TvModel, wentBack, withChoice, withFound } from './tv-model.js';
+import {
+  type Button,
+  buttonsOf,
+  filmOf,
+  isInList,
+  moved,
+  rowsOf,
+  settled,
+  START,
+  type TvModel,
+  wentBack,
+  withChoice,
+  withFound,
+} from './tv-model.js';
 import { tvView } from './tv-view.js';
 import { filmsIn, NO_HOME, withHome } from './rows.js';
 import { filmsOf, type Place, type Wish, withList, withOutcome, withoutForgotten, withWish } from './shown-list.js';
@@ -15,7 +28,10 @@ import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
 
 /** The home page has 300 ms. What is on the screen comes first, so that all of it is there in time. */
-const HOMES = [{ rows: 3, columns: 12 }, { rows: 12, columns: 25 }] as const;
+const HOMES = [
+  { rows: 3, columns: 12 },
+  { rows: 12, columns: 25 },
+] as const;
 const HOME_AGAIN_MS = [300, 700, 1_500, 3_000, 6_000] as const;
 const LOOK_UP_AGAIN_MS = 2_000;
 /** After the last letter. */
@@ -57,13 +73,21 @@ export class Tv {
     this.client = createClient(options);
     this.follower = createClient(options);
     // Each client starts with a gateway chosen at random.
-    for (let tries = 0; tries < 20 && gateways.length > 1 && this.follower.status.gateway === this.client.status.gateway; tries++) {
+    for (
+      let tries = 0;
+      tries < 20 && gateways.length > 1 && this.follower.status.gateway === this.client.status.gateway;
+      tries++
+    ) {
       this.follower = createClient(options);
     }
-    this.sender = new WishSender(this.client.favorites, (delayMs, task) => void setTimeout(task, delayMs), ({ id, film }, state, error) => {
-      this.show({ ...this.model, list: withOutcome(this.model.list, id, state, performance.now()) });
-      if (error !== null) this.say(`${filmOf(this.model, film).title}: ${error.message}`);
-    });
+    this.sender = new WishSender(
+      this.client.favorites,
+      (delayMs, task) => void setTimeout(task, delayMs),
+      ({ id, film }, state, error) => {
+        this.show({ ...this.model, list: withOutcome(this.model.list, id, state, performance.now()) });
+        if (error !== null) this.say(`${filmOf(this.model, film).title}: ${error.message}`);
+      },
+    );
     this.model = settled({ ...START, ...load(user), zoneCount: 0 });
     this.screen = new Screen(
       () => this.draw(),
@@ -84,9 +108,13 @@ export class Tv {
       if (activity && activity.type === 'following') this.source = activity;
       this.draw();
     });
-    this.follower.favorites.follow(({ items, changes }) => this.show({ ...this.model, list: withList(this.model.list, items, changes) }), {
-      onError: ({ advice, message }) => this.say(advice === 'sign-in' ? 'Open this page with the address that the start of the cluster printed.' : message),
-    });
+    this.follower.favorites.follow(
+      ({ items, changes }) => this.show({ ...this.model, list: withList(this.model.list, items, changes) }),
+      {
+        onError: ({ advice, message }) =>
+          this.say(advice === 'sign-in' ? 'Open this page with the address that the start of the cluster printed.' : message),
+      },
+    );
     this.refresh();
     this.readHome();
     setInterval(() => this.tick(), TICK_MS);
@@ -106,7 +134,8 @@ export class Tv {
     if (press.type === 'go') this.show(moved(model, press.to));
     else if (press.type === 'back') this.show(wentBack(model));
     else if (press.type === 'play') this.play();
-    else if (model.area === 'films') this.show(model.film === null ? model : { ...model, area: 'buttons', button: 'list', isByHand: true });
+    else if (model.area === 'films')
+      this.show(model.film === null ? model : { ...model, area: 'buttons', button: 'list', isByHand: true });
     else if (model.area === 'search') this.show(moved(model, 'down'));
     else if (model.area === 'zones') this.switchZone(model.zone);
     else this.pushButton(model.button);
@@ -146,7 +175,14 @@ export class Tv {
     if (search === '') return;
     this.searchStarts = setTimeout(() => {
       this.client.films.search(search.trim(), { limit: 30 }).then(
-        (films) => this.show(withFound(this.knowing(films), search, films.map(({ id }) => id))),
+        (films) =>
+          this.show(
+            withFound(
+              this.knowing(films),
+              search,
+              films.map(({ id }) => id),
+            ),
+          ),
         () => this.say('The search has failed.'),
       );
     }, SEARCH_AFTER_MS);
@@ -173,16 +209,23 @@ export class Tv {
 
   /** Reads what is not followed: bookmarks that other devices may have set. */
   refresh(): void {
-    this.client.continueWatching({ limit: 20 }).then(({ items }) => {
-      if (this.model.playing !== null) return;
-      const films = items.map(({ film }) => film).filter((film): film is NonNullable<typeof film> => film !== null);
-      this.show({ ...this.knowing(films), begun: new Map(items.map(({ filmId, secondsWatched }): [string, number] => [filmId, secondsWatched])) });
-    }, () => {});
+    this.client.continueWatching({ limit: 20 }).then(
+      ({ items }) => {
+        if (this.model.playing !== null) return;
+        const films = items.map(({ film }) => film).filter((film): film is NonNullable<typeof film> => film !== null);
+        this.show({
+          ...this.knowing(films),
+          begun: new Map(items.map(({ filmId, secondsWatched }): [string, number] => [filmId, secondsWatched])),
+        });
+      },
+      () => {},
+    );
   }
 
   /** @param size which of HOMES   @param tries how often it has been incomplete */
   private readHome(size: 0 | 1 = 0, tries = 0): void {
-    const again = (): void => void setTimeout(() => this.readHome(size, tries + 1), HOME_AGAIN_MS[Math.min(tries, HOME_AGAIN_MS.length - 1)]);
+    const again = (): void =>
+      void setTimeout(() => this.readHome(size, tries + 1), HOME_AGAIN_MS[Math.min(tries, HOME_AGAIN_MS.length - 1)]);
     this.client.home(HOMES[size]).then((answer) => {
       const home = withHome(this.model.home, answer);
       this.show({ ...this.knowing(filmsIn(answer)), home });
@@ -215,18 +258,28 @@ export class Tv {
     const { zone } = gateway;
     const isOn = this.zones.of[zone] === 'well';
     this.say(isOn ? `Taking ${zone} away …` : `Bringing ${zone} back …`);
-    switchZone(token, zone, isOn).then((said) => this.say(said), (error: Error) => this.say(error.message));
+    switchZone(token, zone, isOn).then(
+      (said) => this.say(said),
+      (error: Error) => this.say(error.message),
+    );
   }
 
   private play(): void {
     const { film, begun } = this.model;
-    if (film !== null) this.show({ ...this.model, area: 'player', isByHand: true, playing: { film, seconds: begun.get(film) || 0, isPaused: false } });
+    if (film !== null)
+      this.show({
+        ...this.model,
+        area: 'player',
+        isByHand: true,
+        playing: { film, seconds: begun.get(film) || 0, isPaused: false },
+      });
   }
 
   private pressInPlayer(press: Press): void {
     const playing = this.model.playing!;
     if (press.type === 'back') return this.stop();
-    if (press.type === 'enter' || press.type === 'play') this.show({ ...this.model, playing: { ...playing, isPaused: !playing.isPaused } });
+    if (press.type === 'enter' || press.type === 'play')
+      this.show({ ...this.model, playing: { ...playing, isPaused: !playing.isPaused } });
     else if (press.type === 'go') this.watch(press.to === 'left' ? -SKIP_SECONDS : press.to === 'right' ? SKIP_SECONDS : 0);
   }
 
@@ -288,7 +341,11 @@ export class Tv {
     const source = following.following === 'live' ? this.source : null;
     const lights = this.setup.gateways.map(({ url, zone }) => {
       const isSource = source !== null && source.zone === zone;
-      return { zone, url, state: this.zones.of[zone] || (isOffline ? 'silent' : isSource ? 'well' : stateOf(url, [status, following])) };
+      return {
+        zone,
+        url,
+        state: this.zones.of[zone] || (isOffline ? 'silent' : isSource ? 'well' : stateOf(url, [status, following])),
+      };
     });
     const drawn = tvView(this.model, {
       lights,

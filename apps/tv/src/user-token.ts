@@ -3,6 +3,9 @@
 /** @param consoleToken null: this page was opened without it, and stays a stranger to the gateways */
 export async function userToken(consoleToken: string | null, user: string): Promise<string | null> {
   if (consoleToken === null) return null;
-  const response = await fetch(`/console/users/${encodeURIComponent(user)}/token`, { headers: { authorization: `Bearer ${consoleToken}` }, cache: 'no-store' });
+  const response = await fetch(`/console/users/${encodeURIComponent(user)}/token`, {
+    headers: { authorization: `Bearer ${consoleToken}` },
+    cache: 'no-store',
+  });
   return ((await response.json()) as { readonly token?: string }).token || null;
 }

@@ -15,9 +15,13 @@ function scene(...films: string[]) {
   });
   const online = gateways.reply;
   const ends: string[] = [];
-  const sender = new WishSender(gateways.client.favorites, (delayMs, task) => void gateways.clock.after(delayMs, task), ({ id }, state, error) => {
-    ends.push(`${id} ${state}${error === null ? '' : `: ${error.message}`}`);
-  });
+  const sender = new WishSender(
+    gateways.client.favorites,
+    (delayMs, task) => void gateways.clock.after(delayMs, task),
+    ({ id }, state, error) => {
+      ends.push(`${id} ${state}${error === null ? '' : `: ${error.message}`}`);
+    },
+  );
   const wish = (id: number, type: Wish['type'], film = 'x', to: Wish['to'] = 'first') => sender.send({ id, film, type, to });
   const setReachable = (isReachable: boolean) => void (gateways.reply = isReachable ? online : () => lost);
   return { gateways, list, ends, wish, setReachable };

@@ -51,6 +51,10 @@ export class WishSender {
 
   private request({ film, type, to }: SentWish): Promise<unknown> {
     const { favorites } = this;
-    return type === 'add' ? favorites.add(film, { position: to }) : type === 'remove' ? favorites.remove(film) : favorites.move(film, to);
+    return type === 'add'
+      ? favorites.add(film, { position: to })
+      : type === 'remove'
+        ? favorites.remove(film)
+        : favorites.move(film, to);
   }
 }

@@ -26,6 +26,7 @@ export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (fi
 
 /** The light of a gateway, from what the clients of this page know about it. */
 export function stateOf(url: string, statuses: readonly ClientStatus[]): 'well' | 'silent' {
-  const isAvoided = ({ gateways }: ClientStatus): boolean => gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided');
+  const isAvoided = ({ gateways }: ClientStatus): boolean =>
+    gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided');
   return statuses.some(isAvoided) ? 'silent' : 'well';
 }

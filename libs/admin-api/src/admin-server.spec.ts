@@ -11,8 +11,20 @@ const AUTHORIZED = { authorization: `Bearer ${TOKEN}` };
 
 const ROUTES: AdminRoute[] = [
   { method: 'GET', path: 'state', handle: () => ({ node: 'a1' }) },
-  { method: 'GET', path: 'broken', handle: () => { throw new Error('a secret'); } },
-  { method: 'GET', path: 'refused', handle: () => { throw new TriptychError('STORE_DRAINING', 'not now', { left: 3 }); } },
+  {
+    method: 'GET',
+    path: 'broken',
+    handle: () => {
+      throw new Error('a secret');
+    },
+  },
+  {
+    method: 'GET',
+    path: 'refused',
+    handle: () => {
+      throw new TriptychError('STORE_DRAINING', 'not now', { left: 3 });
+    },
+  },
   { method: 'POST', path: 'echo/:word', handle: (body, { word }) => ({ body, word }) },
   { method: 'POST', path: 'rate', body: z.strictObject({ rate: z.int().max(9) }), handle: (body) => ({ body }) },
 ];
@@ -22,7 +34,11 @@ let server: ReturnType<typeof adminServer>;
 let port: number;
 beforeEach(async () => {
   logged = [];
-  server = adminServer(ROUTES, { token: TOKEN, random: new SeededRandom(1), log: { error: (fields) => void logged.push(fields) } });
+  server = adminServer(ROUTES, {
+    token: TOKEN,
+    random: new SeededRandom(1),
+    log: { error: (fields) => void logged.push(fields) },
+  });
   await server.listen({ host: ADMIN_HOST, port: 0 });
   port = (server.server.address() as AddressInfo).port;
 });
@@ -45,7 +61,15 @@ describe('the admin port', () => {
   });
 
   it('requires the token', async () => {
-    for (const authorization of [undefined, '', 'Bearer', `Bearer ${TOKEN}x`, `Bearer ${TOKEN.slice(1)}`, `Basic ${TOKEN}`, TOKEN]) {
+    for (const authorization of [
+      undefined,
+      '',
+      'Bearer',
+      `Bearer ${TOKEN}x`,
+      `Bearer ${TOKEN.slice(1)}`,
+      `Basic ${TOKEN}`,
+      TOKEN,
+    ]) {
       const { status, headers, body } = await ask('/admin/state', authorization === undefined ? {} : { authorization });
       expect([authorization, status, body.code]).toEqual([authorization, 401, 'AUTHENTICATION_REQUIRED']);
       expect(headers).toMatchObject({ 'www-authenticate': 'Bearer', 'content-type': 'application/problem+json' });
@@ -68,7 +92,10 @@ describe('the admin port', () => {
       return (await server.inject({ method: 'POST', url: '/admin/echo/a', headers, payload })).json();
     };
     expect(await post(Buffer.from('\ufeff{"by":"Jürgen"}'))).toEqual({ body: { by: 'Jürgen' }, word: 'a' });
-    expect(await post(Buffer.from('{"by":"Jürgen"}', 'latin1'))).toMatchObject({ status: 400, detail: expect.stringContaining('Latin-1') });
+    expect(await post(Buffer.from('{"by":"Jürgen"}', 'latin1'))).toMatchObject({
+      status: 400,
+      detail: expect.stringContaining('Latin-1'),
+    });
   });
 
   it('refuses pages of another origin', async () => {
@@ -103,7 +130,15 @@ describe('the admin port', () => {
       return [statusCode, json().code, json().detail];
     };
     expect(await refusalsOf('{"rate":10}')).toEqual([400, 'REQUEST_INVALID', expect.stringContaining('rate: ')]);
-    for (const body of ['', '{', '[]', 'null', '{"rate":1,"more":1}', '{"rate":1,"__proto__":{"x":1}}', '{"rate":1,"constructor":1}']) {
+    for (const body of [
+      '',
+      '{',
+      '[]',
+      'null',
+      '{"rate":1,"more":1}',
+      '{"rate":1,"__proto__":{"x":1}}',
+      '{"rate":1,"constructor":1}',
+    ]) {
       expect([body, ...(await refusalsOf(body))]).toEqual([body, 400, 'REQUEST_INVALID', expect.any(String)]);
     }
     expect((await post('/admin/rate', `{"rate":"${'9'.repeat(70_000)}"}`)).statusCode).toBe(413);
@@ -112,5 +147,10 @@ describe('the admin port', () => {
 });
 
 function post(url: string, payload: string) {
-  return server.inject({ method: 'POST', url, headers: { ...AUTHORIZED, host: 'localhost', 'content-type': 'application/json' }, payload });
+  return server.inject({
+    method: 'POST',
+    url,
+    headers: { ...AUTHORIZED, host: 'localhost', 'content-type': 'application/json' },
+    payload,
+  });
 }

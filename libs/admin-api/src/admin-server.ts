@@ -72,7 +72,8 @@ export function adminServer(routes: readonly AdminRoute[], { token, random, log,
   return server;
 }
 
-const isPage = ({ is404, routeOptions }: FastifyRequest): boolean => !is404 && (routeOptions.config as { isPage?: true }).isPage === true;
+const isPage = ({ is404, routeOptions }: FastifyRequest): boolean =>
+  !is404 && (routeOptions.config as { isPage?: true }).isPage === true;
 
 function validBody({ body: schema }: AdminRoute, body: unknown): unknown {
   if (schema === undefined) return body;

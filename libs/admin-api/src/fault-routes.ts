@@ -40,7 +40,11 @@ const peerName = z.string().refine((peer) => peer === '*' || ID_PATTERN.test(pee
 const delayMs = z.number().min(1).max(DELAY_MAX_MS);
 const slowLink = z
   .strictObject({ delayMs, jitterMs: z.number().min(0).max(DELAY_MAX_MS).optional(), loss: z.number().min(0).lt(1).optional() })
-  .transform(({ delayMs: delay, jitterMs, loss }) => ({ delayMs: delay, ...(jitterMs !== undefined && { jitterMs }), ...(loss !== undefined && { loss }) }));
+  .transform(({ delayMs: delay, jitterMs, loss }) => ({
+    delayMs: delay,
+    ...(jitterMs !== undefined && { jitterMs }),
+    ...(loss !== undefined && { loss }),
+  }));
 
 const LinkFaultBody = z
   .strictObject({
@@ -84,7 +88,10 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
 
   const add = ({ leaseMs: lease, ...body }: FaultBody): { id: string } => {
     const id = String(++count);
-    const fault: Injected = { body, lift: inject(allowed(faults), body, () => [...injected.values()].some((other) => 'disk' in other.body)) };
+    const fault: Injected = {
+      body,
+      lift: inject(allowed(faults), body, () => [...injected.values()].some((other) => 'disk' in other.body)),
+    };
     injected.set(id, fault);
     log.warn({ id, fault: body }, 'fault injected');
     if (lease !== undefined) renew(id, fault, lease);
@@ -141,7 +148,9 @@ function inject({ links, clock, disk }: InjectableFaults, body: FaultBody, isDis
   }
   const { peer, fault, patternPrefix } = body;
   const names = typeof peer === 'string' ? [peer] : peer;
-  const lifts = names.map((name) => links.add({ peer: name, fault, ...(patternPrefix !== undefined && { patternPrefix }) } as LinkRule));
+  const lifts = names.map((name) =>
+    links.add({ peer: name, fault, ...(patternPrefix !== undefined && { patternPrefix }) } as LinkRule),
+  );
   return () => lifts.forEach((liftRule) => liftRule());
 }
 

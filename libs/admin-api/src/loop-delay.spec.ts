@@ -8,7 +8,7 @@ describe('the delay of the event loop', () => {
     const ask = (): LoopDelay => route.handle(undefined, {}) as LoopDelay;
     expect(ask()).toEqual({ p50Ms: 0, p99Ms: 0, maxMs: 0 });
     await delay(50);
-    for (const untilMs = performance.now() + 300; performance.now() < untilMs; );
+    for (const untilMs = performance.now() + 300; performance.now() < untilMs;);
     await delay(50);
     expect(ask().maxMs).toBeGreaterThan(200);
     await delay(100);

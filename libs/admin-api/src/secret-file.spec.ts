@@ -42,8 +42,10 @@ describe('a secret file', () => {
   });
 
   it('is refused if it contains something else, or does not exist', () => {
-    for (const text of ['', '\n', 'short', `${NEW}x`, `${NEW}\nnot a key`]) expect(() => clusterSecrets(holding(text))).toThrow(path);
-    for (const text of ['', 'short', 'with spaces '.repeat(5), `${NEW}\n${OLD}`]) expect(() => adminToken(holding(text))).toThrow(path);
+    for (const text of ['', '\n', 'short', `${NEW}x`, `${NEW}\nnot a key`])
+      expect(() => clusterSecrets(holding(text))).toThrow(path);
+    for (const text of ['', 'short', 'with spaces '.repeat(5), `${NEW}\n${OLD}`])
+      expect(() => adminToken(holding(text))).toThrow(path);
     rmSync(path);
     expect(() => adminToken(path)).toThrow('ENOENT');
   });

@@ -34,9 +34,14 @@ function linesOf(path: string, expected: RegExp): string[] {
   const file = openSync(path, 'r');
   try {
     const { mode } = fstatSync(file);
-    if ((mode & 0o077) !== 0) throw new Error(`${path} may be read by others than its owner: chmod 600 it, and replace the secret in it`);
-    const lines = readFileSync(file, 'utf8').split('\n').map((line) => line.trim()).filter((line) => line !== '');
-    if (lines.length === 0 || !lines.every((line) => expected.test(line))) throw new Error(`${path} does not have the expected format`);
+    if ((mode & 0o077) !== 0)
+      throw new Error(`${path} may be read by others than its owner: chmod 600 it, and replace the secret in it`);
+    const lines = readFileSync(file, 'utf8')
+      .split('\n')
+      .map((line) => line.trim())
+      .filter((line) => line !== '');
+    if (lines.length === 0 || !lines.every((line) => expected.test(line)))
+      throw new Error(`${path} does not have the expected format`);
     return lines;
   } finally {
     closeSync(file);

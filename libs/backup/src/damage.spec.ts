@@ -38,7 +38,10 @@ describe('a backup of three zones', () => {
     await cluster.add('alien');
     // Closes a segment.
     await cluster.backUp({ to: cluster.in('other') });
-    const [segment] = fs.readdirSync(cluster.in('a1')).filter((name) => name.startsWith('log-')).sort();
+    const [segment] = fs
+      .readdirSync(cluster.in('a1'))
+      .filter((name) => name.startsWith('log-'))
+      .sort();
     rot(cluster.in('a1', segment!));
     await cluster.backUp();
     expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 could not be copied \(.*damaged.*\); skipping this node$/));
@@ -67,7 +70,11 @@ describe('a damaged moment', () => {
     expect(cluster.said.at(-1)).toMatch(/moment-000003.json is damaged: it is not JSON; skipping this restore point$/);
     await cluster.add('eraserhead');
     for (let i = 0; i < 2; i++) await cluster.backUp({ keyFile, keepMs: 1 });
-    expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual(['moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
+    expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([
+      'moment-000004.json',
+      'moment-000005.json',
+      'moment-000006.json',
+    ]);
     expect(await films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
   });
 
@@ -78,7 +85,9 @@ describe('a damaged moment', () => {
       await cluster.backUp();
     }
     rot(momentFile(2), 0);
-    await expect(cluster.films()).rejects.toThrow(/moment-000002.json is damaged: it is not JSON. The latest readable restore point is .*: select it with --at/);
+    await expect(cluster.films()).rejects.toThrow(
+      /moment-000002.json is damaged: it is not JSON. The latest readable restore point is .*: select it with --at/,
+    );
     const { mark } = JSON.parse(fs.readFileSync(momentFile(1), 'utf8')) as { mark: { sentAtMs: number } };
     expect(await cluster.films(cluster.in('backup'), null, mark.sentAtMs)).toEqual(['alien']);
     await cluster.add('contact');
@@ -91,7 +100,9 @@ it('a backup goes on without a node whose data directory is gone', async () => {
   const cluster = await OneNodeCluster.start();
   try {
     await cluster.add('alien');
-    const { processes: [a1] } = cluster.record;
+    const {
+      processes: [a1],
+    } = cluster.record;
     const lost = { ...a1!, name: 'b1', state: 'exited', dataDirectory: cluster.in('gone') } as const;
     await cluster.backUp({ cluster: await cluster.backedUp({ processes: [lost, a1!] }) });
     expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 cannot be backed up \(ENOENT.*\); skipping this node$/));

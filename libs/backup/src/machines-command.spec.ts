@@ -17,7 +17,10 @@ describe('the commands for several machines', () => {
   let environment: Environment;
   beforeAll(async () => {
     cluster = await WireCluster.start();
-    environment = { TRIPTYCH_CLUSTER_ID: CLUSTER_ID, TRIPTYCH_SEEDS: cluster.members.map(({ host, port }) => `${host}:${port}`).join() };
+    environment = {
+      TRIPTYCH_CLUSTER_ID: CLUSTER_ID,
+      TRIPTYCH_SEEDS: cluster.members.map(({ host, port }) => `${host}:${port}`).join(),
+    };
   });
   afterAll(() => cluster.end());
 
@@ -30,9 +33,13 @@ describe('the commands for several machines', () => {
     for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
     const [backup, key] = ['s3://films/nightly', cluster.in('key')];
     await cluster.add('alien', 'brazil');
-    expect((await run(`backup --to ${backup} --key ${key} --rate 100`, environment)).at(-1)).toMatch(/^the cluster can be restored to 2/);
+    expect((await run(`backup --to ${backup} --key ${key} --rate 100`, environment)).at(-1)).toMatch(
+      /^the cluster can be restored to 2/,
+    );
     await cluster.remove('alien');
-    expect(await run(`restore --from ${backup} --user ann`, { ...environment, TRIPTYCH_BACKUP_KEY: key })).toEqual(['1 item put back, in 1 list']);
+    expect(await run(`restore --from ${backup} --user ann`, { ...environment, TRIPTYCH_BACKUP_KEY: key })).toEqual([
+      '1 item put back, in 1 list',
+    ]);
     // The film is back once two nodes have it, and this one may be the third.
     await expect.poll(() => cluster.filmsOn('b1'), { timeout: 10_000 }).toEqual(['alien', 'brazil']);
   });
@@ -42,19 +49,39 @@ describe('the commands for several machines', () => {
     await run(`backup --to ${backup}`, environment);
     const members = cluster.members.map((member) => ({ ...member, region: 'here', weight: 1 }));
     const node = {
-      ...{ TRIPTYCH_CLUSTER_ID: 'new', TRIPTYCH_NODE_ID: 'b1', TRIPTYCH_ZONE: 'zone-b', TRIPTYCH_REGION: 'here', TRIPTYCH_MEMBERS: JSON.stringify(members) },
-      ...{ TRIPTYCH_SEEDS: environment['TRIPTYCH_SEEDS'], TRIPTYCH_PORT_WIRE: '1', TRIPTYCH_PORT_ADMIN: '2', TRIPTYCH_DATA_DIR: cluster.in('new') },
+      ...{
+        TRIPTYCH_CLUSTER_ID: 'new',
+        TRIPTYCH_NODE_ID: 'b1',
+        TRIPTYCH_ZONE: 'zone-b',
+        TRIPTYCH_REGION: 'here',
+        TRIPTYCH_MEMBERS: JSON.stringify(members),
+      },
+      ...{
+        TRIPTYCH_SEEDS: environment['TRIPTYCH_SEEDS'],
+        TRIPTYCH_PORT_WIRE: '1',
+        TRIPTYCH_PORT_ADMIN: '2',
+        TRIPTYCH_DATA_DIR: cluster.in('new'),
+      },
       ...{ TRIPTYCH_SECRET_FILE: cluster.in('secret'), TRIPTYCH_ADMIN_TOKEN_FILE: cluster.in('token') },
     };
-    expect((await run(`restore --from ${backup}`, node)).at(-1)).toBe('b1 is restored. Start the store nodes when all of them are.');
-    expect(JSON.parse(fs.readFileSync(cluster.in('new', 'identity.json'), 'utf8'))).toMatchObject({ clusterId: 'new', nodeId: 'b1' });
+    expect((await run(`restore --from ${backup}`, node)).at(-1)).toBe(
+      'b1 is restored. Start the store nodes when all of them are.',
+    );
+    expect(JSON.parse(fs.readFileSync(cluster.in('new', 'identity.json'), 'utf8'))).toMatchObject({
+      clusterId: 'new',
+      nodeId: 'b1',
+    });
   });
 
   it.each([
     ['backup', {}, /^usage: npm run backup -- --to DIR/],
     ['backup --to x --data y', {}, /^Unknown option '--data'/],
     ['backup --to x', { TRIPTYCH_SEEDS: 'a1' }, /TRIPTYCH_CLUSTER_ID is not set.*\nTRIPTYCH_SEEDS is "a1": expected host:port/],
-    ['backup --to x', { TRIPTYCH_CLUSTER_ID: 'x', TRIPTYCH_SEEDS: 'a1:1', TRIPTYCH_TLS: 'required' }, /TRIPTYCH_TLS_DIR is not set/],
+    [
+      'backup --to x',
+      { TRIPTYCH_CLUSTER_ID: 'x', TRIPTYCH_SEEDS: 'a1:1', TRIPTYCH_TLS: 'required' },
+      /TRIPTYCH_TLS_DIR is not set/,
+    ],
     ['backup --to x --rate fast', {}, /--rate is "fast": expected a number of MB a second/],
     ['backup --to x --key=', {}, /--key is "": expected a local path/],
     ['restore --from x --key s3://films/key', {}, /--key is "s3:..films.key": expected a local path, not a URL/],

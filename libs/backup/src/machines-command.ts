@@ -1,6 +1,15 @@
 /** The commands for clusters on several machines: `backup` and `restore`. Like store nodes and gateways, they are configured by environment variables. */
 import { serveMetrics, MetricsText, processMetrics } from '@app/metrics';
-import { backupConfiguration, backupLocation, localPath, readTime, storeConfiguration, TIME_EXPECTED, type BackupConfiguration, type Environment } from '@app/environment';
+import {
+  backupConfiguration,
+  backupLocation,
+  localPath,
+  readTime,
+  storeConfiguration,
+  TIME_EXPECTED,
+  type BackupConfiguration,
+  type Environment,
+} from '@app/environment';
 import { CommandError, commandTo } from '@app/terminal';
 import { zoneId } from '@app/contracts';
 import { parseArgs } from 'node:util';
@@ -43,7 +52,12 @@ const RATE_MB = 16;
  * @returns the exit code
  * @throws CommandError, ConfigurationError
  */
-export async function runMachinesCommand([command, ...words]: readonly string[], environment: Environment, release: string | null, print: (line: string) => void): Promise<number> {
+export async function runMachinesCommand(
+  [command, ...words]: readonly string[],
+  environment: Environment,
+  release: string | null,
+  print: (line: string) => void,
+): Promise<number> {
   const usage = command === 'backup' ? BACKUP_USAGE : RESTORE_USAGE;
   if (words.includes('--help') || words.includes('-h')) {
     print(usage);
@@ -55,29 +69,46 @@ export async function runMachinesCommand([command, ...words]: readonly string[],
 const TEXT = { type: 'string' } as const;
 const FLAG = { type: 'boolean' } as const;
 
-async function backup(words: readonly string[], environment: Environment, release: string | null, print: (line: string) => void): Promise<number> {
-  const { to, keep, every, key, rate } = parsed(BACKUP_USAGE, () => parseArgs({ args: [...words], options: { to: TEXT, keep: TEXT, every: TEXT, key: TEXT, rate: TEXT } })).values;
+async function backup(
+  words: readonly string[],
+  environment: Environment,
+  release: string | null,
+  print: (line: string) => void,
+): Promise<number> {
+  const { to, keep, every, key, rate } = parsed(BACKUP_USAGE, () =>
+    parseArgs({ args: [...words], options: { to: TEXT, keep: TEXT, every: TEXT, key: TEXT, rate: TEXT } }),
+  ).values;
   if (!to) throw new CommandError(BACKUP_USAGE);
   const rateMb = rate === undefined ? RATE_MB : Number(rate);
-  if (!(rateMb >= 0.1 && rateMb <= 100_000)) throw new CommandError(`--rate is ${JSON.stringify(rate)}: expected a number of MB a second, such as ${RATE_MB}`);
+  if (!(rateMb >= 0.1 && rateMb <= 100_000))
+    throw new CommandError(`--rate is ${JSON.stringify(rate)}: expected a number of MB a second, such as ${RATE_MB}`);
   const configuration = backupConfiguration(withKey(environment, key));
   const ports = await wirePorts(configuration, release, rateMb * MB);
   let report: BackupReport = {};
   const endMetrics = every === undefined ? () => {} : showMetrics(configuration, release, () => report, print);
   try {
-    return await runBackupOf({ to, keep, every }, {
-      keyFile: configuration.keyFile,
-      readCluster: () => clusterOverWire(configuration, ports),
-      report: (location, change) => void (report = { [location]: { coveredMs: null, withinMs: null, failure: null, ...report[location], ...change } }),
-      print,
-    });
+    return await runBackupOf(
+      { to, keep, every },
+      {
+        keyFile: configuration.keyFile,
+        readCluster: () => clusterOverWire(configuration, ports),
+        report: (location, change) =>
+          void (report = { [location]: { coveredMs: null, withinMs: null, failure: null, ...report[location], ...change } }),
+        print,
+      },
+    );
   } finally {
     endMetrics();
   }
 }
 
 /** The alerts for backups (monitoring/alerts.yml) use them. */
-function showMetrics({ metrics, nodeId: node, clusterId }: BackupConfiguration, release: string | null, report: () => BackupReport, print: (line: string) => void): () => void {
+function showMetrics(
+  { metrics, nodeId: node, clusterId }: BackupConfiguration,
+  release: string | null,
+  report: () => BackupReport,
+  print: (line: string) => void,
+): () => void {
   if (metrics === undefined) return () => {};
   const read = (): string => {
     const text = new MetricsText();
@@ -85,11 +116,24 @@ function showMetrics({ metrics, nodeId: node, clusterId }: BackupConfiguration, 
     backupMetrics(text, report(), Date.now());
     return text.toString();
   };
-  return serveMetrics(metrics, { metrics: read, obstacle: () => null, log: { error: (details, message) => print(`${message}: ${String((details as { err?: unknown }).err)}`) } });
+  return serveMetrics(metrics, {
+    metrics: read,
+    obstacle: () => null,
+    log: { error: (details, message) => print(`${message}: ${String((details as { err?: unknown }).err)}`) },
+  });
 }
 
 async function restore(words: readonly string[], environment: Environment, print: (line: string) => void): Promise<number> {
-  const options = { from: TEXT, at: TEXT, key: TEXT, user: TEXT, table: TEXT, 'undo-removals': TEXT, 'with-removed': FLAG, 'dry-run': FLAG } as const;
+  const options = {
+    from: TEXT,
+    at: TEXT,
+    key: TEXT,
+    user: TEXT,
+    table: TEXT,
+    'undo-removals': TEXT,
+    'with-removed': FLAG,
+    'dry-run': FLAG,
+  } as const;
   const { values, positionals } = parsed(RESTORE_USAGE, () => parseArgs({ args: [...words], allowPositionals: true, options }));
   const { from, at, key, user, table, 'undo-removals': since } = values;
   if (!from) throw new CommandError(RESTORE_USAGE);
@@ -99,12 +143,19 @@ async function restore(words: readonly string[], environment: Environment, print
     const findCluster = async () => {
       const configuration = backupConfiguration(configured);
       const { clusterId, seeds, nodeId: nodeName } = configuration;
-      return { seeds, clusterId, nodeName, zone: zoneId(environment['TRIPTYCH_ZONE'] ?? ''), network: (await wirePorts(configuration, null, 1)).network };
+      return {
+        seeds,
+        clusterId,
+        nodeName,
+        zone: zoneId(environment['TRIPTYCH_ZONE'] ?? ''),
+        network: (await wirePorts(configuration, null, 1)).network,
+      };
     };
     if (await runReadingCommand({ ...values, command: 'restore', rest: positionals }, { keyFile, findCluster, print })) return 0;
     throw new CommandError(RESTORE_USAGE);
   }
-  if (values['dry-run'] === true) throw new CommandError('--dry-run needs --user, --table or --undo-removals: it lists changes to a running cluster');
+  if (values['dry-run'] === true)
+    throw new CommandError('--dry-run needs --user, --table or --undo-removals: it lists changes to a running cluster');
   const atMs = at === undefined ? null : readTime(at);
   if (positionals.length > 0 || values['with-removed'] === true) throw new CommandError(RESTORE_USAGE);
   if (atMs === undefined) throw new CommandError(`--at is ${JSON.stringify(at)}: expected ${TIME_EXPECTED}`);

@@ -33,7 +33,9 @@ describe('a backup of a release', () => {
   it.each(releases)('opens whole, at each of its moments, and can be restored: %s', async (release) => {
     const backup = path.join(RELEASES, release, 'backup');
     const expected = JSON.parse(fs.readFileSync(path.join(RELEASES, release, 'backup-expected.json'), 'utf8')) as Expected;
-    const { mark } = JSON.parse(fs.readFileSync(path.join(backup, 'moment-000001.json'), 'utf8')) as { mark: { sentAtMs: number } };
+    const { mark } = JSON.parse(fs.readFileSync(path.join(backup, 'moment-000001.json'), 'utf8')) as {
+      mark: { sentAtMs: number };
+    };
     const times = { first: mark.sentAtMs, last: null };
     const found: Record<string, unknown[]> = {};
     for (const name of Object.keys(expected)) {
@@ -45,11 +47,21 @@ describe('a backup of a release', () => {
 
     await restoreCluster({ backup, atMs: null, dataDirectory: path.join(scratch, 'new'), layout: {}, say: () => {} });
     const { clusterId } = readClusterFile(path.join(scratch, 'new'))!;
-    const running = await startNode({ zone: 'zone-a', node: 'a1', clusterId, directory: path.join(scratch, 'new/a1/data'), tables: FILM_TABLES });
+    const running = await startNode({
+      zone: 'zone-a',
+      node: 'a1',
+      clusterId,
+      directory: path.join(scratch, 'new/a1/data'),
+      tables: FILM_TABLES,
+    });
     try {
       await eventually('the node votes', () => running.node.standing !== 'unknown', 60_000);
-      const { items } = await firstValueFrom(running.node.list({ table: 'favorites', row: 'ann', limit: 100 }, running.context()));
-      expect(items.map(({ item }) => item)).toEqual(expected['last favorites']!.filter(({ row }) => row === 'ann').map(({ item }) => item));
+      const { items } = await firstValueFrom(
+        running.node.list({ table: 'favorites', row: 'ann', limit: 100 }, running.context()),
+      );
+      expect(items.map(({ item }) => item)).toEqual(
+        expected['last favorites']!.filter(({ row }) => row === 'ann').map(({ item }) => item),
+      );
     } finally {
       await running.stop(0);
     }

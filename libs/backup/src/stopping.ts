@@ -22,7 +22,8 @@ export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>
 }
 
 /** Like `withCleanUp`, for work that a signal may interrupt at any point. */
-export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> => withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
+export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> =>
+  withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
 
 /** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
 export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {

@@ -16,7 +16,9 @@ it('a backup says if a node has removed log that it lacked, and a restore to a t
     await cluster.add('contact');
     for (const film of ['dune', 'eraserhead']) await cluster.addWithCheckpoint(film);
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 has removed part of the log that it wrote since 2.*: back up more often$/));
+    expect(cluster.said).toContainEqual(
+      expect.stringMatching(/^a1 has removed part of the log that it wrote since 2.*: back up more often$/),
+    );
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
 
     // The same with more time between the runs.
@@ -24,7 +26,9 @@ it('a backup says if a node has removed log that it lacked, and a restore to a t
     const moment = JSON.parse(fs.readFileSync(file, 'utf8')) as Moment;
     const sentAtMs = moment.mark.sentAtMs + 60_000;
     fs.writeFileSync(file, JSON.stringify({ ...moment, mark: { ...moment.mark, sentAtMs } }));
-    await expect(cluster.films(cluster.in('backup'), null, sentAtMs - 30_000)).rejects.toThrow('nodes removed a part of their logs before it was backed up (back up more often): choose one of these two');
+    await expect(cluster.films(cluster.in('backup'), null, sentAtMs - 30_000)).rejects.toThrow(
+      'nodes removed a part of their logs before it was backed up (back up more often): choose one of these two',
+    );
   } finally {
     await cluster.end();
   }
@@ -39,7 +43,10 @@ it('--undo-removals names the period in which it cannot find items that were bot
     for (const film of ['brazil', 'contact', 'dune']) await cluster.addWithCheckpoint(film);
     const toMs = await run();
     const gaps: (string | null)[] = [];
-    await withRemovals({ backup: cluster.in('backup'), fromMs, toMs, print: cluster.print }, async ({ gap }) => void gaps.push(gap));
+    await withRemovals(
+      { backup: cluster.in('backup'), fromMs, toMs, print: cluster.print },
+      async ({ gap }) => void gaps.push(gap),
+    );
     expect(gaps).toEqual([`between ${new Date(fromMs).toISOString()} and ${new Date(toMs).toISOString()}`]);
   } finally {
     await cluster.end();

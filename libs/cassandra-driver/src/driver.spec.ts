@@ -19,9 +19,15 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     await session.close();
     cassandra.close();
   });
-  const execute = (query: string, options: Partial<CqlOptions> = {}) => session.execute({ query, parameters: [] }, { ...CALL, ...options });
-  const failureOf = (kind: 'read' | 'write', options: Partial<CqlOptions> = {}) => execute(kind, options).then(() => null, (error: unknown) => faultOf(error, kind));
-  const executed = (query: string): number => cassandra.nodes.flatMap((node) => node.executed).filter((text) => text === query).length;
+  const execute = (query: string, options: Partial<CqlOptions> = {}) =>
+    session.execute({ query, parameters: [] }, { ...CALL, ...options });
+  const failureOf = (kind: 'read' | 'write', options: Partial<CqlOptions> = {}) =>
+    execute(kind, options).then(
+      () => null,
+      (error: unknown) => faultOf(error, kind),
+    );
+  const executed = (query: string): number =>
+    cassandra.nodes.flatMap((node) => node.executed).filter((text) => text === query).length;
 
   it('asks a second node when the first is late, but never for a change of the schema', async () => {
     const change = Promise.withResolvers<FakeAnswer>();
@@ -40,10 +46,14 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     await execute('SELECT');
     nearest.awake = promise;
     const answers = [];
-    for (let round = 0; round < 30; round++) answers.push(...(await Promise.all(Array.from({ length: 10 }, () => execute('SELECT', { timeoutMs: 2_000 })))));
+    for (let round = 0; round < 30; round++)
+      answers.push(...(await Promise.all(Array.from({ length: 10 }, () => execute('SELECT', { timeoutMs: 2_000 })))));
     expect(answers.filter(({ isHedged }) => isHedged).length).toBeLessThanOrEqual(20);
     resolve();
-    await vi.waitUntil(async () => (await execute('SELECT')).coordinator?.rack === nearest.rack, { timeout: 20_000, interval: 1 });
+    await vi.waitUntil(async () => (await execute('SELECT')).coordinator?.rack === nearest.rack, {
+      timeout: 20_000,
+      interval: 1,
+    });
   });
 
   it('sends a statement for the first time although a node hangs', async () => {
@@ -151,7 +161,9 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
   it('is refused in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
     await session.close();
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));
-    await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow('no node is in the data centre us, but in eu');
+    await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow(
+      'no node is in the data centre us, but in eu',
+    );
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0), { timeout: 5_000 });
   });
 });

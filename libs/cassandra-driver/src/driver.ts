@@ -27,20 +27,35 @@ const CONSISTENCIES = {
   ALL: types.consistencies.all,
 } as const;
 
-export async function openCqlSession({ contactPoints, datacenter, rack, credentials, tls }: CqlSessionOptions): Promise<CqlSession> {
+export async function openCqlSession({
+  contactPoints,
+  datacenter,
+  rack,
+  credentials,
+  tls,
+}: CqlSessionOptions): Promise<CqlSession> {
   const nearest = new NearestReplicas(datacenter, rack);
   const client = new Client({
     contactPoints: contactPoints.map(({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`)),
     protocolOptions: { port: contactPoints[0]!.port },
     ...(credentials && { credentials: { username: credentials.user, password: credentials.password } }),
-    ...(tls && { sslOptions: tlsOptionsOf(tls, contactPoints.map(({ host }) => host)) }),
+    ...(tls && {
+      sslOptions: tlsOptionsOf(
+        tls,
+        contactPoints.map(({ host }) => host),
+      ),
+    }),
     policies: {
       loadBalancing: nearest,
       speculativeExecution: new HedgeWithinBudget(HEDGE_AFTER_MS),
       retry: new RetryInTime(),
       reconnection: new policies.reconnection.ExponentialReconnectionPolicy(RECONNECT_MIN_MS, RECONNECT_MAX_MS, false),
     },
-    socketOptions: { connectTimeout: CONNECT_TIMEOUT_MS, readTimeout: OWN_ASK_TIMEOUT_MS, defunctReadTimeoutThreshold: TIMEOUTS_MAX },
+    socketOptions: {
+      connectTimeout: CONNECT_TIMEOUT_MS,
+      readTimeout: OWN_ASK_TIMEOUT_MS,
+      defunctReadTimeoutThreshold: TIMEOUTS_MAX,
+    },
     // Otherwise the first call of each statement waits for all nodes, even for one that hangs.
     prepareOnAllHosts: false,
     encoding: { useBigIntAsLong: true },
@@ -54,7 +69,11 @@ export async function openCqlSession({ contactPoints, datacenter, rack, credenti
     throw new Error(`no node is in the data centre ${datacenter}, but in ${[...datacenters].sort().join(', ')}`);
   }
   const nodes = (): CqlNode[] =>
-    client.hosts.values().flatMap((host) => (host.datacenter === datacenter ? { address: withoutPort(host.address), rack: host.rack, isUp: host.isUp() } : []));
+    client.hosts
+      .values()
+      .flatMap((host) =>
+        host.datacenter === datacenter ? { address: withoutPort(host.address), rack: host.rack, isUp: host.isUp() } : [],
+      );
   const answerOf = async (result: Promise<types.ResultSet>): Promise<CqlRows> => {
     const { rows, info, pageState } = await result.catch((error: unknown) => {
       if (error instanceof errors.OperationTimedOutError && error.host !== undefined) nearest.noteTimeout(error.host);
@@ -71,7 +90,10 @@ export async function openCqlSession({ contactPoints, datacenter, rack, credenti
   };
   /** The same for each change of the schema: another node may not know of the last one yet. */
   const schemaNode = (): Host | undefined =>
-    client.hosts.values().filter((host) => host.datacenter === datacenter && host.isUp()).sort((a, b) => (a.address < b.address ? -1 : 1))[0];
+    client.hosts
+      .values()
+      .filter((host) => host.datacenter === datacenter && host.isUp())
+      .sort((a, b) => (a.address < b.address ? -1 : 1))[0];
   const optionsOf = ({ consistency, timeoutMs, rowsMax, changesSchema = false }: CqlOptions) => ({
     prepare: true,
     isIdempotent: !changesSchema,
@@ -81,16 +103,23 @@ export async function openCqlSession({ contactPoints, datacenter, rack, credenti
     ...(rowsMax !== undefined && { fetchSize: rowsMax }),
   });
   return {
-    execute: async ({ query, parameters }, options) => answerOf(client.execute(query, parameters.map(asBuffer), optionsOf(options))),
+    execute: async ({ query, parameters }, options) =>
+      answerOf(client.execute(query, parameters.map(asBuffer), optionsOf(options))),
     batch: async (statements, options) =>
-      answerOf(client.batch(statements.map(({ query, parameters }) => ({ query, params: parameters.map(asBuffer) })), { ...optionsOf(options), logged: false })),
+      answerOf(
+        client.batch(
+          statements.map(({ query, parameters }) => ({ query, params: parameters.map(asBuffer) })),
+          { ...optionsOf(options), logged: false },
+        ),
+      ),
     nodes,
     close: () => client.shutdown(),
   };
 }
 
 /** The only bytes that the driver takes. */
-const asBuffer = (value: unknown): unknown => (value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : value);
+const asBuffer = (value: unknown): unknown =>
+  value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : value;
 
 /** The driver names nodes as "10.0.0.1:9042". */
 const withoutPort = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');

@@ -57,7 +57,8 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
 
   override init(client: Client, _hosts: unknown, callback: (error: NoError) => void): void {
     this.#client = client;
-    for (const change of ['hostAdd', 'hostRemove']) client.on(change, () => learnReplicas(client.metadata as unknown as Ring, client.hosts));
+    for (const change of ['hostAdd', 'hostRemove'])
+      client.on(change, () => learnReplicas(client.metadata as unknown as Ring, client.hosts));
     callback(NO_ERROR);
   }
 
@@ -65,21 +66,28 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
     return host.datacenter === this.datacenter ? types.distance.local : types.distance.ignored;
   }
 
-  override newQueryPlan(keyspace: string, options: ExecutionOptions | null, callback: (error: NoError, hosts: Iterator<Host>) => void): void {
+  override newQueryPlan(
+    keyspace: string,
+    options: ExecutionOptions | null,
+    callback: (error: NoError, hosts: Iterator<Host>) => void,
+  ): void {
     callback(NO_ERROR, this.#plan(keyspace, options).values());
   }
 
   #plan(keyspace: string, options: ExecutionOptions | null): Host[] {
     const key = options?.getRoutingKey();
     const client = this.#client!;
-    const replicas = new Set(key === undefined || key === null ? [] : (client.getReplicas(options?.getKeyspace?.() ?? keyspace, key as Buffer) ?? []));
+    const replicas = new Set(
+      key === undefined || key === null ? [] : (client.getReplicas(options?.getKeyspace?.() ?? keyspace, key as Buffer) ?? []),
+    );
     const hosts = client.hosts.values().filter((host) => host.datacenter === this.datacenter);
     // Nodes of equal rank take turns.
     const call = this.#calls++;
     const first = call % Math.max(1, hosts.length);
     const turned = [...hosts.slice(first), ...hosts.slice(0, first)];
     const isLate = ({ address }: Host): boolean => this.#late.has(address) && call % LATE_ASKED_EVERY !== 0;
-    const rankOf = (host: Host): number => (host.isUp() ? 0 : 8) + (isLate(host) ? 4 : 0) + (replicas.has(host) ? 0 : 2) + (host.rack === this.rack ? 0 : 1);
+    const rankOf = (host: Host): number =>
+      (host.isUp() ? 0 : 8) + (isLate(host) ? 4 : 0) + (replicas.has(host) ? 0 : 2) + (host.rack === this.rack ? 0 : 1);
     return turned.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, NODES_TRIED_MAX);
   }
 }

@@ -25,7 +25,9 @@ describe('the driver', () => {
   });
 
   it('repeats a call at another node, unless its time is over', () => {
-    const decisions = [new errors.OperationTimedOutError('late'), new Error('reset')].map((error) => new RetryInTime().onRequestError({} as never, types.consistencies.localQuorum, error).decision);
+    const decisions = [new errors.OperationTimedOutError('late'), new Error('reset')].map(
+      (error) => new RetryInTime().onRequestError({} as never, types.consistencies.localQuorum, error).decision,
+    );
     expect(decisions).toEqual([0, 1]);
   });
 });

@@ -41,7 +41,11 @@ export class HedgeWithinBudget implements policies.speculativeExecution.Speculat
  * next one refuses. But not when the time of the call is over: nobody waits for the answer any more.
  */
 export class RetryInTime extends policies.retry.RetryPolicy {
-  override onRequestError(info: policies.retry.OperationInfo, consistency: types.consistencies, error: Error): policies.retry.DecisionInfo {
+  override onRequestError(
+    info: policies.retry.OperationInfo,
+    consistency: types.consistencies,
+    error: Error,
+  ): policies.retry.DecisionInfo {
     return error instanceof errors.OperationTimedOutError ? this.rethrowResult() : super.onRequestError(info, consistency, error);
   }
 

@@ -43,7 +43,10 @@ export function atLevels<T>(
 ): Observable<AtLevel<T>> {
   const leftMs = deadlineMs - clock.monotonicMs();
   const first = fallback === undefined ? leftMs : leftMs / 2;
-  const asked$ = defer(() => ask(reachOf(level), first)).pipe(within(clock, first, late), map((value) => ({ value, level, fallback: isFallback })));
+  const asked$ = defer(() => ask(reachOf(level), first)).pipe(
+    within(clock, first, late),
+    map((value) => ({ value, level, fallback: isFallback })),
+  );
   if (fallback === undefined) return asked$;
   return asked$.pipe(
     catchError((error: unknown) => {

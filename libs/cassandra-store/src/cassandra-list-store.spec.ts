@@ -23,7 +23,12 @@ class Gateway {
   readonly store: CassandraListStore;
   readonly cells: LosingCells;
 
-  constructor(cells: Cells, readonly clock: SimClock, skewMs = 0, seed = 1) {
+  constructor(
+    cells: Cells,
+    readonly clock: SimClock,
+    skewMs = 0,
+    seed = 1,
+  ) {
     this.cells = new LosingCells(cells);
     this.store = new CassandraListStore({ cells: this.cells, clock: clock.at(() => skewMs), random: new SeededRandom(seed) });
   }
@@ -32,8 +37,17 @@ class Gateway {
     const heard: { value?: T; error?: WriteFailure; atMs?: number } = {};
     const beganMs = this.clock.monotonicMs();
     const ended = (): void => void (heard.atMs = this.clock.monotonicMs() - beganMs);
-    const context: CallContext = { deadlineMs: beganMs + timeoutMs, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } };
-    call(context).subscribe({ next: (value) => void (heard.value = value), error: (error) => (ended(), (heard.error = error)), complete: ended });
+    const context: CallContext = {
+      deadlineMs: beganMs + timeoutMs,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'ann' },
+    };
+    call(context).subscribe({
+      next: (value) => void (heard.value = value),
+      error: (error) => (ended(), (heard.error = error)),
+      complete: ended,
+    });
     this.clock.runUntil(() => heard.atMs !== undefined, 10_000);
     return heard;
   }
@@ -64,14 +78,20 @@ describe('clocks', () => {
 });
 
 describe('the deadline', () => {
-  const hanging = (): Cells => Object.assign(new LosingCells(new MemoryCells()), { readItems: () => NEVER, readRow: () => NEVER });
+  const hanging = (): Cells =>
+    Object.assign(new LosingCells(new MemoryCells()), { readItems: () => NEVER, readRow: () => NEVER });
 
   it('ends a read to the millisecond, and a write whose read hangs, with nothing applied', () => {
     const gateway = new Gateway(hanging(), new SimClock());
     const page = gateway.hear((context) => gateway.store.list({ ...ROW, limit: 5 }, context), 300);
     expect([page.error?.code, page.atMs]).toEqual(['STORE_READ_TIMEOUT', 300]);
     const write = gateway.write('film', ADD);
-    expect([write.error?.code, write.error?.applied, write.error?.pending, write.atMs]).toEqual(['STORE_READ_TIMEOUT', 'no', undefined, 1_000]);
+    expect([write.error?.code, write.error?.applied, write.error?.pending, write.atMs]).toEqual([
+      'STORE_READ_TIMEOUT',
+      'no',
+      undefined,
+      1_000,
+    ]);
     expect(gateway.clock.pending).toBe(0);
   });
 
@@ -116,15 +136,28 @@ describe('a fallback', () => {
   /** Only one replica is left. */
   function oneLeft(cells: Cells): Cells {
     const none = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1 });
-    const guard = <A extends unknown[], T>(call: (...words: A) => Observable<T>) => (...words: A): Observable<T> =>
-      (words.at(-1) as CellCall).reach === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
-    return { readTable: (...w) => cells.readTable(...w), readItems: guard((...w) => cells.readItems(...w)), readRow: guard((...w) => cells.readRow(...w)), readPlaces: guard((...w) => cells.readPlaces(...w)), write: guard((...w) => cells.write(...w)), count: guard((...w) => cells.count(...w)) };
+    const guard =
+      <A extends unknown[], T>(call: (...words: A) => Observable<T>) =>
+      (...words: A): Observable<T> =>
+        (words.at(-1) as CellCall).reach === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
+    return {
+      readTable: (...w) => cells.readTable(...w),
+      readItems: guard((...w) => cells.readItems(...w)),
+      readRow: guard((...w) => cells.readRow(...w)),
+      readPlaces: guard((...w) => cells.readPlaces(...w)),
+      write: guard((...w) => cells.write(...w)),
+      count: guard((...w) => cells.count(...w)),
+    };
   }
 
   it('answers where the level cannot be had, and says so', () => {
     const gateway = new Gateway(oneLeft(new MemoryCells()), new SimClock());
     const refused = gateway.write('film', ADD).error;
-    expect([refused?.code, refused?.applied, refused?.details]).toEqual(['STORE_QUORUM_UNAVAILABLE', 'no', { needed: 2, alive: 1 }]);
+    expect([refused?.code, refused?.applied, refused?.details]).toEqual([
+      'STORE_QUORUM_UNAVAILABLE',
+      'no',
+      { needed: 2, alive: 1 },
+    ]);
     const { value } = gateway.write('film', ADD, { ...ROW, fallback: 'ONE' });
     expect(value?.achieved).toMatchObject({ level: 'ONE', fallback: true });
     expect(gateway.list({ fallback: 'ONE' })).toEqual(['film']);
@@ -156,24 +189,42 @@ describe('adds at the same time', () => {
   it.each([
     { gateways: 1, atOnce: 6, excess: 0 },
     { gateways: 3, atOnce: 2, excess: 2 },
-  ])('stop at the limit of the list through $gateways gateways, or at most $excess films later', ({ gateways, atOnce, excess }) => {
-    const [clock, memory] = [new SimClock(), new MemoryCells()];
-    const maxItemsPerRow = 100;
-    const tables = [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow }] as const;
-    const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } };
-    const refusals: string[] = [];
-    let left = gateways;
-    for (let number = 0; number < gateways; number++) {
-      const store = new CassandraListStore({ cells: new SlowCells(memory, clock, new SeededRandom(number)), clock, random: new SeededRandom(number), tables });
-      const add = (at: number) => store.write({ ...ROW, item: `${number}-${at}`, operation: ADD }, context).pipe(catchError((error: WriteFailure) => (refusals.push(error.code), EMPTY)));
-      range(0, 600 / gateways).pipe(mergeMap(add, atOnce)).subscribe({ complete: () => void left-- });
-    }
-    expect(clock.runUntil(() => left === 0, 60_000)).toBe(true);
-    const count = new Gateway(memory, clock).list({ limit: 500 }).length;
-    expect(count).toBeGreaterThanOrEqual(maxItemsPerRow);
-    expect(count).toBeLessThanOrEqual(maxItemsPerRow + excess);
-    expect(refusals).toEqual(Array.from({ length: 600 - count }, () => 'LIST_FULL'));
-  });
+  ])(
+    'stop at the limit of the list through $gateways gateways, or at most $excess films later',
+    ({ gateways, atOnce, excess }) => {
+      const [clock, memory] = [new SimClock(), new MemoryCells()];
+      const maxItemsPerRow = 100;
+      const tables = [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow }] as const;
+      const context: CallContext = {
+        deadlineMs: Infinity,
+        traceId: 't',
+        priority: 'write',
+        principal: { kind: 'device', name: 'ann' },
+      };
+      const refusals: string[] = [];
+      let left = gateways;
+      for (let number = 0; number < gateways; number++) {
+        const store = new CassandraListStore({
+          cells: new SlowCells(memory, clock, new SeededRandom(number)),
+          clock,
+          random: new SeededRandom(number),
+          tables,
+        });
+        const add = (at: number) =>
+          store
+            .write({ ...ROW, item: `${number}-${at}`, operation: ADD }, context)
+            .pipe(catchError((error: WriteFailure) => (refusals.push(error.code), EMPTY)));
+        range(0, 600 / gateways)
+          .pipe(mergeMap(add, atOnce))
+          .subscribe({ complete: () => void left-- });
+      }
+      expect(clock.runUntil(() => left === 0, 60_000)).toBe(true);
+      const count = new Gateway(memory, clock).list({ limit: 500 }).length;
+      expect(count).toBeGreaterThanOrEqual(maxItemsPerRow);
+      expect(count).toBeLessThanOrEqual(maxItemsPerRow + excess);
+      expect(refusals).toEqual(Array.from({ length: 600 - count }, () => 'LIST_FULL'));
+    },
+  );
 });
 
 describe('the level ALL', () => {
@@ -181,7 +232,8 @@ describe('the level ALL', () => {
     const gateway = new Gateway(new MemoryCells(), new SimClock());
     gateway.write('film', ADD);
     const { readItems } = gateway.cells;
-    gateway.cells.readItems = (...call) => (call[2].reach === 'ALL' ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')) : readItems(...call));
+    gateway.cells.readItems = (...call) =>
+      call[2].reach === 'ALL' ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')) : readItems(...call);
     expect(gateway.write('film', ADD, { ...ROW, level: 'ALL' }).error?.code).toBe('STORE_QUORUM_UNAVAILABLE');
   });
 });
@@ -206,8 +258,11 @@ describe('a session', () => {
     const { seen } = gateway.write('last', ADD).value!;
     expect(gateway.list({ level: 'ONE' })).toEqual(['last']);
     const forgotten = stampedSessionMemory.recall(1)!;
-    for (const remembered of [seen, forgotten]) expect(gateway.list({ level: 'ONE', seen: remembered })).toEqual(['missed', 'last']);
-    expect(gateway.hear((context) => gateway.store.get({ ...ROW, items: ['missed'], level: 'ONE', seen }, context)).value?.items).toMatchObject([{ item: 'missed' }]);
+    for (const remembered of [seen, forgotten])
+      expect(gateway.list({ level: 'ONE', seen: remembered })).toEqual(['missed', 'last']);
+    expect(
+      gateway.hear((context) => gateway.store.get({ ...ROW, items: ['missed'], level: 'ONE', seen }, context)).value?.items,
+    ).toMatchObject([{ item: 'missed' }]);
   });
 });
 
@@ -216,36 +271,47 @@ describe('a long list', () => {
     const gateway = new Gateway(new MemoryCells(), new SimClock());
     const names = Array.from({ length: 700 }, (_, at) => `film-${(at * 337) % 700}`);
     for (let at = 0; at < names.length; at += 200) {
-      const items = names.slice(at, at + 200).map((item, i) => ({ item, value: Buffer.from(`\u0001{"genre":"${i % 100 === 7 ? 'rare' : 'usual'}"}`) }));
+      const items = names
+        .slice(at, at + 200)
+        .map((item, i) => ({ item, value: Buffer.from(`\u0001{"genre":"${i % 100 === 7 ? 'rare' : 'usual'}"}`) }));
       expect(gateway.hear((context) => gateway.store.addAll({ ...ROW, items }, context)).error).toBeUndefined();
     }
     const page = (more: object) => gateway.hear((context) => gateway.store.list({ ...ROW, limit: 300, ...more }, context)).value!;
     const shown: string[] = [];
     let after: object = {};
-    for (let more = true; more; ) {
+    for (let more = true; more;) {
       const { items, more: hasMore } = page(after);
       shown.push(...items.map(({ item }) => item));
       after = { after: items.at(-1) };
       more = hasMore;
     }
     expect(shown).toEqual(names);
-    expect(page({ limit: 2, fromEnd: true })).toMatchObject({ items: [{ item: names[699] }, { item: names[698] }], more: true, fromEnd: true });
+    expect(page({ limit: 2, fromEnd: true })).toMatchObject({
+      items: [{ item: names[699] }, { item: names[698] }],
+      more: true,
+      fromEnd: true,
+    });
     const rare = page({ limit: 4, where: { genre: 'rare' } });
     expect([rare.items.map(({ item }) => item), rare.more]).toEqual([[7, 107, 207, 307].map((at) => names[at]), true]);
     expect(page({ where: { genre: 'rare' }, after: rare.lookedTo }).items).toHaveLength(3);
   });
 
-  it.each(['first', 'last'] as const)('goes on after the last item of a page that another device puts %s while the page is read', (placement) => {
-    const gateway = new Gateway(new MemoryCells(), new SimClock());
-    const films = Array.from({ length: 300 }, (_, at) => ({ item: `film-${at}`, value: Uint8Array.of(1) }));
-    for (let at = 0; at < films.length; at += 100) gateway.hear((context) => gateway.store.addAll({ ...ROW, items: films.slice(at, at + 100) }, context));
-    const page = (after?: Item) => gateway.hear((context) => gateway.store.list({ ...ROW, limit: 100, ...(after && { after }) }, context)).value!.items;
-    const { readPlaces } = gateway.cells;
-    gateway.cells.readPlaces = (...call) => {
-      gateway.cells.readPlaces = readPlaces;
-      return readPlaces(...call).pipe(tap(() => gateway.write('film-99', { kind: 'move', placement })));
-    };
-    const last = page().at(-1)!;
-    expect([last.item, page(last)[0]!.item]).toEqual(['film-99', 'film-100']);
-  });
+  it.each(['first', 'last'] as const)(
+    'goes on after the last item of a page that another device puts %s while the page is read',
+    (placement) => {
+      const gateway = new Gateway(new MemoryCells(), new SimClock());
+      const films = Array.from({ length: 300 }, (_, at) => ({ item: `film-${at}`, value: Uint8Array.of(1) }));
+      for (let at = 0; at < films.length; at += 100)
+        gateway.hear((context) => gateway.store.addAll({ ...ROW, items: films.slice(at, at + 100) }, context));
+      const page = (after?: Item) =>
+        gateway.hear((context) => gateway.store.list({ ...ROW, limit: 100, ...(after && { after }) }, context)).value!.items;
+      const { readPlaces } = gateway.cells;
+      gateway.cells.readPlaces = (...call) => {
+        gateway.cells.readPlaces = readPlaces;
+        return readPlaces(...call).pipe(tap(() => gateway.write('film-99', { kind: 'move', placement })));
+      };
+      const last = page().at(-1)!;
+      expect([last.item, page(last)[0]!.item]).toEqual(['film-99', 'film-100']);
+    },
+  );
 });

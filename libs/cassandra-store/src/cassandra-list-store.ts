@@ -113,7 +113,8 @@ export class CassandraListStore implements ListStore, TableScan {
             this.#terms(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
               concatMap((terms) => {
                 const planned = planWrite(item, operation, read, { ...terms, writtenAtMs: request.writtenAtMs });
-                if (planned.mutation === null) return of(this.#writeReply(planned, read, achieved, { stamp: read.head.stamp, pending: seen.pending }));
+                if (planned.mutation === null)
+                  return of(this.#writeReply(planned, read, achieved, { stamp: read.head.stamp, pending: seen.pending }));
                 return this.#commit(planned, request, afterReading(achieved, levels), seen, context);
               }),
             ),
@@ -138,7 +139,9 @@ export class CassandraListStore implements ListStore, TableScan {
               concatMap((terms) => {
                 const mutation = planAddAll(items, read, terms);
                 if (mutation === null) return of({ achieved: this.#achieved(read, achieved) });
-                return this.#mutate(request, mutation, levels, context).pipe(map(({ value, ...at }) => ({ achieved: this.#achieved(value, at) })));
+                return this.#mutate(request, mutation, levels, context).pipe(
+                  map(({ value, ...at }) => ({ achieved: this.#achieved(value, at) })),
+                );
               }),
             ),
           );
@@ -176,7 +179,11 @@ export class CassandraListStore implements ListStore, TableScan {
         map(({ value: { answer, isAhead }, ...at }) => {
           const found = itemsByName(answer.items);
           const items = request.items.map((item) => found.get(item) ?? null);
-          return { items, achieved: this.#achieved(answer, at, isAhead), seen: encodeSeen({ stamp: answer.head.stamp, pending: seen.pending }) };
+          return {
+            items,
+            achieved: this.#achieved(answer, at, isAhead),
+            seen: encodeSeen({ stamp: answer.head.stamp, pending: seen.pending }),
+          };
         }),
       );
     });
@@ -185,7 +192,8 @@ export class CassandraListStore implements ListStore, TableScan {
   /** Exact, but read from all rows: it takes longer the more lists have the item. */
   count(request: CountRequest, context: CallContext): Observable<ItemCount> {
     return defer(() => {
-      if (this.#table(request).counted !== true) throw new TriptychError('REQUEST_INVALID', `items of ${request.table} are not counted`);
+      if (this.#table(request).counted !== true)
+        throw new TriptychError('REQUEST_INVALID', `items of ${request.table} are not counted`);
       const timeoutMs = this.#leftMs(context);
       return this.#options.cells.count(request, { reach: 'LOCAL_ONE', timeoutMs }).pipe(
         within(this.#options.clock, timeoutMs, readTimeout),
@@ -206,7 +214,9 @@ export class CassandraListStore implements ListStore, TableScan {
       this.#table(request);
       const { cells, clock } = this.#options;
       const timeoutMs = this.#leftMs(context);
-      return scanTable(cells, request, { reach: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(within(clock, timeoutMs, readTimeout));
+      return scanTable(cells, request, { reach: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
+        within(clock, timeoutMs, readTimeout),
+      );
     });
   }
 
@@ -222,7 +232,17 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   /** What a plan needs besides the items. Reads the whole list only if it must. */
-  #terms(table: ListTable, key: RowKey, read: RowCells, isWhole: boolean, overrides: number, seen: Seen, level: ConsistencyLevel, context: CallContext, count = 1): Observable<WriteTerms> {
+  #terms(
+    table: ListTable,
+    key: RowKey,
+    read: RowCells,
+    isWhole: boolean,
+    overrides: number,
+    seen: Seen,
+    level: ConsistencyLevel,
+    context: CallContext,
+    count = 1,
+  ): Observable<WriteTerms> {
     const { cells, clock } = this.#options;
     const termsOf = (headStamp: number): Omit<WriteTerms, 'places'> => {
       const first = this.#stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
@@ -236,10 +256,18 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  #commit(planned: PlannedWrite, request: WriteRequest, levels: Levels, seen: Seen, context: CallContext): Observable<WriteReply> {
+  #commit(
+    planned: PlannedWrite,
+    request: WriteRequest,
+    levels: Levels,
+    seen: Seen,
+    context: CallContext,
+  ): Observable<WriteReply> {
     const mutation = planned.mutation!;
     return this.#mutate(request, mutation, levels, context).pipe(
-      map(({ value, ...at }) => this.#writeReply(planned, value, at, { stamp: Math.max(seen.stamp, mutation.head.stamp), pending: seen.pending })),
+      map(({ value, ...at }) =>
+        this.#writeReply(planned, value, at, { stamp: Math.max(seen.stamp, mutation.head.stamp), pending: seen.pending }),
+      ),
       catchError((error: unknown) => {
         const isUnknown = error instanceof TriptychError && error.applied === 'unknown';
         // A write that is continued was sent before, so it stays unknown even if nothing was sent now.
@@ -260,7 +288,13 @@ export class CassandraListStore implements ListStore, TableScan {
     if (this.#leftMs(context) <= 0) return throwError(readTimeout);
     const late = () => new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before Cassandra acknowledged the write');
     const { cells, clock } = this.#options;
-    return atLevels(clock, levels, context.deadlineMs, (reach, timeoutMs) => cells.write(key, mutation, { reach, timeoutMs }), late);
+    return atLevels(
+      clock,
+      levels,
+      context.deadlineMs,
+      (reach, timeoutMs) => cells.write(key, mutation, { reach, timeoutMs }),
+      late,
+    );
   }
 
   /** The stamp of the oldest add of unknown outcome that may be sent again. */
@@ -278,9 +312,20 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   /** Cassandra does not say which replicas answered, so neither does the reply. */
-  #achieved({ coordinator, isHedged }: Answered, { level, fallback }: Omit<AtLevel<unknown>, 'value'>, isAhead = false): Achieved {
+  #achieved(
+    { coordinator, isHedged }: Answered,
+    { level, fallback }: Omit<AtLevel<unknown>, 'value'>,
+    isAhead = false,
+  ): Achieved {
     const replicationFactor = this.#options.replicationFactor?.() ?? null;
-    return { level, fallback, ...coordinator, ...(isHedged && { hedged: true }), ...(replicationFactor !== null && { replicationFactor }), ...(isAhead && { tokenAhead: true }) };
+    return {
+      level,
+      fallback,
+      ...coordinator,
+      ...(isHedged && { hedged: true }),
+      ...(replicationFactor !== null && { replicationFactor }),
+      ...(isAhead && { tokenAhead: true }),
+    };
   }
 
   #table({ table }: Pick<RowKey, 'table'>): ListTable {

@@ -22,10 +22,21 @@ it('creates no keyspace before it knows as many nodes as there are to be copies'
     nodes: () => nodes,
     close: async () => {},
   };
-  const options = { contactPoints: [{ host: '10.0.0.1', port: 9042 }], datacenter: 'eu', rack: 'zone-a', keyspace: 'films', replicationFactor: 3, createsSchema: true };
+  const options = {
+    contactPoints: [{ host: '10.0.0.1', port: 9042 }],
+    datacenter: 'eu',
+    rack: 'zone-a',
+    keyspace: 'films',
+    replicationFactor: 3,
+    createsSchema: true,
+  };
   const connection = connectCassandraStore({ ...options, open: async () => session, clock, random: new SeededRandom(1) });
   await turns();
-  expect(connection.obstacle()).toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE', message: expect.stringContaining('1 node is known in the data centre eu.'), details: { needed: 3, alive: 1 } });
+  expect(connection.obstacle()).toMatchObject({
+    code: 'STORE_QUORUM_UNAVAILABLE',
+    message: expect.stringContaining('1 node is known in the data centre eu.'),
+    details: { needed: 3, alive: 1 },
+  });
   nodes.push({ address: '10.0.0.2', rack: 'zone-b', isUp: true });
   clock.advance(1_000);
   await turns();
@@ -45,22 +56,41 @@ it('uses a keyspace with too few copies, and says how to add one', async () => {
     ['system_schema.tables', [{ gc_grace_seconds: 864_000 }]],
   ];
   const session: CqlSession = {
-    execute: async ({ query }) => ({ rows: answers.find(([from]) => query.includes(from))?.[1] ?? [], hasMore: false, coordinator: null, isHedged: false }),
+    execute: async ({ query }) => ({
+      rows: answers.find(([from]) => query.includes(from))?.[1] ?? [],
+      hasMore: false,
+      coordinator: null,
+      isHedged: false,
+    }),
     batch: () => Promise.reject(new Error('nothing is written')),
     nodes: () => [{ address: '10.0.0.1', rack: 'zone-a', isUp: true }],
     close: async () => {},
   };
-  const options = { contactPoints: [], datacenter: 'eu', rack: 'zone-a', keyspace: 'films', createsSchema: false, clock: new SimClock(), open: async () => session };
+  const options = {
+    contactPoints: [],
+    datacenter: 'eu',
+    rack: 'zone-a',
+    keyspace: 'films',
+    createsSchema: false,
+    clock: new SimClock(),
+    open: async () => session,
+  };
   const tables = [{ name: 'favorites', siblings: 'earliest', maxItemsPerRow: 10 }] as const;
   const warnings: string[] = [];
   for (const replicationFactor of [2, 3]) {
     const connection = connectCassandraStore({ ...options, tables, replicationFactor, warn: (text) => warnings.push(text) });
     await turns();
-    expect([connection.obstacle(), connection.state().replicationFactor, connection.state().warning]).toEqual([null, 2, warnings[0] ?? null]);
+    expect([connection.obstacle(), connection.state().replicationFactor, connection.state().warning]).toEqual([
+      null,
+      2,
+      warnings[0] ?? null,
+    ]);
     connection.close();
   }
-  expect(warnings).toEqual([expect.stringContaining("has 2 of 3 copies")]);
-  expect(warnings[0]).toContain("ALTER KEYSPACE films WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': '3', 'us': '3'} and then \"nodetool repair --full films\"");
+  expect(warnings).toEqual([expect.stringContaining('has 2 of 3 copies')]);
+  expect(warnings[0]).toContain(
+    "ALTER KEYSPACE films WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': '3', 'us': '3'} and then \"nodetool repair --full films\"",
+  );
 });
 
 const SIMPLE = 'org.apache.cassandra.locator.SimpleStrategy';

@@ -66,11 +66,23 @@ export interface CassandraNode {
 const RETRY_MS = 1_000;
 
 export function connectCassandraStore(options: CassandraConnectionOptions): CassandraConnection {
-  const { keyspace, replicationFactor, tables = FILM_TABLES, clock = systemClock, random = systemRandom, warn = (text) => process.emitWarning(text) } = options;
+  const {
+    keyspace,
+    replicationFactor,
+    tables = FILM_TABLES,
+    clock = systemClock,
+    random = systemRandom,
+    warn = (text) => process.emitWarning(text),
+  } = options;
   let session: CqlSession | null = null;
   let cells: CqlCells | null = null;
   let failure = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'Cassandra is being connected', { needed: 1, alive: 0 });
-  let found: { readonly copies: number; readonly removalsKeptMs: number; readonly commitLogSync: string | null; readonly warning: string | null } | null = null;
+  let found: {
+    readonly copies: number;
+    readonly removalsKeptMs: number;
+    readonly commitLogSync: string | null;
+    readonly warning: string | null;
+  } | null = null;
   let isClosed = false;
   let cancelRetry: Cancel = () => {};
 
@@ -83,7 +95,11 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         // With fewer copies it would not survive the loss of a zone, and nobody would notice. Nodes that start together learn of each other later.
         if (nodeCount < replicationFactor && copiesIn(await readReplication(session, keyspace), options.datacenter) === 0) {
           const hint = `The keyspace ${keyspace} is created once there are ${replicationFactor}. TRIPTYCH_REPLICATION_FACTOR sets how many copies it has`;
-          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `Cassandra: ${nodeCount === 1 ? '1 node is' : `${nodeCount} nodes are`} known in the data centre ${options.datacenter}. ${hint}`, { needed: replicationFactor, alive: nodeCount });
+          throw new TriptychError(
+            'STORE_QUORUM_UNAVAILABLE',
+            `Cassandra: ${nodeCount === 1 ? '1 node is' : `${nodeCount} nodes are`} known in the data centre ${options.datacenter}. ${hint}`,
+            { needed: replicationFactor, alive: nodeCount },
+          );
         }
         await createSchema(session, { keyspace, datacenter: options.datacenter, replicationFactor }, tables);
       }
@@ -91,7 +107,11 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       if (problem !== null) throw new TriptychError('STORE_TABLE_UNKNOWN', `Cassandra: ${problem}`);
       const replication = await readReplication(session, keyspace);
       const copies = copiesIn(replication, options.datacenter);
-      if (copies === 0) throw new TriptychError('STORE_TABLE_UNKNOWN', `Cassandra: the keyspace ${keyspace} has no copies in the data centre ${options.datacenter}`);
+      if (copies === 0)
+        throw new TriptychError(
+          'STORE_TABLE_UNKNOWN',
+          `Cassandra: the keyspace ${keyspace} has no copies in the data centre ${options.datacenter}`,
+        );
       // A role that may not read this can still use its own keyspace.
       const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
       const warnings = [
@@ -100,7 +120,12 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         loginsAtRisk(logins, options.datacenter, replicationFactor),
       ].filter((text) => text !== null);
       const warning = warnings.join('\n') || null;
-      found = { copies, warning, removalsKeptMs: await readRemovalsKeptMs(session, keyspace), commitLogSync: await readDurability(session) };
+      found = {
+        copies,
+        warning,
+        removalsKeptMs: await readRemovalsKeptMs(session, keyspace),
+        commitLogSync: await readDurability(session),
+      };
       cells = new CqlCells(session, keyspace);
       for (const text of warnings) warn(text);
     } catch (error) {
@@ -111,9 +136,18 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   void connect();
 
   const nodes = (): CassandraState['nodes'] =>
-    (session?.nodes() ?? []).map(({ address, rack, isUp }) => ({ node: nodeId(address), zone: zoneId(rack), address, connection: isUp ? 'up' : 'down', late: false }));
+    (session?.nodes() ?? []).map(({ address, rack, isUp }) => ({
+      node: nodeId(address),
+      zone: zoneId(rack),
+      address,
+      connection: isUp ? 'up' : 'down',
+      late: false,
+    }));
   const store = new CassandraListStore({
-    cells: whenConnected(() => cells, () => failure),
+    cells: whenConnected(
+      () => cells,
+      () => failure,
+    ),
     clock,
     random,
     tables,

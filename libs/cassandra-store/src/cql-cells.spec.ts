@@ -5,8 +5,13 @@ import type { CqlOptions } from './cql-session.js';
 
 it('lists are counted in pages of thousands, not one by one', () => {
   const asked: CqlOptions[] = [];
-  const execute: CqlCalls['execute'] = (_, options) => (asked.push(options), of({ rows: [{ lists: 7n }], hasMore: false, coordinator: null, isHedged: false }));
+  const execute: CqlCalls['execute'] = (_, options) => (
+    asked.push(options),
+    of({ rows: [{ lists: 7n }], hasMore: false, coordinator: null, isHedged: false })
+  );
   const counts: number[] = [];
-  new CqlCells({ execute, batch: execute as never }, 'films').count({ table: 'favorites', item: 'heat' }, { reach: 'LOCAL_ONE', timeoutMs: 100 }).subscribe((count) => counts.push(count));
+  new CqlCells({ execute, batch: execute as never }, 'films')
+    .count({ table: 'favorites', item: 'heat' }, { reach: 'LOCAL_ONE', timeoutMs: 100 })
+    .subscribe((count) => counts.push(count));
   expect([counts, asked]).toEqual([[7], [{ consistency: 'LOCAL_ONE', timeoutMs: 100, rowsMax: 5_000 }]]);
 });

@@ -1,7 +1,19 @@
 /** Cells in Cassandra: each call as a CQL statement. A partition is a list of ours, and its first row the head. */
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId } from '@app/contracts';
 import { catchError, defer, from, map, type Observable, type ObservableInput, tap, throwError } from 'rxjs';
-import type { Answered, CellCall, Cells, Change, Mutation, RowCells, RowHead, RowPlaces, StoredItem, TableRow, TokenRange } from './cells.js';
+import type {
+  Answered,
+  CellCall,
+  Cells,
+  Change,
+  Mutation,
+  RowCells,
+  RowHead,
+  RowPlaces,
+  StoredItem,
+  TableRow,
+  TokenRange,
+} from './cells.js';
 import type { CqlOptions, CqlRows, CqlStatement } from './cql-session.js';
 import { faultOf } from './faults.js';
 import { HEAD, tableIn } from './schema.js';
@@ -51,19 +63,28 @@ export class CqlCells implements Cells {
 
   readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }> {
     const query = `SELECT ${ITEM} FROM ${this.#table(key)} WHERE list = ?`;
-    return this.#read({ query, parameters: [key.row] }, call, 1 + limit).pipe(map((read) => ({ ...cellsOf(read), isWhole: !read.hasMore })));
+    return this.#read({ query, parameters: [key.row] }, call, 1 + limit).pipe(
+      map((read) => ({ ...cellsOf(read), isWhole: !read.hasMore })),
+    );
   }
 
   readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces> {
     const query = `SELECT ${PLACE} FROM ${this.#table(key)} WHERE list = ?`;
     return this.#read({ query, parameters: [key.row] }, call, WHOLE_LIST).pipe(
-      map((read) => ({ ...answered(read), head: headIn(read.rows), places: read.rows.filter(isItem).map(({ item, position }) => ({ item: String(item), position: String(position) })) })),
+      map((read) => ({
+        ...answered(read),
+        head: headIn(read.rows),
+        places: read.rows.filter(isItem).map(({ item, position }) => ({ item: String(item), position: String(position) })),
+      })),
     );
   }
 
   write(key: RowKey, { stamp, head, changes }: Mutation, { reach, timeoutMs }: CellCall): Observable<Answered> {
     const table = this.#table(key);
-    const statements = [headStatement(head, table, key.row), ...changes.map((change) => statementOf(change, BigInt(stamp), table, key.row))];
+    const statements = [
+      headStatement(head, table, key.row),
+      ...changes.map((change) => statementOf(change, BigInt(stamp), table, key.row)),
+    ];
     return this.#ask('write', () => this.session.batch(statements, { consistency: reach, timeoutMs })).pipe(map(answered));
   }
 
@@ -71,13 +92,17 @@ export class CqlCells implements Cells {
     // The head is the first row of its partition.
     const query = `SELECT list, TOKEN(list) AS place, stamp FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
-      map(({ rows }) => rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) }))),
+      map(({ rows }) =>
+        rows.map(({ list, place, stamp }) => ({ row: String(list), token: BigInt(place as bigint), stamp: Number(stamp ?? 0) })),
+      ),
     );
   }
 
   count({ table, item }: CountRequest, call: CellCall): Observable<number> {
     const query = `SELECT COUNT(value) AS lists FROM ${tableIn(this.keyspace, table)} WHERE item = ?`;
-    return this.#read({ query, parameters: [item] }, call, COUNTED_AT_ONCE).pipe(map(({ rows }) => Number(rows[0]?.['lists'] ?? 0)));
+    return this.#read({ query, parameters: [item] }, call, COUNTED_AT_ONCE).pipe(
+      map(({ rows }) => Number(rows[0]?.['lists'] ?? 0)),
+    );
   }
 
   #read(statement: CqlStatement, { reach, timeoutMs }: CellCall, rowsMax: number): Observable<CqlRows> {
@@ -106,16 +131,29 @@ export class CqlCells implements Cells {
 
 function headStatement({ stamp, itemCount }: Mutation['head'], table: string, list: string): CqlStatement {
   const time = BigInt(stamp);
-  if (itemCount === null) return { query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ? WHERE list = ? AND item = ?`, parameters: [time, time, list, HEAD] };
-  return { query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ?, item_count = ? WHERE list = ? AND item = ?`, parameters: [time, time, itemCount, list, HEAD] };
+  if (itemCount === null)
+    return {
+      query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ? WHERE list = ? AND item = ?`,
+      parameters: [time, time, list, HEAD],
+    };
+  return {
+    query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ?, item_count = ? WHERE list = ? AND item = ?`,
+    parameters: [time, time, itemCount, list, HEAD],
+  };
 }
 
 function statementOf(change: Change, time: bigint, table: string, list: string): CqlStatement {
   switch (change.kind) {
     case 'remove':
-      return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`, parameters: [time, list, change.item] };
+      return {
+        query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`,
+        parameters: [time, list, change.item],
+      };
     case 'place':
-      return { query: `UPDATE ${table} USING TIMESTAMP ? SET position = ? WHERE list = ? AND item = ?`, parameters: [time, change.place.position, list, change.place.item] };
+      return {
+        query: `UPDATE ${table} USING TIMESTAMP ? SET position = ? WHERE list = ? AND item = ?`,
+        parameters: [time, change.place.position, list, change.place.item],
+      };
     case 'put': {
       const { item, position, value, writtenAtMs } = change.item;
       return {
@@ -134,14 +172,27 @@ function headIn(rows: CqlRows['rows']): RowHead {
   return { stamp: Number(head?.['stamp'] ?? 0), itemCount: Number(head?.['item_count'] ?? 0) };
 }
 
-const cellsOf = (read: CqlRows): RowCells => ({ ...answered(read), head: headIn(read.rows), items: read.rows.filter(isItem).map(itemOf) });
+const cellsOf = (read: CqlRows): RowCells => ({
+  ...answered(read),
+  head: headIn(read.rows),
+  items: read.rows.filter(isItem).map(itemOf),
+});
 
 function itemOf({ item, position, value, written_at: writtenAt, written }: Row): StoredItem {
-  return { item: String(item), position: String(position), value: value as Uint8Array, writtenAtMs: (writtenAt as Date).getTime(), stamp: Number(written) };
+  return {
+    item: String(item),
+    position: String(position),
+    value: value as Uint8Array,
+    writtenAtMs: (writtenAt as Date).getTime(),
+    stamp: Number(written),
+  };
 }
 
 /** Names that no id of ours can have (an IPv6 address) are left out. */
 function answered({ coordinator, isHedged }: CqlRows): Answered {
   const isNamed = coordinator !== null && ID_PATTERN.test(coordinator.address) && ID_PATTERN.test(coordinator.rack);
-  return { ...(isNamed && { coordinator: { node: nodeId(coordinator.address), zone: zoneId(coordinator.rack) } }), ...(isHedged && { isHedged }) };
+  return {
+    ...(isNamed && { coordinator: { node: nodeId(coordinator.address), zone: zoneId(coordinator.rack) } }),
+    ...(isHedged && { isHedged }),
+  };
 }

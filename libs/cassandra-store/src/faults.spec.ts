@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { faultOf } from './faults.js';
 
-const noHost = (...why: (string | object)[]) => ({ name: 'NoHostAvailableError', message: 'all hosts failed', innerErrors: Object.fromEntries(why.map((inner, at) => [`10.0.0.${at}:9042`, inner])) });
+const noHost = (...why: (string | object)[]) => ({
+  name: 'NoHostAvailableError',
+  message: 'all hosts failed',
+  innerErrors: Object.fromEntries(why.map((inner, at) => [`10.0.0.${at}:9042`, inner])),
+});
 const DOWN = 'Host considered as DOWN';
 const REFUSED = { code: 0x1000, required: 2, alive: 1 };
 
@@ -9,9 +13,24 @@ describe('a failure of the driver', () => {
   it.each([
     ['too few replicas', { code: 0x1000, required: 2, alive: 1 }, 'STORE_QUORUM_UNAVAILABLE', 'STORE_QUORUM_UNAVAILABLE'],
     ['an overloaded coordinator', { code: 0x1001 }, 'STORE_QUORUM_UNAVAILABLE', 'STORE_QUORUM_UNAVAILABLE'],
-    ['no node that accepts connections', noHost({ code: 'ECONNREFUSED' }, REFUSED, DOWN), 'STORE_QUORUM_UNAVAILABLE', 'STORE_QUORUM_UNAVAILABLE'],
-    ['nodes that ended during the call', noHost({ code: 'ECONNREFUSED' }, { code: 'ECONNRESET' }), 'STORE_READ_TIMEOUT', 'STORE_WRITE_TIMEOUT'],
-    ['a node that ended during the call, and refusals by the others', noHost({ isSocketError: true }, REFUSED), 'STORE_QUORUM_UNAVAILABLE', 'STORE_WRITE_TIMEOUT'],
+    [
+      'no node that accepts connections',
+      noHost({ code: 'ECONNREFUSED' }, REFUSED, DOWN),
+      'STORE_QUORUM_UNAVAILABLE',
+      'STORE_QUORUM_UNAVAILABLE',
+    ],
+    [
+      'nodes that ended during the call',
+      noHost({ code: 'ECONNREFUSED' }, { code: 'ECONNRESET' }),
+      'STORE_READ_TIMEOUT',
+      'STORE_WRITE_TIMEOUT',
+    ],
+    [
+      'a node that ended during the call, and refusals by the others',
+      noHost({ isSocketError: true }, REFUSED),
+      'STORE_QUORUM_UNAVAILABLE',
+      'STORE_WRITE_TIMEOUT',
+    ],
     ['a client that waited too long', { name: 'OperationTimedOutError' }, 'STORE_READ_TIMEOUT', 'STORE_WRITE_TIMEOUT'],
     ['anything else', new Error('line 1:0 no viable alternative'), 'STORE_FAILED', 'STORE_FAILED'],
   ])('after %s is known by what the caller may assume', (_, error, read, write) => {
@@ -21,6 +40,10 @@ describe('a failure of the driver', () => {
   it('keeps the numbers of replicas', () => {
     expect(faultOf(noHost(DOWN, REFUSED), 'read').details).toEqual({ needed: 2, alive: 1 });
     expect(faultOf({ code: 0x1000, required: 2, alive: 1 }, 'write').details).toEqual({ needed: 2, alive: 1 });
-    expect(faultOf({ code: 0x1100, blockFor: 2, received: 1 }, 'write')).toMatchObject({ code: 'STORE_WRITE_TIMEOUT', applied: 'unknown', details: { required: 2, acknowledged: 1 } });
+    expect(faultOf({ code: 0x1100, blockFor: 2, received: 1 }, 'write')).toMatchObject({
+      code: 'STORE_WRITE_TIMEOUT',
+      applied: 'unknown',
+      details: { required: 2, acknowledged: 1 },
+    });
   });
 });

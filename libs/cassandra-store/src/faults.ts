@@ -25,13 +25,23 @@ interface DriverError {
 }
 
 /** Refusals, and errors of the network that come before anything was sent. */
-const NOT_DONE = new Set<unknown>([UNAVAILABLE, OVERLOADED, BOOTSTRAPPING, 'ECONNREFUSED', 'EHOSTUNREACH', 'ENETUNREACH', 'ENOTFOUND', 'EAI_AGAIN']);
+const NOT_DONE = new Set<unknown>([
+  UNAVAILABLE,
+  OVERLOADED,
+  BOOTSTRAPPING,
+  'ECONNREFUSED',
+  'EHOSTUNREACH',
+  'ENETUNREACH',
+  'ENOTFOUND',
+  'EAI_AGAIN',
+]);
 
 /** @param kind of the call: a write whose answer is missing may have taken effect */
 export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
   const error = (cause ?? {}) as DriverError;
   const message = `Cassandra: ${error.message ?? String(cause)}`;
-  const fail = (code: ConstructorParameters<typeof TriptychError>[0], details = {}): TriptychError => new TriptychError(code, message, details, { cause });
+  const fail = (code: ConstructorParameters<typeof TriptychError>[0], details = {}): TriptychError =>
+    new TriptychError(code, message, details, { cause });
   const answered = { required: error.blockFor ?? 0, acknowledged: error.received ?? 0 };
   switch (error.code) {
     case UNAVAILABLE:
@@ -51,8 +61,12 @@ export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
     const tried = Object.values(error.innerErrors ?? {}).filter((inner) => typeof inner !== 'string');
     const refusal = tried.find(({ code }) => code === UNAVAILABLE);
     // A node that was lost may have done what another one refused.
-    const isKnown = tried.every(({ code, requestNotWritten }) => NOT_DONE.has(code) || requestNotWritten === true) || (kind === 'read' && refusal !== undefined);
-    return isKnown ? fail('STORE_QUORUM_UNAVAILABLE', { needed: refusal?.required ?? 1, alive: refusal?.alive ?? 0 }) : fail(unanswered);
+    const isKnown =
+      tried.every(({ code, requestNotWritten }) => NOT_DONE.has(code) || requestNotWritten === true) ||
+      (kind === 'read' && refusal !== undefined);
+    return isKnown
+      ? fail('STORE_QUORUM_UNAVAILABLE', { needed: refusal?.required ?? 1, alive: refusal?.alive ?? 0 })
+      : fail(unanswered);
   }
   if (error.name === 'OperationTimedOutError') return fail(unanswered);
   // A refused statement (its syntax, the schema, permissions) changes nothing, and a lost connection leaves it open. Both count as a failure.

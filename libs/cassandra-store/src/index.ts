@@ -1,6 +1,11 @@
 /** The ListStore over Apache Cassandra. */
 export { CassandraListStore, type CassandraListStoreOptions } from './cassandra-list-store.js';
-export { type CassandraConnection, type CassandraConnectionOptions, type CassandraState, connectCassandraStore } from './connect-cassandra-store.js';
+export {
+  type CassandraConnection,
+  type CassandraConnectionOptions,
+  type CassandraState,
+  connectCassandraStore,
+} from './connect-cassandra-store.js';
 export { cassandraDriverIn } from './driver-in.js';
 export type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions, CqlStatement, OpenCqlSession } from './cql-session.js';
 export type { ListTable } from './list-table.js';

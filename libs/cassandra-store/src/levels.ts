@@ -17,8 +17,15 @@ const REACH: Readonly<Partial<Record<ConsistencyLevel, Reach>>> = {
 export function reachOf(level: ConsistencyLevel): Reach {
   const reach = REACH[level];
   if (reach !== undefined) return reach;
-  throw new TriptychError('LEVEL_NOT_ALLOWED', `Cassandra does not offer ${level}; ask for ${Object.keys(REACH).join(', ')}`, { level });
+  throw new TriptychError('LEVEL_NOT_ALLOWED', `Cassandra does not offer ${level}; ask for ${Object.keys(REACH).join(', ')}`, {
+    level,
+  });
 }
 
 /** Where to look when an answer is behind its session; null when all replicas have answered. */
-export const FURTHER: Readonly<Record<Reach, Reach | null>> = { LOCAL_ONE: 'LOCAL_QUORUM', TWO: 'ALL', LOCAL_QUORUM: 'ALL', ALL: null };
+export const FURTHER: Readonly<Record<Reach, Reach | null>> = {
+  LOCAL_ONE: 'LOCAL_QUORUM',
+  TWO: 'ALL',
+  LOCAL_QUORUM: 'ALL',
+  ALL: null,
+};

@@ -13,8 +13,10 @@ export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'>;
 
 /** @throws TriptychError REQUEST_INVALID */
 export function requireValidPage({ limit, after, where, fromEnd }: ListRequest, table: ListTable): void {
-  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS) throw invalid(`limit must be 1 to ${PAGE_MAX_ITEMS}, is ${limit}`);
-  if (fromEnd === true && (after !== undefined || where !== undefined)) throw invalid('a page from the end is the only one, and has no filter');
+  if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS)
+    throw invalid(`limit must be 1 to ${PAGE_MAX_ITEMS}, is ${limit}`);
+  if (fromEnd === true && (after !== undefined || where !== undefined))
+    throw invalid('a page from the end is the only one, and has no filter');
   if (where === undefined) return;
   if (table.attributes !== true) throw invalid(`items of ${table.name} have no attributes to filter by`);
   if (Object.keys(where).length > CONDITIONS_MAX) throw invalid(`at most ${CONDITIONS_MAX} attributes can be asked for at once`);
@@ -38,7 +40,9 @@ export function matches(value: Uint8Array, where: Readonly<Record<string, string
   try {
     const attributes: unknown = JSON.parse(Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1).toString());
     if (typeof attributes !== 'object' || attributes === null) return false;
-    return Object.entries(where).every(([name, wanted]) => Object.hasOwn(attributes, name) && (attributes as Record<string, unknown>)[name] === wanted);
+    return Object.entries(where).every(
+      ([name, wanted]) => Object.hasOwn(attributes, name) && (attributes as Record<string, unknown>)[name] === wanted,
+    );
   } catch {
     return false;
   }

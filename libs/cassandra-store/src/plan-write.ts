@@ -35,7 +35,12 @@ export interface PlannedWrite {
 }
 
 /** Whether the rest of the row must be read: to find a neighbour, or to count the items of a list that is nearly full. */
-export function needsPlaces({ maxItemsPerRow }: ListTable, { head, items }: RowCells, newCount: number, operation?: Operation): boolean {
+export function needsPlaces(
+  { maxItemsPerRow }: ListTable,
+  { head, items }: RowCells,
+  newCount: number,
+  operation?: Operation,
+): boolean {
   if (operation !== undefined && 'placement' in operation && hasNeighbour(operation.placement)) return true;
   if (newCount === 0 || items.length === newCount) return false;
   const itemCount = head.itemCount + newCount;
@@ -73,10 +78,20 @@ export function planWrite(item: string, operation: Operation, read: RowCells, te
   return { mutation: mutationOf(stamp, itemCount, [change]), result };
 }
 
-function planNew(item: string, { value, placement = 'last' }: Operation & { kind: 'add' }, itemCount: number, terms: WriteTerms): PlannedWrite {
+function planNew(
+  item: string,
+  { value, placement = 'last' }: Operation & { kind: 'add' },
+  itemCount: number,
+  terms: WriteTerms,
+): PlannedWrite {
   requireRoom(itemCount + 1, terms);
   const { stamp, places, mark, nowMs, writtenAtMs } = terms;
-  const result: Item = { item, position: positionFor(item, placement, places ?? [], stamp, mark), value, writtenAtMs: dateOf(writtenAtMs, nowMs) };
+  const result: Item = {
+    item,
+    position: positionFor(item, placement, places ?? [], stamp, mark),
+    value,
+    writtenAtMs: dateOf(writtenAtMs, nowMs),
+  };
   return { mutation: mutationOf(stamp, itemCount + 1, [{ kind: 'put', item: result }]), result };
 }
 
@@ -100,7 +115,11 @@ export function planAddAll(items: readonly NewItem[], read: RowCells, terms: Wri
   return mutationOf(stamp, itemCount, changes);
 }
 
-const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]): Mutation => ({ stamp, head: { stamp, itemCount }, changes });
+const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]): Mutation => ({
+  stamp,
+  head: { stamp, itemCount },
+  changes,
+});
 
 /** A date that is more than a minute ahead is taken for a mistake. */
 const dateOf = (writtenAtMs: number | undefined, nowMs: number): number =>
@@ -108,7 +127,11 @@ const dateOf = (writtenAtMs: number | undefined, nowMs: number): number =>
 
 function requireSize(item: string, value: Uint8Array): void {
   if (value.length <= VALUE_MAX_BYTES) return;
-  throw new TriptychError('STORE_VALUE_TOO_LARGE', `the value of ${item} has ${value.length} bytes; at most ${VALUE_MAX_BYTES} fit`, { bytes: value.length, maxBytes: VALUE_MAX_BYTES });
+  throw new TriptychError(
+    'STORE_VALUE_TOO_LARGE',
+    `the value of ${item} has ${value.length} bytes; at most ${VALUE_MAX_BYTES} fit`,
+    { bytes: value.length, maxBytes: VALUE_MAX_BYTES },
+  );
 }
 
 function requireRoom(itemCount: number, { table: { maxItemsPerRow: maxItems }, places }: WriteTerms): void {

@@ -9,7 +9,12 @@ const mark = writerMark(new SeededRandom(3));
 
 describe('positions', () => {
   it('at the ends follow the stamps', () => {
-    const positions = [firstPosition(NOW + 1, mark), firstPosition(NOW, mark), lastPosition(NOW, mark), lastPosition(NOW + 1, mark)];
+    const positions = [
+      firstPosition(NOW + 1, mark),
+      firstPosition(NOW, mark),
+      lastPosition(NOW, mark),
+      lastPosition(NOW + 1, mark),
+    ];
     expect(positions.toSorted()).toEqual(positions);
     expect(new Set(positions).size).toBe(4);
   });
@@ -32,7 +37,10 @@ describe('positions', () => {
   });
 
   it('run out at one place after many insertions, with an error that names it', () => {
-    const list: Place[] = [{ item: 'a', position: lastPosition(NOW, mark) }, { item: 'b', position: lastPosition(NOW + 1, mark) }];
+    const list: Place[] = [
+      { item: 'a', position: lastPosition(NOW, mark) },
+      { item: 'b', position: lastPosition(NOW + 1, mark) },
+    ];
     const insert = (): void => {
       for (let step = 0; step < 2_000; step++) {
         const item = String(step);

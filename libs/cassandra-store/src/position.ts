@@ -24,7 +24,9 @@ const LENGTH_MAX = 256;
 /** Of one process. It never ends in the digit 0, because nothing sorts directly below that. */
 export function writerMark(random: Random): string {
   const below = (count: number): number => Math.floor(count * random.fraction());
-  return Array.from({ length: MARK_DIGITS }, (_, at) => DIGITS[at < MARK_DIGITS - 1 ? below(BASE) : 1 + below(BASE - 1)]).join('');
+  return Array.from({ length: MARK_DIGITS }, (_, at) => DIGITS[at < MARK_DIGITS - 1 ? below(BASE) : 1 + below(BASE - 1)]).join(
+    '',
+  );
 }
 
 export const lastPosition = (stamp: number, mark: string): string => `t${digitsOf(stamp)}${mark}`;

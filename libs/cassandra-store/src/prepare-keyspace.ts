@@ -19,10 +19,18 @@ export async function createSchema(session: Executing, place: SchemaPlace, table
 }
 
 /** What is missing or different; null if all is there. */
-export async function readSchemaProblem(session: Executing, keyspace: string, tables: readonly ListTable[]): Promise<string | null> {
+export async function readSchemaProblem(
+  session: Executing,
+  keyspace: string,
+  tables: readonly ListTable[],
+): Promise<string | null> {
   const query = 'SELECT table_name, column_name, type FROM system_schema.columns WHERE keyspace_name = ?';
   const { rows } = await session.execute({ query, parameters: [keyspace] }, READ);
-  const found = rows.map((row): FoundColumn => ({ table: String(row['table_name']), column: String(row['column_name']), type: String(row['type']) }));
+  const found = rows.map((row): FoundColumn => ({
+    table: String(row['table_name']),
+    column: String(row['column_name']),
+    type: String(row['type']),
+  }));
   return schemaProblem(keyspace, tables, found);
 }
 
@@ -43,6 +51,9 @@ export async function readRemovalsKeptMs(session: Executing, keyspace: string): 
 /** `periodic`, `batch` or `group`; null if the user may not read it. */
 export async function readDurability(session: Executing): Promise<string | null> {
   const query = "SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'";
-  const rows = await session.execute({ query, parameters: [] }, READ).then(({ rows: found }) => found, () => []);
+  const rows = await session.execute({ query, parameters: [] }, READ).then(
+    ({ rows: found }) => found,
+    () => [],
+  );
   return rows[0] === undefined ? null : String(rows[0]['value']);
 }

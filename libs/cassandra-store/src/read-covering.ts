@@ -12,13 +12,19 @@ export interface Covering<T> {
 }
 
 /** @param seen of the row by the session; undefined: nothing   Errors: those of `read`, and STORE_SESSION_AHEAD if further replicas cannot be asked */
-export function readCovering<T extends { readonly head: RowHead }>(seen: Uint8Array | undefined, reach: Reach, read: (reach: Reach) => Observable<T>): Observable<Covering<T>> {
+export function readCovering<T extends { readonly head: RowHead }>(
+  seen: Uint8Array | undefined,
+  reach: Reach,
+  read: (reach: Reach) => Observable<T>,
+): Observable<Covering<T>> {
   const { stamp } = decodeSeen(seen);
   const ask = (further: Reach): Observable<Covering<T>> =>
     readCovering(seen, further, read).pipe(
       catchError((error: unknown) => {
         const details = error instanceof TriptychError ? error.details : {};
-        throw new TriptychError('STORE_SESSION_AHEAD', 'the session has seen more than the replicas in reach have', details, { cause: error });
+        throw new TriptychError('STORE_SESSION_AHEAD', 'the session has seen more than the replicas in reach have', details, {
+          cause: error,
+        });
       }),
     );
   // The head of a single replica proves nothing: it may have the session's last write and miss the one before.

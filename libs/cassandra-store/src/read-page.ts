@@ -37,7 +37,11 @@ export function readPage(cells: Cells, request: ListRequest, call: CellCall): Ob
  * Reads on until the page is full: items that were removed since their places were read do not shorten it.
  * @param places of the whole list
  */
-function fillPage(request: ListRequest, places: readonly Place[], readSome: (names: readonly string[]) => Observable<readonly StoredItem[]>): Observable<Page> {
+function fillPage(
+  request: ListRequest,
+  places: readonly Place[],
+  readSome: (names: readonly string[]) => Observable<readonly StoredItem[]>,
+): Observable<Page> {
   const { limit, where, fromEnd } = request;
   const ahead = placesFor(places, request);
   const pageTo = (end: number, found: readonly Item[]): Page => {
@@ -46,7 +50,12 @@ function fillPage(request: ListRequest, places: readonly Place[], readSome: (nam
     const at = ahead.findIndex(({ item }) => item === last);
     const more = at < ahead.length - 1;
     const { position, item } = ahead[at] ?? { position: '', item: '' };
-    return { items: found.slice(0, limit), more, ...(more && where !== undefined && { lookedTo: { position, item } }), ...(fromEnd === true && { fromEnd }) };
+    return {
+      items: found.slice(0, limit),
+      more,
+      ...(more && where !== undefined && { lookedTo: { position, item } }),
+      ...(fromEnd === true && { fromEnd }),
+    };
   };
   const readFrom = (from: number, before: readonly Item[]): Observable<Page> => {
     const asked = ahead.slice(from, from + (where === undefined ? limit - before.length : EXAMINED_AT_ONCE));

@@ -8,7 +8,8 @@ export type Replication = Readonly<Record<string, string>>;
 const EVERYWHERE = 'replication_factor';
 
 /** 0: none in this data centre. */
-export const copiesIn = (replication: Replication, datacenter: string): number => Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
+export const copiesIn = (replication: Replication, datacenter: string): number =>
+  Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
 
 /**
  * For the operator; null if there are as many as wanted. Only one copy is added at a time: of three copies, two new ones would outvote the

@@ -16,15 +16,23 @@ export function tokensOf(part: number, parts: number): Pick<TokenRange, 'after' 
 }
 
 /** @param nowMs wall time */
-export function scanTable(cells: Cells, { table, part, parts, after }: TableScanRequest, call: CellCall, nowMs: number): Observable<TableScanReply> {
+export function scanTable(
+  cells: Cells,
+  { table, part, parts, after }: TableScanRequest,
+  call: CellCall,
+  nowMs: number,
+): Observable<TableScanReply> {
   const range = tokensOf(part, parts);
-  return cells.readTable({ table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS }, call).pipe(
-    map((rows) => ({
-      rows: rows.map(({ row, stamp }) => ({ row, version: versionOf(stamp, nowMs) })),
-      next: rows.length < PAGE_ROWS ? null : String(rows.at(-1)!.token),
-    })),
-  );
+  return cells
+    .readTable({ table, ...range, ...(after !== undefined && { after: BigInt(after) }), limit: PAGE_ROWS }, call)
+    .pipe(
+      map((rows) => ({
+        rows: rows.map(({ row, stamp }) => ({ row, version: versionOf(stamp, nowMs) })),
+        next: rows.length < PAGE_ROWS ? null : String(rows.at(-1)!.token),
+      })),
+    );
 }
 
 /** A write that was overtaken by a later one leaves the head as it is. So a row counts as changed once more when no such write can be left. */
-const versionOf = (stamp: number, nowMs: number): string => (stamp / 1_000 > nowMs - SETTLED_AFTER_MS ? `${stamp} new` : String(stamp));
+const versionOf = (stamp: number, nowMs: number): string =>
+  stamp / 1_000 > nowMs - SETTLED_AFTER_MS ? `${stamp} new` : String(stamp);

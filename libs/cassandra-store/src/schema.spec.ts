@@ -4,7 +4,15 @@ import { type FoundColumn, schemaProblem, schemaStatements } from './schema.js';
 
 const TABLES = FILM_TABLES.slice(0, 2);
 const columnsOf = (table: string): FoundColumn[] =>
-  Object.entries({ list: 'text', item: 'text', position: 'text', value: 'blob', written_at: 'timestamp', stamp: 'bigint', item_count: 'int' }).map(([column, type]) => ({ table, column, type }));
+  Object.entries({
+    list: 'text',
+    item: 'text',
+    position: 'text',
+    value: 'blob',
+    written_at: 'timestamp',
+    stamp: 'bigint',
+    item_count: 'int',
+  }).map(([column, type]) => ({ table, column, type }));
 
 describe('the schema', () => {
   it('has a table for each of ours, and an index where items are counted', () => {
@@ -24,6 +32,8 @@ describe('the schema', () => {
     expect(problem(all)).toBeNull();
     expect(problem([])).toBe('there is no keyspace triptych');
     expect(problem(columnsOf('favorites'))).toBe('there is no column triptych.catalog.list');
-    expect(problem(all.map((one) => (one.column === 'stamp' ? { ...one, type: 'text' } : one)))).toBe('the column triptych.favorites.stamp is of type text, not bigint');
+    expect(problem(all.map((one) => (one.column === 'stamp' ? { ...one, type: 'text' } : one)))).toBe(
+      'the column triptych.favorites.stamp is of type text, not bigint',
+    );
   });
 });

@@ -26,13 +26,23 @@ export interface SchemaPlace {
 export const tableIn = (keyspace: string, table: string): string => `${keyspace}.${table.replaceAll('-', '_')}`;
 
 /** Each may be repeated. */
-export function schemaStatements({ keyspace, datacenter, replicationFactor }: SchemaPlace, tables: readonly ListTable[]): string[] {
+export function schemaStatements(
+  { keyspace, datacenter, replicationFactor }: SchemaPlace,
+  tables: readonly ListTable[],
+): string[] {
   const replication = `{'class': 'NetworkTopologyStrategy', '${datacenter.replaceAll("'", "''")}': ${replicationFactor}}`;
   const columns = Object.entries(COLUMNS).map(([name, type]) => `${name} ${type}`);
   return [
     `CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`,
-    ...tables.map(({ name }) => `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, name)} (${columns.join(', ')}, PRIMARY KEY ((list), item))`),
-    ...tables.filter(({ counted }) => counted === true).map(({ name }) => `CREATE INDEX IF NOT EXISTS ${name.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, name)} (item) USING 'sai'`),
+    ...tables.map(
+      ({ name }) => `CREATE TABLE IF NOT EXISTS ${tableIn(keyspace, name)} (${columns.join(', ')}, PRIMARY KEY ((list), item))`,
+    ),
+    ...tables
+      .filter(({ counted }) => counted === true)
+      .map(
+        ({ name }) =>
+          `CREATE INDEX IF NOT EXISTS ${name.replaceAll('-', '_')}_by_item ON ${tableIn(keyspace, name)} (item) USING 'sai'`,
+      ),
   ];
 }
 

@@ -8,11 +8,13 @@ const row = (user: number) => ({ table: 'favorites', row: `user-${user}` });
 describe('what a session has seen', () => {
   it('is the higher of two answers, in either order', () => {
     const [one, other] = [encodeSeen({ stamp: 7, pending: 0 }), encodeSeen({ stamp: 5, pending: 9 })];
-    for (const merged of [stampedSessionMemory.merge(one, other), stampedSessionMemory.merge(other, one)]) expect(decodeSeen(merged)).toEqual({ stamp: 7, pending: 9 });
+    for (const merged of [stampedSessionMemory.merge(one, other), stampedSessionMemory.merge(other, one)])
+      expect(decodeSeen(merged)).toEqual({ stamp: 7, pending: 9 });
   });
 
   it('is nothing in the words of another engine', () => {
-    for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(40).fill(1), new Uint8Array(8).fill(255)]) expect(decodeSeen(bytes)).toEqual({ stamp: 0, pending: 0 });
+    for (const bytes of [undefined, new Uint8Array(0), new Uint8Array(40).fill(1), new Uint8Array(8).fill(255)])
+      expect(decodeSeen(bytes)).toEqual({ stamp: 0, pending: 0 });
   });
 
   it('fits into a token for any number of rows; a write of unknown outcome is forgotten last', () => {

@@ -10,7 +10,12 @@ it('work of one name takes turns, and whoever leaves or waits too long passes it
   const heard: string[] = [];
   const begin = (name: string, label: string, timeoutMs: number) => {
     const work$ = new Subject<never>();
-    const take$ = turns.take(name, timeoutMs, () => new TriptychError('STORE_READ_TIMEOUT', 'late'), () => (heard.push(label), work$));
+    const take$ = turns.take(
+      name,
+      timeoutMs,
+      () => new TriptychError('STORE_READ_TIMEOUT', 'late'),
+      () => (heard.push(label), work$),
+    );
     return { work$, subscription: take$.subscribe({ error: () => heard.push(`${label} is late`) }) };
   };
   const first = begin('ann', 'first', 100);

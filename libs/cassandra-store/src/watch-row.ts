@@ -26,7 +26,13 @@ export interface WatchPolicy {
   readonly patienceMs: number;
 }
 
-export const defaultWatchPolicy: WatchPolicy = { pollMs: 250, pollsPerSecond: 400, rereadMs: 3_000, callTimeoutMs: 1_000, patienceMs: 5_000 };
+export const defaultWatchPolicy: WatchPolicy = {
+  pollMs: 250,
+  pollsPerSecond: 400,
+  rereadMs: 3_000,
+  callTimeoutMs: 1_000,
+  patienceMs: 5_000,
+};
 
 /** More than a list holds. */
 const WHOLE_ROW = 20_000;
@@ -73,7 +79,14 @@ export class RowWatches {
           },
           error: (error: unknown) => {
             if (clock.monotonicMs() - answeredAtMs < policy.patienceMs) return lookLater();
-            subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica of the list has answered for some seconds', {}, { cause: error }));
+            subscriber.error(
+              new TriptychError(
+                'STORE_QUORUM_UNAVAILABLE',
+                'no replica of the list has answered for some seconds',
+                {},
+                { cause: error },
+              ),
+            );
           },
           complete: () => lookLater(),
         });
@@ -83,7 +96,10 @@ export class RowWatches {
         if (!subscriber.closed) cancelNext = clock.after(Math.max(policy.pollMs, turnMs), look);
       };
       const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
-      const cancelEnd = deadlineMs === Infinity ? () => {} : clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => subscriber.error(late));
+      const cancelEnd =
+        deadlineMs === Infinity
+          ? () => {}
+          : clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => subscriber.error(late));
       look();
       return () => {
         if (isForDevice) this.#deviceCount--;
@@ -98,9 +114,13 @@ export class RowWatches {
   #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Shown | null> {
     const call: CellCall = { reach: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
     const late = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not answer in time');
-    const whole$ = this.cells.readRow(key, WHOLE_ROW, call).pipe(map(({ head, items }) => ({ stamp: head.stamp, items: itemsByName(items) })));
+    const whole$ = this.cells
+      .readRow(key, WHOLE_ROW, call)
+      .pipe(map(({ head, items }) => ({ stamp: head.stamp, items: itemsByName(items) })));
     const isAsked = shown === null || isDue;
-    const look$ = isAsked ? whole$ : this.cells.readItems(key, [], call).pipe(concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)));
+    const look$ = isAsked
+      ? whole$
+      : this.cells.readItems(key, [], call).pipe(concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)));
     return look$.pipe(within(this.clock, call.timeoutMs, late));
   }
 }
@@ -109,7 +129,9 @@ export class RowWatches {
 function eventOf(shown: Shown | null, now: Shown): RowEvent | null {
   const seen = encodeSeen({ stamp: now.stamp, pending: 0 });
   if (shown === null) return { kind: 'full', items: [...now.items.values()].sort(comparePlaces), seen };
-  const changes: ItemChange[] = [...shown.items.keys()].filter((item) => !now.items.has(item)).map((item) => ({ kind: 'removed', item }));
+  const changes: ItemChange[] = [...shown.items.keys()]
+    .filter((item) => !now.items.has(item))
+    .map((item) => ({ kind: 'removed', item }));
   for (const [item, is] of now.items) {
     const was = shown.items.get(item);
     const isSame = was !== undefined && was.writtenAtMs === is.writtenAtMs && Buffer.compare(was.value, is.value) === 0;

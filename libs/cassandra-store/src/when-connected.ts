@@ -8,7 +8,16 @@ export function whenConnected(cells: () => Cells | null, failure: () => Triptych
     ((...call: unknown[]) =>
       defer(() => {
         const connected = cells();
-        return connected === null ? throwError(failure) : (connected[name] as (...given: unknown[]) => ReturnType<Cells[K]>)(...call);
+        return connected === null
+          ? throwError(failure)
+          : (connected[name] as (...given: unknown[]) => ReturnType<Cells[K]>)(...call);
       })) as Cells[K];
-  return { readItems: orFail('readItems'), readRow: orFail('readRow'), readPlaces: orFail('readPlaces'), readTable: orFail('readTable'), write: orFail('write'), count: orFail('count') };
+  return {
+    readItems: orFail('readItems'),
+    readRow: orFail('readRow'),
+    readPlaces: orFail('readPlaces'),
+    readTable: orFail('readTable'),
+    write: orFail('write'),
+    count: orFail('count'),
+  };
 }

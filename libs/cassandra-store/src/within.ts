@@ -3,9 +3,11 @@ import type { Clock } from '@app/time';
 import { type MonoTypeOperatorFunction, Observable } from 'rxjs';
 
 /** Fails with `late()` unless the source ends within `timeoutMs`. The timer goes with the subscription. */
-export const within = <T>(clock: Clock, timeoutMs: number, late: () => TriptychError): MonoTypeOperatorFunction<T> => (source$) =>
-  new Observable<T>((subscriber) => {
-    if (timeoutMs <= 0) return subscriber.error(late());
-    subscriber.add(clock.after(timeoutMs, () => subscriber.error(late())));
-    subscriber.add(source$.subscribe(subscriber));
-  });
+export const within =
+  <T>(clock: Clock, timeoutMs: number, late: () => TriptychError): MonoTypeOperatorFunction<T> =>
+  (source$) =>
+    new Observable<T>((subscriber) => {
+      if (timeoutMs <= 0) return subscriber.error(late());
+      subscriber.add(clock.after(timeoutMs, () => subscriber.error(late())));
+      subscriber.add(source$.subscribe(subscriber));
+    });

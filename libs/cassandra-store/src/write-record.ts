@@ -31,9 +31,18 @@ export function recordedStamp({ delta }: PendingWrite): number {
  */
 export function repeatedMutation({ item, delta, result }: PendingWrite, headStamp: number, oldest: number): Mutation {
   const { kind, stamp } = recorded(delta);
-  if (kind === 'put' && stamp < oldest) throw new TriptychError('RETRY_TOKEN_INVALID', 'the write is too old to be repeated: read the list to see whether it took effect');
+  if (kind === 'put' && stamp < oldest)
+    throw new TriptychError(
+      'RETRY_TOKEN_INVALID',
+      'the write is too old to be repeated: read the list to see whether it took effect',
+    );
   if ((result === null) !== (kind === 'remove')) throw foreign();
-  const change: Change = result === null ? { kind: 'remove', item } : kind === 'place' ? { kind, place: { item, position: result.position } } : { kind: 'put', item: result };
+  const change: Change =
+    result === null
+      ? { kind: 'remove', item }
+      : kind === 'place'
+        ? { kind, place: { item, position: result.position } }
+        : { kind: 'put', item: result };
   return { stamp, head: { stamp: headStamp, itemCount: null }, changes: [change] };
 }
 

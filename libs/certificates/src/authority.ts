@@ -3,7 +3,16 @@
  * ECDSA P-256 (RFC 5280 and 5480), so it is written here: the libraries that can do it bring some twenty packages. RSA was refused, since it
  * makes every handshake several times as expensive.
  */
-import { createHash, createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes, sign, X509Certificate, type KeyObject } from 'node:crypto';
+import {
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  generateKeyPairSync,
+  randomBytes,
+  sign,
+  X509Certificate,
+  type KeyObject,
+} from 'node:crypto';
 import { certificateUri, type CertifiedName } from '@app/contracts';
 import { bitString, element, numbered, oid, sequence, Tag, time } from './der.js';
 
@@ -67,7 +76,9 @@ function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): str
   const extensions = [
     extension('2.5.29.19', isAuthority ? sequence(TRUE, integer(Buffer.from([0]))) : sequence(), { isCritical: true }),
     // To sign certificates and lists of revoked ones, or to sign handshakes.
-    extension('2.5.29.15', isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), { isCritical: true }),
+    extension('2.5.29.15', isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), {
+      isCritical: true,
+    }),
     ...(isAuthority ? [] : [extension('2.5.29.37', SERVER_AND_CLIENT)]),
     extension('2.5.29.17', sequence(element(numbered(6, false), Buffer.from(subject.uri, 'latin1')))),
     extension('2.5.29.14', element(Tag.octetString, idOf(subject.key))),
@@ -88,11 +99,16 @@ function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): str
 }
 
 const integer = (bytes: Uint8Array): Buffer => element(Tag.integer, bytes);
-const nameOf = (commonName: string): Buffer => sequence(element(Tag.set, sequence(oid(COMMON_NAME), element(Tag.utf8String, Buffer.from(commonName)))));
+const nameOf = (commonName: string): Buffer =>
+  sequence(element(Tag.set, sequence(oid(COMMON_NAME), element(Tag.utf8String, Buffer.from(commonName)))));
 const extension = (id: string, value: Uint8Array, { isCritical = false } = {}): Buffer =>
   sequence(oid(id), ...(isCritical ? [TRUE] : []), element(Tag.octetString, value));
 /** By which certificates refer to a key. */
-const idOf = (key: KeyObject): Buffer => createHash('sha256').update(key.export({ type: 'spki', format: 'der' })).digest().subarray(0, 20);
+const idOf = (key: KeyObject): Buffer =>
+  createHash('sha256')
+    .update(key.export({ type: 'spki', format: 'der' }))
+    .digest()
+    .subarray(0, 20);
 
 const newKeys = (): { privateKey: KeyObject; publicKey: KeyObject } => generateKeyPairSync('ec', { namedCurve: 'P-256' });
 const pemOf = (key: KeyObject): string => key.export({ type: 'pkcs8', format: 'pem' }) as string;

@@ -15,7 +15,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
-const make = (nowMs: number) => makeCertificates({ directory, clusterId: 'films', processes: [{ role: 'store', name: 'a1' }], nowMs });
+const make = (nowMs: number) =>
+  makeCertificates({ directory, clusterId: 'films', processes: [{ role: 'store', name: 'a1' }], nowMs });
 const certificateIn = (file: string) => new X509Certificate(readFileSync(path.join(directory, file)));
 
 it('certificates that were made while the clock was ahead are renewed once it is right, also that of the authority', () => {

@@ -66,7 +66,12 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
       writeIfOther(path.join(own, 'tls.crt'), certificate);
     }
     const { validToDate: validUntil } = certificateIn(own)!;
-    made.push({ process: `${process.role}/${process.name}`, directory: own, validUntil, change: isKept ? 'kept' : existing === null ? 'made' : 'renewed' });
+    made.push({
+      process: `${process.role}/${process.name}`,
+      directory: own,
+      validUntil,
+      change: isKept ? 'kept' : existing === null ? 'made' : 'renewed',
+    });
   }
   return made;
 }
@@ -74,8 +79,12 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
 function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { authority: CertifiedKey; clusterId: string } {
   const [certificateFile, keyFile] = [path.join(directory, 'ca.crt'), path.join(directory, 'ca.key')];
   if (!existsSync(certificateFile)) {
-    if (clusterId === undefined) throw new CommandError(`there is no authority in ${directory} yet: name the cluster that it is for`);
-    if (!ID_PATTERN.test(clusterId)) throw new CommandError(`${JSON.stringify(clusterId)} is not the id of a cluster: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+    if (clusterId === undefined)
+      throw new CommandError(`there is no authority in ${directory} yet: name the cluster that it is for`);
+    if (!ID_PATTERN.test(clusterId))
+      throw new CommandError(
+        `${JSON.stringify(clusterId)} is not the id of a cluster: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`,
+      );
     const authority = newAuthority(clusterId, nowMs);
     writeIfOther(keyFile, authority.key);
     writeIfOther(certificateFile, authority.certificate);
@@ -85,7 +94,8 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
   const authority = { certificate: readFileSync(certificateFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
   const prefix = `URI:${certificateUri({ clusterId: '' })}`;
   const own = new X509Certificate(authority.certificate).subjectAltName?.slice(prefix.length) ?? '';
-  if (clusterId !== undefined && clusterId !== own) throw new CommandError(`${directory} has the certificates of cluster ${own}, not of ${clusterId}: choose another directory`);
+  if (clusterId !== undefined && clusterId !== own)
+    throw new CommandError(`${directory} has the certificates of cluster ${own}, not of ${clusterId}: choose another directory`);
   if (!isFromFuture(new X509Certificate(authority.certificate), nowMs)) return { authority, clusterId: own };
   const redated = redatedAuthority(authority, own, nowMs);
   writeIfOther(certificateFile, redated.certificate);
@@ -95,9 +105,14 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
 /** Those in the directory, then new ones. */
 function allProcesses({ directory, processes }: CertificatesWanted): ProcessName[] {
   const wrong = processes.find(({ role, name }) => !ROLE.test(role) || !ID_PATTERN.test(name) || /^\.+$/.test(name));
-  if (wrong !== undefined) throw new CommandError(`${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`);
+  if (wrong !== undefined)
+    throw new CommandError(
+      `${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`,
+    );
   const foldersIn = (at: string): string[] =>
-    readdirSync(at, { withFileTypes: true }).flatMap((entry) => (entry.isDirectory() && !isSystemFile(entry.name) ? [entry.name] : []));
+    readdirSync(at, { withFileTypes: true }).flatMap((entry) =>
+      entry.isDirectory() && !isSystemFile(entry.name) ? [entry.name] : [],
+    );
   const known = foldersIn(directory).flatMap((role) => foldersIn(path.join(directory, role)).map((name) => ({ role, name })));
   const isNew = (one: ProcessName): boolean => !known.some(({ role, name }) => role === one.role && name === one.name);
   return [...known, ...processes.filter(isNew)];
@@ -114,7 +129,8 @@ function certificateIn(directory: string): X509Certificate | null {
 /** Made while the clock was ahead: nobody accepts it yet. */
 const isFromFuture = ({ validFromDate }: X509Certificate, nowMs: number): boolean => validFromDate.getTime() > nowMs;
 
-const isDue = (certificate: X509Certificate, nowMs: number): boolean => isFromFuture(certificate, nowMs) || isEnding(certificate, nowMs);
+const isDue = (certificate: X509Certificate, nowMs: number): boolean =>
+  isFromFuture(certificate, nowMs) || isEnding(certificate, nowMs);
 
 const isEnding = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
   validToDate.getTime() - nowMs <= (validToDate.getTime() - validFromDate.getTime()) / 3;

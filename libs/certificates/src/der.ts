@@ -1,6 +1,17 @@
 /** Writes DER, the encoding of certificates: each element is a tag, a length and its content (ITU-T X.690). */
 
-export const Tag = { boolean: 0x01, integer: 0x02, bitString: 0x03, octetString: 0x04, oid: 0x06, utf8String: 0x0c, utcTime: 0x17, generalizedTime: 0x18, sequence: 0x30, set: 0x31 } as const;
+export const Tag = {
+  boolean: 0x01,
+  integer: 0x02,
+  bitString: 0x03,
+  octetString: 0x04,
+  oid: 0x06,
+  utf8String: 0x0c,
+  utcTime: 0x17,
+  generalizedTime: 0x18,
+  sequence: 0x30,
+  set: 0x31,
+} as const;
 
 /** The tag of a field that the standard numbers. @param isConstructed whether it contains elements */
 export const numbered = (number: number, isConstructed: boolean): number => 0x80 + number + (isConstructed ? 0x20 : 0);
@@ -31,7 +42,8 @@ export function oid(dotted: string): Buffer {
 }
 
 /** @param unusedBitCount how many of the last bits do not count */
-export const bitString = (bytes: Uint8Array, unusedBitCount = 0): Buffer => element(Tag.bitString, Buffer.from([unusedBitCount]), bytes);
+export const bitString = (bytes: Uint8Array, unusedBitCount = 0): Buffer =>
+  element(Tag.bitString, Buffer.from([unusedBitCount]), bytes);
 
 /** In whole seconds. Years from 2050 on have another form (RFC 5280, 4.1.2.5). */
 export function time(date: Date): Buffer {

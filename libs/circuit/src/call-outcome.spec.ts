@@ -24,7 +24,12 @@ describe('an error', () => {
 
 describe('an error of a coordinator', () => {
   it("means what the table says, except that timeouts are the replicas' or the caller's", () => {
-    const ofTime: Partial<Record<ErrorCode, ErrorVerdict>> = { STORE_READ_TIMEOUT: 'mistake', STORE_WRITE_TIMEOUT: 'mistake', DEADLINE_EXCEEDED: 'late', WIRE_DEADLINE: 'late' };
+    const ofTime: Partial<Record<ErrorCode, ErrorVerdict>> = {
+      STORE_READ_TIMEOUT: 'mistake',
+      STORE_WRITE_TIMEOUT: 'mistake',
+      DEADLINE_EXCEEDED: 'late',
+      WIRE_DEADLINE: 'late',
+    };
     for (const code of Object.keys(ERRORS) as ErrorCode[]) {
       const error = new TriptychError(code, 'text');
       expect(judgeCoordinator(error), code).toBe(ofTime[code] ?? judgeByErrorTable(error));

@@ -25,11 +25,20 @@ function reading(policy: CallWindowPolicy, calls: readonly Call[], beganMs: numb
 }
 
 const policies: fc.Arbitrary<CallWindowPolicy> = fc.oneof(
-  fc.record({ kind: fc.constant('time' as const), durationMs: fc.integer({ min: 1, max: 50 }), bucketCount: fc.integer({ min: 1, max: 7 }) }),
+  fc.record({
+    kind: fc.constant('time' as const),
+    durationMs: fc.integer({ min: 1, max: 50 }),
+    bucketCount: fc.integer({ min: 1, max: 7 }),
+  }),
   fc.record({ kind: fc.constant('count' as const), callCount: fc.integer({ min: 1, max: 7 }) }),
 );
 const entries = fc.array(
-  fc.record({ waitMs: fc.oneof(fc.constant(0), fc.nat({ max: 60 })), failed: fc.boolean(), slow: fc.boolean(), clear: fc.nat({ max: 20 }) }),
+  fc.record({
+    waitMs: fc.oneof(fc.constant(0), fc.nat({ max: 60 })),
+    failed: fc.boolean(),
+    slow: fc.boolean(),
+    clear: fc.nat({ max: 20 }),
+  }),
   { maxLength: 60 },
 );
 

@@ -33,7 +33,9 @@ describe('memory of a circuit', () => {
     end = () => world.end();
     traffic(world, [world.circuit(SMALL_POLICY)], 200);
     const empty = await heapBytes();
-    const circuits = Array.from({ length: CIRCUITS }, () => world.circuit({ ...SMALL_POLICY, window: { kind: 'count', callCount: 100 } }));
+    const circuits = Array.from({ length: CIRCUITS }, () =>
+      world.circuit({ ...SMALL_POLICY, window: { kind: 'count', callCount: 100 } }),
+    );
     traffic(world, circuits, 200);
     const early = await heapBytes();
     traffic(world, circuits.slice(0, BUSY_CIRCUITS), 2_000);

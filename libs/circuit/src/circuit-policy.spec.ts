@@ -62,6 +62,10 @@ describe.each([storeRead, storeWrite])('the circuit of a store node', (policy) =
   });
 
   it('opens when the node fails or hangs, whichever timer finds out', () => {
-    expect([stateAfter(1_499, 'WIRE_DEADLINE'), stateAfter(1_500, 'WIRE_DEADLINE'), stateAfter(1, 'STORE_FAILED')]).toEqual(['open', 'open', 'open']);
+    expect([stateAfter(1_499, 'WIRE_DEADLINE'), stateAfter(1_500, 'WIRE_DEADLINE'), stateAfter(1, 'STORE_FAILED')]).toEqual([
+      'open',
+      'open',
+      'open',
+    ]);
   });
 });

@@ -48,7 +48,10 @@ describe('watched statistics', () => {
     const circuit = ownCircuit('films', SMALL_POLICY, clock);
     circuit.stop();
     const received: string[] = [];
-    watchStatistics(circuit, clock, 1_000).subscribe({ next: () => received.push('received'), complete: () => received.push('complete') });
+    watchStatistics(circuit, clock, 1_000).subscribe({
+      next: () => received.push('received'),
+      complete: () => received.push('complete'),
+    });
     expect(received).toEqual(['complete']);
     expect(clock.pending).toBe(0);
   });

@@ -23,16 +23,19 @@ async function application(options: Partial<CircuitModuleOptions>) {
 }
 
 describe('the Nest module', () => {
-  it.each(['own', 'opossum'] as const)('provides a registry of %s circuits to any module, and stops it on shutdown', async (machine) => {
-    const { app, films } = await application({ machine });
-    expect(films.statistics().machine).toBe(machine);
-    const before = begin(films);
-    expect(before.diary.lines).toEqual([]);
-    await app.close();
-    expect(begin(films).diary.lines).toEqual(['CIRCUIT_OPEN']);
-    before.call.answer();
-    expect(before.diary.lines).toEqual(['answer', 'complete']);
-  });
+  it.each(['own', 'opossum'] as const)(
+    'provides a registry of %s circuits to any module, and stops it on shutdown',
+    async (machine) => {
+      const { app, films } = await application({ machine });
+      expect(films.statistics().machine).toBe(machine);
+      const before = begin(films);
+      expect(before.diary.lines).toEqual([]);
+      await app.close();
+      expect(begin(films).diary.lines).toEqual(['CIRCUIT_OPEN']);
+      before.call.answer();
+      expect(before.diary.lines).toEqual(['answer', 'complete']);
+    },
+  );
 
   it('runs its own circuits on the clock it is given', async () => {
     const clock = new SimClock();

@@ -1,8 +1,29 @@
 /** docs/CIRCUITS.md: its code is quoted from this file, and its tables match the presets. */
 import { readFileSync } from 'node:fs';
 import {
-  briefRetry, Bulkhead, CircuitModule, type CircuitPolicy, CircuitRegistry, Collapser, ExtraLoadBudget, LastAnswers, lateHedge, opossumCircuit, ownCircuit,
-  pageLookups, perRequest, protect, type Protection, RequestCache, type Served, serviceRead, shortLine, storeRead, storeWrite, tenPercentMore, withFallback,
+  briefRetry,
+  Bulkhead,
+  CircuitModule,
+  type CircuitPolicy,
+  CircuitRegistry,
+  Collapser,
+  ExtraLoadBudget,
+  LastAnswers,
+  lateHedge,
+  opossumCircuit,
+  ownCircuit,
+  pageLookups,
+  perRequest,
+  protect,
+  type Protection,
+  RequestCache,
+  type Served,
+  serviceRead,
+  shortLine,
+  storeRead,
+  storeWrite,
+  tenPercentMore,
+  withFallback,
 } from '@app/circuit';
 import { type CallContext, TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -95,10 +116,12 @@ describe('docs/CIRCUITS.md', () => {
     const filmsOf = (context: CallContext) => {
       const cache = new RequestCache<string>();
       return (id: string): Observable<Served<Film>> =>
-        cache.get(id, () => lookups.load(id, context)).pipe(
-          lastFilms.remembering(id),
-          withFallback(() => lastFilms.recall(id)),
-        );
+        cache
+          .get(id, () => lookups.load(id, context))
+          .pipe(
+            lastFilms.remembering(id),
+            withFallback(() => lastFilms.recall(id)),
+          );
     };
 
     /** Looks each film up twice, as two parts of a page might. */
@@ -117,13 +140,20 @@ describe('docs/CIRCUITS.md', () => {
     expect(clock.pending).toBe(0);
   });
 
-  const blocks = [...guide.matchAll(/^```(\w*)\n\/\/ (\S+)\n(.*?)^```$/gms)].map(([, language, path, code]) => ({ language, path: path!, code: code! }));
+  const blocks = [...guide.matchAll(/^```(\w*)\n\/\/ (\S+)\n(.*?)^```$/gms)].map(([, language, path, code]) => ({
+    language,
+    path: path!,
+    code: code!,
+  }));
 
   it('quotes code that is tested', () => {
     expect(blocks).toHaveLength([...guide.matchAll(/^```\w+$/gm)].length);
     for (const { path, code } of blocks) {
       const indented = (by: number): string => code.replace(/^(?=.)/gm, ' '.repeat(by));
-      expect([0, 4].some((by) => textOf(path).includes(indented(by))), code).toBe(true);
+      expect(
+        [0, 4].some((by) => textOf(path).includes(indented(by))),
+        code,
+      ).toBe(true);
     }
   });
 
@@ -133,7 +163,9 @@ describe('docs/CIRCUITS.md', () => {
     const rows = [...guide.matchAll(/^\| `([\w.]+)` \| (\S+) \| (\S+) \|/gm)];
     expect(rows).toHaveLength(11);
     for (const [, field, store, service] of rows) {
-      expect([store, store, service], field).toEqual([storeRead, storeWrite, serviceRead].map((policy) => valueAt(policy, field!)));
+      expect([store, store, service], field).toEqual(
+        [storeRead, storeWrite, serviceRead].map((policy) => valueAt(policy, field!)),
+      );
     }
   });
 
@@ -141,6 +173,11 @@ describe('docs/CIRCUITS.md', () => {
     const presets: Record<string, object> = { shortLine, briefRetry, lateHedge, tenPercentMore, pageLookups, perRequest };
     const rows = [...guide.matchAll(/^\| `(\w+)` \| `(\w+: [^`]+)` \|$/gm)];
     expect(rows.map(([, name]) => name)).toEqual(Object.keys(presets));
-    for (const [, name, settings] of rows) expect(Object.entries(presets[name!]!).map((entry) => entry.join(': ')).join(', ')).toBe(settings);
+    for (const [, name, settings] of rows)
+      expect(
+        Object.entries(presets[name!]!)
+          .map((entry) => entry.join(': '))
+          .join(', '),
+      ).toBe(settings);
   });
 });

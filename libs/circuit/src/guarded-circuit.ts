@@ -22,14 +22,7 @@ export class GuardedCircuit implements Circuit {
   readonly #machine: CircuitMachine;
   readonly #transitions = new Subject<Transition>();
   readonly transitions$ = this.#transitions.asObservable();
-  readonly #totals: Record<CallOutcome, number> = {
-    success: 0,
-    failure: 0,
-    timeout: 0,
-    mistake: 0,
-    cancelled: 0,
-    rejected: 0,
-  };
+  readonly #totals: Record<CallOutcome, number> = { success: 0, failure: 0, timeout: 0, mistake: 0, cancelled: 0, rejected: 0 };
   readonly timeouts: TimeoutQueue;
   #inFlight = 0;
   #openUntilMs = 0;

@@ -73,7 +73,9 @@ describe('a caller who leaves', () => {
     expect(await outcome(breaker)).toBe('ESEMLOCKED');
 
     const second = bare(() => new Promise(() => {}), { volumeThreshold: 1 });
-    from(second.fire()).subscribe({ error: () => {} }).unsubscribe();
+    from(second.fire())
+      .subscribe({ error: () => {} })
+      .unsubscribe();
     await vi.advanceTimersByTimeAsync(100);
     expect(second.stats).toMatchObject({ timeouts: 1, failures: 1 });
     expect(second.opened).toBe(true);
@@ -124,7 +126,10 @@ describe('a timeout', () => {
     const later = begin(circuit);
     healthy.call.answer();
     later.call.answer();
-    expect([healthy.diary.lines, later.diary.lines]).toEqual([['answer', 'complete'], ['answer', 'complete']]);
+    expect([healthy.diary.lines, later.diary.lines]).toEqual([
+      ['answer', 'complete'],
+      ['answer', 'complete'],
+    ]);
   });
 });
 

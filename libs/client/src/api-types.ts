@@ -65,10 +65,7 @@ export interface FavoritesCount {
   /** Share of all lists that were counted, 0 to 1. Below 1 the count is too low. */
   readonly coverage: number;
   /** Ranges that did not answer: their nodes, and their size in slots out of 4,096. */
-  readonly missing: readonly {
-    readonly nodes: readonly string[];
-    readonly slots: number;
-  }[];
+  readonly missing: readonly { readonly nodes: readonly string[]; readonly slots: number }[];
 }
 
 export interface FavoritesPage {
@@ -108,7 +105,9 @@ export interface Genre {
   readonly count: number;
 }
 
-export interface Genres { readonly items: readonly Genre[] }
+export interface Genres {
+  readonly items: readonly Genre[];
+}
 
 export interface HomeCell {
   readonly filmId: string;
@@ -118,15 +117,9 @@ export interface HomeCell {
    */
   readonly film: Film | null;
   /** Null: none, unless listed in `degraded`. */
-  readonly bookmark: {
-    readonly secondsWatched: number;
-    readonly at: string;
-  } | null;
+  readonly bookmark: { readonly secondsWatched: number; readonly at: string } | null;
   /** Null: none, unless listed in `degraded`. */
-  readonly rating: {
-    readonly stars: number;
-    readonly at: string;
-  } | null;
+  readonly rating: { readonly stars: number; readonly at: string } | null;
   /** Null only if listed in `degraded`. */
   readonly isFavorite: boolean | null;
   /** Parts of this cell that are missing, or for `film` possibly out of date. Empty if the cell is complete. */

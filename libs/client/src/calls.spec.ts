@@ -4,9 +4,14 @@ import { answer, lost, problem, refused, type Reply, ScriptedGateways } from './
 
 const FAVORITE = { filmId: 'heat-1995', addedAt: '2026-12-20T17:47:45.084Z', addedFrom: { zone: 'zone-a', device: 'TV' } };
 const PAGE = { items: [FAVORITE], nextCursor: null };
-const errorOf = (promise: Promise<unknown>): Promise<ClientError> => promise.then(() => expect.unreachable('it succeeded'), (error: ClientError) => error);
+const errorOf = (promise: Promise<unknown>): Promise<ClientError> =>
+  promise.then(
+    () => expect.unreachable('it succeeded'),
+    (error: ClientError) => error,
+  );
 /** Answers in turn, the last one for good. */
-const inTurn = (...replies: Reply[]) => new ScriptedGateways((_request, _gateway, attempt) => replies[Math.min(attempt, replies.length) - 1]!);
+const inTurn = (...replies: Reply[]) =>
+  new ScriptedGateways((_request, _gateway, attempt) => replies[Math.min(attempt, replies.length) - 1]!);
 const gatewaysOf = ({ sent }: ScriptedGateways) => sent.map(({ gateway }) => gateway);
 
 describe('a call', () => {
@@ -45,7 +50,10 @@ describe('a call', () => {
   it('sends a late read to a second gateway as well, and takes the first answer', async () => {
     const gateways = new ScriptedGateways((_request, gateway) => (gateway === 0 ? answer(200, PAGE, {}, 700) : 'never'));
     await gateways.settle(gateways.client.favorites.list());
-    expect(gateways.sent).toMatchObject([{ gateway: 0, atMs: 0, isCancelled: false }, { gateway: 1, atMs: 500, isCancelled: true }]);
+    expect(gateways.sent).toMatchObject([
+      { gateway: 0, atMs: 0, isCancelled: false },
+      { gateway: 1, atMs: 500, isCancelled: true },
+    ]);
     expect(gateways.clock.monotonicMs()).toBe(700);
   });
 
@@ -63,7 +71,10 @@ describe('a call', () => {
   });
 
   it('succeeds on a network so slow that each gateway is late at first', async () => {
-    for (const call of [(at: ScriptedGateways): Promise<unknown> => at.client.favorites.list(), (at: ScriptedGateways) => at.client.favorites.add('heat-1995')]) {
+    for (const call of [
+      (at: ScriptedGateways): Promise<unknown> => at.client.favorites.list(),
+      (at: ScriptedGateways) => at.client.favorites.add('heat-1995'),
+    ]) {
       const gateways = new ScriptedGateways(() => answer(200, PAGE, {}, 1_800));
       expect(await gateways.settle(call(gateways))).toEqual(PAGE);
     }
@@ -87,13 +98,19 @@ describe('a call', () => {
     await gateways.settle(gateways.client.favorites.list());
     expect(gateways.sent.map(({ atMs }) => atMs)).toEqual([0, 5, 10, 2_005]);
     const hurried = new ScriptedGateways(() => busy, { deadlineMs: 1_000 });
-    expect(await hurried.settle(errorOf(hurried.client.favorites.list()))).toMatchObject({ code: 'GATEWAY_OVERLOADED', advice: 'retry' });
+    expect(await hurried.settle(errorOf(hurried.client.favorites.list()))).toMatchObject({
+      code: 'GATEWAY_OVERLOADED',
+      advice: 'retry',
+    });
     expect(hurried.clock.monotonicMs()).toBe(15);
   });
 
   it('a call that came too often is right, and can be repeated later', async () => {
     const gateways = new ScriptedGateways(() => problem(429, 'TOO_MANY_REQUESTS'));
-    expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({ code: 'TOO_MANY_REQUESTS', advice: 'retry' });
+    expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({
+      code: 'TOO_MANY_REQUESTS',
+      advice: 'retry',
+    });
   });
 
   it('fails at once when any gateway would say the same', async () => {
@@ -104,24 +121,40 @@ describe('a call', () => {
       [problem(500, 'WIRE_ANSWER_TOO_LARGE'), 'WIRE_ANSWER_TOO_LARGE', 'reload'],
     ] as const) {
       const gateways = new ScriptedGateways(() => reply);
-      expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({ name: 'ClientError', code, advice, message: `${code}: because` });
+      expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({
+        name: 'ClientError',
+        code,
+        advice,
+        message: `${code}: because`,
+      });
       expect(gateways.sent).toHaveLength(1);
     }
   });
 
   it('says that the URLs are wrong when no gateway is behind any of them', async () => {
     const gateways = new ScriptedGateways(() => answer(404, 'not found'));
-    expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({ code: 'NOT_A_GATEWAY', status: 404, advice: 'correct' });
+    expect(await gateways.settle(errorOf(gateways.client.favorites.list()))).toMatchObject({
+      code: 'NOT_A_GATEWAY',
+      status: 404,
+      advice: 'correct',
+    });
     expect(gateways.sent).toHaveLength(3);
     const balancer = new ScriptedGateways(() => answer(502, '{"message":"no upstream"}'));
-    expect(await balancer.settle(errorOf(balancer.client.favorites.list()))).toMatchObject({ code: 'UNREACHABLE', status: 502, advice: 'retry' });
+    expect(await balancer.settle(errorOf(balancer.client.favorites.list()))).toMatchObject({
+      code: 'UNREACHABLE',
+      status: 502,
+      advice: 'retry',
+    });
   });
 
   it('can be cancelled, before and after it was sent', async () => {
     const gateways = new ScriptedGateways(() => 'never');
     const controller = new AbortController();
     const { signal } = controller;
-    const [read, write] = [errorOf(gateways.client.home({ signal })), errorOf(gateways.client.favorites.add('heat-1995', { signal }))];
+    const [read, write] = [
+      errorOf(gateways.client.home({ signal })),
+      errorOf(gateways.client.favorites.add('heat-1995', { signal })),
+    ];
     await gateways.advance(10);
     controller.abort();
     expect(await gateways.settle(read)).toMatchObject({ name: 'AbortError', code: 'ABORTED', applied: 'no' });
@@ -133,19 +166,32 @@ describe('a call', () => {
 
   it('ends with close()', async () => {
     const gateways = new ScriptedGateways(() => 'never');
-    const ended = Promise.all([errorOf(gateways.client.home()), errorOf(gateways.client.favorites.add('heat-1995')), errorOf(gateways.client.favorites.add('heat-1995'))]);
+    const ended = Promise.all([
+      errorOf(gateways.client.home()),
+      errorOf(gateways.client.favorites.add('heat-1995')),
+      errorOf(gateways.client.favorites.add('heat-1995')),
+    ]);
     await gateways.advance(10);
     gateways.client.close();
-    expect((await gateways.settle(ended)).map(({ code, applied }) => [code, applied])).toEqual([['ABORTED', 'no'], ['ABORTED', 'unknown'], ['ABORTED', 'no']]);
+    expect((await gateways.settle(ended)).map(({ code, applied }) => [code, applied])).toEqual([
+      ['ABORTED', 'no'],
+      ['ABORTED', 'unknown'],
+      ['ABORTED', 'no'],
+    ]);
     expect(gateways.clock.pending).toBe(0);
   });
 });
 
 describe('a write', () => {
   it('of unknown outcome is repeated with its Retry-Token, at another gateway', async () => {
-    const gateways = inTurn(problem(504, 'STORE_WRITE_TIMEOUT', { 'retry-token': 'r1', 'session-token': 's1' }), answer(200, FAVORITE));
+    const gateways = inTurn(
+      problem(504, 'STORE_WRITE_TIMEOUT', { 'retry-token': 'r1', 'session-token': 's1' }),
+      answer(200, FAVORITE),
+    );
     await gateways.settle(gateways.client.favorites.add('heat-1995'));
-    expect(gateways.sent.map(({ gateway, request }) => [gateway, request.headers['retry-token'], request.headers['session-token']])).toEqual([
+    expect(
+      gateways.sent.map(({ gateway, request }) => [gateway, request.headers['retry-token'], request.headers['session-token']]),
+    ).toEqual([
       [0, undefined, undefined],
       [1, 'r1', 's1'],
     ]);
@@ -154,7 +200,10 @@ describe('a write', () => {
   it('is never sent twice at once: a late one is cancelled first', async () => {
     const gateways = new ScriptedGateways((_request, gateway) => (gateway === 0 ? 'never' : answer(200, FAVORITE)));
     await gateways.settle(gateways.client.favorites.add('heat-1995'));
-    expect(gateways.sent).toMatchObject([{ gateway: 0, atMs: 0, isCancelled: true }, { gateway: 1, atMs: 1_000, isCancelled: false }]);
+    expect(gateways.sent).toMatchObject([
+      { gateway: 0, atMs: 0, isCancelled: true },
+      { gateway: 1, atMs: 1_000, isCancelled: false },
+    ]);
   });
 
   it('that failed can be continued as the same operation, as late as one likes', async () => {
@@ -171,16 +220,27 @@ describe('a write', () => {
     const full = inTurn(problem(503, 'STORE_QUORUM_UNAVAILABLE'), problem(409, 'LIST_FULL'));
     expect(await full.settle(errorOf(full.client.favorites.add('heat-1995')))).toMatchObject({ applied: 'no', resume: null });
     const unknown = inTurn(lost, problem(409, 'LIST_FULL'));
-    expect(await unknown.settle(errorOf(unknown.client.favorites.add('heat-1995')))).toMatchObject({ applied: 'unknown', resume: null });
+    expect(await unknown.settle(errorOf(unknown.client.favorites.add('heat-1995')))).toMatchObject({
+      applied: 'unknown',
+      resume: null,
+    });
   });
 
   it('waits for earlier writes to the same film, so that the last one wins', async () => {
-    const gateways = new ScriptedGateways(({ method }, gateway) => (method === 'PUT' && gateway === 0 ? 'never' : answer(method === 'DELETE' ? 204 : 200, method === 'DELETE' ? '' : FAVORITE)));
+    const gateways = new ScriptedGateways(({ method }, gateway) =>
+      method === 'PUT' && gateway === 0 ? 'never' : answer(method === 'DELETE' ? 204 : 200, method === 'DELETE' ? '' : FAVORITE),
+    );
     const { favorites } = gateways.client;
     const all = Promise.all([favorites.add('heat-1995'), favorites.remove('heat-1995'), favorites.add('alien-1979')]);
     await gateways.settle(all);
     const order = gateways.sent.map(({ atMs, request }) => `${atMs} ${request.method} ${request.path.split('/').at(-1)}`);
-    expect(order).toEqual(['0 PUT heat-1995', '0 PUT alien-1979', '1000 PUT heat-1995', '1000 PUT alien-1979', '1005 DELETE heat-1995']);
+    expect(order).toEqual([
+      '0 PUT heat-1995',
+      '0 PUT alien-1979',
+      '1000 PUT heat-1995',
+      '1000 PUT alien-1979',
+      '1005 DELETE heat-1995',
+    ]);
   });
 
   it('that is cancelled or too late while it waits is not sent, and lets no later one overtake', async () => {
@@ -188,12 +248,18 @@ describe('a write', () => {
     const { favorites } = gateways.client;
     const controller = new AbortController();
     const first = favorites.add('heat-1995');
-    const [cancelled, late] = [errorOf(favorites.remove('heat-1995', { signal: controller.signal })), errorOf(favorites.remove('heat-1995', { deadlineMs: 50 }))];
+    const [cancelled, late] = [
+      errorOf(favorites.remove('heat-1995', { signal: controller.signal })),
+      errorOf(favorites.remove('heat-1995', { deadlineMs: 50 })),
+    ];
     const last = favorites.move('heat-1995', 'first');
     await gateways.advance(10);
     controller.abort();
     await gateways.settle(Promise.all([first, last]));
-    expect(gateways.sent.map(({ request, atMs }) => [request.method, atMs])).toEqual([['PUT', 0], ['PATCH', 100]]);
+    expect(gateways.sent.map(({ request, atMs }) => [request.method, atMs])).toEqual([
+      ['PUT', 0],
+      ['PATCH', 100],
+    ]);
     expect(await cancelled).toMatchObject({ code: 'ABORTED', applied: 'no' });
     expect(await late).toMatchObject({ code: 'UNREACHABLE', applied: 'no' });
   });
@@ -207,7 +273,11 @@ describe('a write', () => {
     const waiting = Promise.all([client.favorites.remove('heat-1995'), client.favorites.remove('heat-1995')]);
     await gateways.settle(waiting);
     expect(await cancelled).toMatchObject({ applied: 'unknown' });
-    expect(gateways.sent.map(({ request, atMs }) => [request.method, atMs])).toEqual([['PUT', 0], ['DELETE', 300], ['DELETE', 400]]);
+    expect(gateways.sent.map(({ request, atMs }) => [request.method, atMs])).toEqual([
+      ['PUT', 0],
+      ['DELETE', 300],
+      ['DELETE', 400],
+    ]);
     let heard = 0;
     client.onStatus((_, activity) => {
       if (activity?.type !== 'gave-up') return;

@@ -4,12 +4,15 @@ import { mistake } from './client-error.js';
 import { platform } from './platform.js';
 
 /** As the API has it; a test compares them. */
-export const ID_PATTERN: RegExp = /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
+export const ID_PATTERN: RegExp =
+  /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
 
 /** @param what the id is of: `film` @returns the id */
 export function checkId(id: unknown, what: string): string {
   if (typeof id === 'string' && ID_PATTERN.test(id)) return id;
-  throw mistake(`${shown(id)} is not the id of a ${what}: it has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, such as "heat-1995"`);
+  throw mistake(
+    `${shown(id)} is not the id of a ${what}: it has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -, such as "heat-1995"`,
+  );
 }
 
 export function checkNumber(value: unknown, what: string, min: number, max: number): void {
@@ -40,12 +43,17 @@ export function checkGateways(gateways: unknown): string[] {
   const urls = gateways.map((gateway: unknown) => {
     try {
       // A page may name its own server as '/'.
-      const { href, protocol, username, search, hash } = new platform.URL(String(gateway), platform.location && platform.location.href);
+      const { href, protocol, username, search, hash } = new platform.URL(
+        String(gateway),
+        platform.location && platform.location.href,
+      );
       if (/^https?:$/.test(protocol) && username + search + hash === '') return href.replace(/\/+$/, '');
     } catch {
       // The message below says it.
     }
-    throw mistake(`${shown(gateway)} is not the URL of a gateway: it starts with http:// or https:// and has no password, ? or #`);
+    throw mistake(
+      `${shown(gateway)} is not the URL of a gateway: it starts with http:// or https:// and has no password, ? or #`,
+    );
   });
   return urls.filter((url, index) => urls.indexOf(url) === index);
 }

@@ -24,7 +24,10 @@ describe('each call', () => {
       [() => favorites.add('f', { position: { before: 'g' } }), 'PUT /v1/users/ann/favorites/f', { position: { before: 'g' } }],
       [() => favorites.remove('f'), 'DELETE /v1/users/ann/favorites/f'],
       [() => favorites.move('f', 'first'), 'PATCH /v1/users/ann/favorites/f', { position: 'first' }],
-      [() => favorites.list({ limit: 5, cursor: 'c/+', genre: 'Film Noir', device: 'TV' }), 'GET /v1/users/ann/favorites?limit=5&cursor=c%2F%2B&genre=Film%20Noir&device=TV'],
+      [
+        () => favorites.list({ limit: 5, cursor: 'c/+', genre: 'Film Noir', device: 'TV' }),
+        'GET /v1/users/ann/favorites?limit=5&cursor=c%2F%2B&genre=Film%20Noir&device=TV',
+      ],
       [() => bookmarks.set('f', 90), 'PUT /v1/users/ann/bookmarks/f', { secondsWatched: 90 }],
       [() => bookmarks.list({ cursor: null }), 'GET /v1/users/ann/bookmarks'],
       [() => ratings.list({ include: 'film' }), 'GET /v1/users/ann/ratings?include=film'],
@@ -36,7 +39,10 @@ describe('each call', () => {
       [() => films.get('f'), 'GET /v1/films/f'],
       [() => films.list({ genre: 'Drama', limit: 3 }), 'GET /v1/films?limit=3&genre=Drama'],
       [() => films.getMany(['f', 'g']).catch(() => {}), 'GET /v1/films?ids=f%2Cg'],
-      [() => films.search('Amélie & co', { limit: 3, genre: 'Drama' }), 'GET /v1/films?search=Am%C3%A9lie%20%26%20co&limit=3&genre=Drama'],
+      [
+        () => films.search('Amélie & co', { limit: 3, genre: 'Drama' }),
+        'GET /v1/films?search=Am%C3%A9lie%20%26%20co&limit=3&genre=Drama',
+      ],
       [() => films.genres(), 'GET /v1/genres'],
       [() => films.similar('f', { limit: 3 }), 'GET /v1/films/f/similar?limit=3'],
       [() => films.favoritesCount('f'), 'GET /v1/films/f/favorites-count'],
@@ -53,7 +59,14 @@ describe('each call', () => {
   it('gives null for a film that has no bookmark, and all pages of a long list', async () => {
     const none = new ScriptedGateways(() => problem(404, 'ITEM_NOT_FOUND'));
     expect(await none.settle(none.client.bookmarks.get('f'))).toBeNull();
-    const long = new ScriptedGateways(({ path }) => answer(200, /cursor=2/.test(path) ? { items: [{ filmId: 'c' }], nextCursor: null } : { items: [{ filmId: 'a' }, { filmId: 'b' }], nextCursor: '2' }));
+    const long = new ScriptedGateways(({ path }) =>
+      answer(
+        200,
+        /cursor=2/.test(path)
+          ? { items: [{ filmId: 'c' }], nextCursor: null }
+          : { items: [{ filmId: 'a' }, { filmId: 'b' }], nextCursor: '2' },
+      ),
+    );
     expect(await long.settle(long.client.favorites.all())).toEqual([{ filmId: 'a' }, { filmId: 'b' }, { filmId: 'c' }]);
   });
 
@@ -64,7 +77,13 @@ describe('each call', () => {
       const [, after = ''] = /cursor=(\w)/.exec(path) || [];
       const rest = list.slice(list.indexOf(after) + after.length);
       if (after === '') list = moves.shift() ?? list;
-      return answer(200, { items: rest.slice(0, 3).split('').map((filmId) => ({ filmId })), nextCursor: rest.length > 3 ? rest[2] : null });
+      return answer(200, {
+        items: rest
+          .slice(0, 3)
+          .split('')
+          .map((filmId) => ({ filmId })),
+        nextCursor: rest.length > 3 ? rest[2] : null,
+      });
     });
     const films = async () => (await gateways.settle(gateways.client.favorites.all())).map(({ filmId }) => filmId).join('');
     expect(await films()).toBe('fbcdea');
@@ -81,7 +100,11 @@ it('asks for many films in URLs of a usual length, and for none without a reques
   const ids = Array.from({ length: 120 }, (_, at) => `film-${at}`);
   expect(await gateways.settle(films.getMany(ids))).toEqual(ids);
   expect(gateways.sent).toHaveLength(3);
-  expect([await gateways.settle(films.getMany([])), await gateways.settle(films.search('')), gateways.sent.length]).toEqual([[], [], 3]);
+  expect([await gateways.settle(films.getMany([])), await gateways.settle(films.search('')), gateways.sent.length]).toEqual([
+    [],
+    [],
+    3,
+  ]);
 });
 
 describe('a mistake in the program', () => {
@@ -90,11 +113,17 @@ describe('a mistake in the program', () => {
   it.each([
     [{ ...options, gateways: undefined }, '`gateways` is a list of URLs'],
     [{ ...options, gateways: 'http://a' }, '`gateways` is a list of URLs'],
-    [{ ...options, gateways: ['a.example.com'] }, '"a.example.com" is not the URL of a gateway: it starts with http:// or https://'],
+    [
+      { ...options, gateways: ['a.example.com'] },
+      '"a.example.com" is not the URL of a gateway: it starts with http:// or https://',
+    ],
     [{ ...options, gateways: ['https://ann:secret@a'] }, 'is not the URL of a gateway'],
     [{ gateways: ['http://a'] }, 'undefined is not the id of a user'],
     [{ ...options, token: 'eyJhbGciOi' }, '`token` is a function that returns the bearer token'],
-    [{ ...options, user: 'ann@example.com' }, '"ann@example.com" is not the id of a user: it has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -'],
+    [
+      { ...options, user: 'ann@example.com' },
+      '"ann@example.com" is not the id of a user: it has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -',
+    ],
   ])('in the options %j is found when the client is made', (wrong, message) => {
     expect(() => createClient(wrong as never)).toThrow(message);
   });
@@ -105,7 +134,10 @@ describe('a mistake in the program', () => {
     for (const [call, message] of [
       [() => favorites.add('Heat (1995)'), '"Heat (1995)" is not the id of a film'],
       [() => favorites.add(undefined as never), 'undefined is not the id of a film'],
-      [() => favorites.add('f', { position: 'top' as never }), "a position is 'first', 'last', { before: film } or { after: film }, not \"top\""],
+      [
+        () => favorites.add('f', { position: 'top' as never }),
+        "a position is 'first', 'last', { before: film } or { after: film }, not \"top\"",
+      ],
       [() => favorites.move('f', { before: 'g', after: 'h' } as never), 'a position is'],
       [() => favorites.move('f', { before: 'Heat (1995)' }), 'is not the id of a film'],
       [() => bookmarks.set('f', 1.5), 'secondsWatched is a whole number from 0 to 86400, not 1.5'],
@@ -114,9 +146,17 @@ describe('a mistake in the program', () => {
       [() => films.getMany(['a', 'b,c']), '"b,c" is not the id of a film'],
       [() => client.home({ deadlineMs: Number.NaN }), 'deadlineMs is a time in milliseconds, not NaN'],
     ] as [() => Promise<unknown>, string][]) {
-      const error = await call().then(() => null, (thrown: ClientError) => thrown);
+      const error = await call().then(
+        () => null,
+        (thrown: ClientError) => thrown,
+      );
       expect(error).toBeInstanceOf(ClientError);
-      expect(error).toMatchObject({ code: 'REQUEST_INVALID', applied: 'no', advice: 'correct', message: expect.stringContaining(message) });
+      expect(error).toMatchObject({
+        code: 'REQUEST_INVALID',
+        applied: 'no',
+        advice: 'correct',
+        message: expect.stringContaining(message),
+      });
     }
     expect(gateways.sent).toEqual([]);
   });
@@ -125,7 +165,9 @@ describe('a mistake in the program', () => {
 describe('the status', () => {
   it('says which zone answered what, and which gateway is in use', async () => {
     const served = { 'served-by': 'zone=zone-b; gateway=gateway-b; node=b1', 'consistency-achieved': 'quorum; replicas=2/3' };
-    const gateways = new ScriptedGateways((_request, gateway) => (gateway === 0 ? problem(503, 'STORE_DRAINING') : answer(200, {}, served)));
+    const gateways = new ScriptedGateways((_request, gateway) =>
+      gateway === 0 ? problem(503, 'STORE_DRAINING') : answer(200, {}, served),
+    );
     const { client } = gateways;
     const heard: (Activity | null)[] = [];
     const stop = client.onStatus((status, activity) => {
@@ -137,14 +179,38 @@ describe('the status', () => {
     const attempt = { request: 'PUT /v1/users/ann/favorites/f', call: 1, tookMs: 5 };
     expect(heard).toEqual([
       null,
-      { ...attempt, type: 'failed', attempt: 1, gateway: 'http://a', zone: null, node: null, status: 503, code: 'STORE_DRAINING', consistency: null },
-      { ...attempt, type: 'answered', attempt: 2, gateway: 'http://b', zone: 'zone-b', node: 'b1', status: 200, code: null, consistency: 'quorum; replicas=2/3' },
+      {
+        ...attempt,
+        type: 'failed',
+        attempt: 1,
+        gateway: 'http://a',
+        zone: null,
+        node: null,
+        status: 503,
+        code: 'STORE_DRAINING',
+        consistency: null,
+      },
+      {
+        ...attempt,
+        type: 'answered',
+        attempt: 2,
+        gateway: 'http://b',
+        zone: 'zone-b',
+        node: 'b1',
+        status: 200,
+        code: null,
+        consistency: 'quorum; replicas=2/3',
+      },
     ]);
     expect(client.status).toMatchObject({
       state: 'online',
       gateway: 'http://b',
       zone: 'zone-b',
-      gateways: [{ url: 'http://a', state: 'avoided' }, { url: 'http://b', zone: 'zone-b', state: 'well', tookMs: 5 }, { url: 'http://c', state: 'unknown' }],
+      gateways: [
+        { url: 'http://a', state: 'avoided' },
+        { url: 'http://b', zone: 'zone-b', state: 'well', tookMs: 5 },
+        { url: 'http://c', state: 'unknown' },
+      ],
     });
     stop();
     gateways.reply = () => refused;

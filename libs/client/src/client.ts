@@ -175,7 +175,10 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
   });
 
   /** While the pages are read a film can move to a later one, where it then counts, or to an earlier one, and is missed. */
-  const readPages = async ({ include, ...options }: AllOptions): Promise<{ readonly items: readonly Favorite[]; readonly pageCount: number }> => {
+  const readPages = async ({
+    include,
+    ...options
+  }: AllOptions): Promise<{ readonly items: readonly Favorite[]; readonly pageCount: number }> => {
     const films = new Map<string, Favorite>();
     let cursor: string | null = null;
     let pageCount = 0;
@@ -238,7 +241,8 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
         return found;
       },
       list: ({ limit, cursor, genre, ...options } = {}) => read('/v1/films', options, { limit, cursor, genre }),
-      search: async (title, { limit, genre, ...options } = {}) => (title ? (await read('/v1/films', options, { search: title, limit, genre })).items : []),
+      search: async (title, { limit, genre, ...options } = {}) =>
+        title ? (await read('/v1/films', options, { search: title, limit, genre })).items : [],
       genres: async (options = {}) => (await read('/v1/genres', options)).items,
       similar: async (film, { limit, ...options } = {}) => read(`${pathOf('/v1/films', film)}/similar`, options, { limit }),
       favoritesCount: async (film, options = {}) => read(`${pathOf('/v1/films', film)}/favorites-count`, options),
@@ -251,7 +255,9 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     onStatus: (listener) => board.listen(listener),
     close() {
       // The latest first: the end of a write would send the next one to that film.
-      Array.from(running).reverse().forEach((end) => end());
+      Array.from(running)
+        .reverse()
+        .forEach((end) => end());
     },
   };
 }

@@ -21,7 +21,12 @@ export interface EventStreamHandlers {
   ended(end: StreamEnd, retryMs: number | null): void;
 }
 
-export function openEventStream(ports: ClientPorts, gateway: number, request: HttpRequest, handlers: EventStreamHandlers): Cancel {
+export function openEventStream(
+  ports: ClientPorts,
+  gateway: number,
+  request: HttpRequest,
+  handlers: EventStreamHandlers,
+): Cancel {
   const { http, clock } = ports;
   const parse = eventParser();
   let retryMs: number | null = null;

@@ -9,11 +9,17 @@ const GET = { method: 'GET', path: '/v1/films', headers: { consistency: 'one' } 
 function scene(reply: (init: FetchInit, count: number) => Response | Promise<Response>, token?: TokenSource) {
   const sent: (FetchInit & { readonly url: string })[] = [];
   const clock = new SimClock();
-  const http = fetchHttp(['http://a', 'http://b/triptych'], async (url, init) => {
-    sent.push({ ...init, url });
-    return reply(init, sent.length);
-  }, clock, token);
-  const ask = (request: Parameters<typeof http.send>[1] = GET) => new Promise<HttpResult>((resolve) => void http.send(1, request, resolve));
+  const http = fetchHttp(
+    ['http://a', 'http://b/triptych'],
+    async (url, init) => {
+      sent.push({ ...init, url });
+      return reply(init, sent.length);
+    },
+    clock,
+    token,
+  );
+  const ask = (request: Parameters<typeof http.send>[1] = GET) =>
+    new Promise<HttpResult>((resolve) => void http.send(1, request, resolve));
   return { http, sent, ask, clock };
 }
 
@@ -32,11 +38,16 @@ describe('a request over fetch', () => {
   it('says whether it was certainly not sent', async () => {
     const failing = (error: Error) => scene(() => Promise.reject(error)).ask();
     expect(await failing(new TypeError('Failed to fetch'))).toEqual({ kind: 'lost', reason: 'Failed to fetch' });
-    expect(await failing(Object.assign(new TypeError('fetch failed'), { cause: { code: 'ECONNREFUSED' } }))).toMatchObject({ kind: 'not-sent' });
+    expect(await failing(Object.assign(new TypeError('fetch failed'), { cause: { code: 'ECONNREFUSED' } }))).toMatchObject({
+      kind: 'not-sent',
+    });
   });
 
   it('can be cancelled', async () => {
-    const { http, sent } = scene(({ signal }) => new Promise((_, reject) => (signal as AbortSignal).addEventListener('abort', () => reject(new Error('aborted')))));
+    const { http, sent } = scene(
+      ({ signal }) =>
+        new Promise((_, reject) => (signal as AbortSignal).addEventListener('abort', () => reject(new Error('aborted')))),
+    );
     const cancel = http.send(0, GET, () => expect.unreachable('it was cancelled'));
     await new Promise(setImmediate);
     cancel();
@@ -46,12 +57,18 @@ describe('a request over fetch', () => {
 });
 
 describe('a bearer token', () => {
-  const accepts = (token: string) => ({ headers }: FetchInit) => new Response('{}', { status: headers['authorization'] === `Bearer ${token}` ? 200 : 401 });
+  const accepts =
+    (token: string) =>
+    ({ headers }: FetchInit) =>
+      new Response('{}', { status: headers['authorization'] === `Bearer ${token}` ? 200 : 401 });
 
   it('is asked for once, and again when it is refused', async () => {
     const tokens = ['first', 'second', 'third'];
     let valid = 'first';
-    const { sent, ask } = scene((init) => accepts(valid)(init), async () => tokens.shift());
+    const { sent, ask } = scene(
+      (init) => accepts(valid)(init),
+      async () => tokens.shift(),
+    );
     await Promise.all([ask(), ask()]);
     expect([sent.length, tokens.length]).toEqual([2, 2]);
     valid = 'second';
@@ -106,16 +123,21 @@ describe('a stream over fetch', () => {
 
   it('gives its text in pieces, with characters that are split between them', async () => {
     const bytes = new TextEncoder().encode('aäb');
-    const body = () => new ReadableStream({ start(stream) {
-      stream.enqueue(bytes.slice(0, 2));
-      stream.enqueue(bytes.slice(2));
-      stream.close();
-    } });
+    const body = () =>
+      new ReadableStream({
+        start(stream) {
+          stream.enqueue(bytes.slice(0, 2));
+          stream.enqueue(bytes.slice(2));
+          stream.close();
+        },
+      });
     expect(await open(() => new Response(body(), { headers: { zone: 'a' } }))).toEqual(['opened a', 'a', 'äb', null]);
   });
 
   it('that is refused gives the answer, and one that cannot be read says so', async () => {
-    expect(await open(() => new Response('busy', { status: 503 }))).toMatchObject([{ kind: 'answer', status: 503, body: 'busy' }]);
+    expect(await open(() => new Response('busy', { status: 503 }))).toMatchObject([
+      { kind: 'answer', status: 503, body: 'busy' },
+    ]);
     const old = Object.defineProperty(new Response('x'), 'body', { value: undefined });
     expect(await open(() => old)).toEqual(['unreadable']);
   });

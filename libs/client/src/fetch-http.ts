@@ -14,7 +14,12 @@ const TOKEN_MS = 5_000;
 type StreamResult = HttpResult | 'unreadable' | null;
 type Ended = (result: StreamResult) => void;
 
-export function fetchHttp(urls: readonly string[], fetch: FetchLike, clock: ClientClock, tokenSource: TokenSource = () => null): ClientPorts['http'] {
+export function fetchHttp(
+  urls: readonly string[],
+  fetch: FetchLike,
+  clock: ClientClock,
+  tokenSource: TokenSource = () => null,
+): ClientPorts['http'] {
   let token: Promise<string | null | undefined> | null = null;
 
   const askToken = (): NonNullable<typeof token> => {
@@ -46,7 +51,12 @@ export function fetchHttp(urls: readonly string[], fetch: FetchLike, clock: Clie
     return ask(gateway, request, signal, true);
   };
 
-  const start = (gateway: number, request: HttpRequest, read: (response: FetchResponse) => Promise<StreamResult>, done: Ended): Cancel => {
+  const start = (
+    gateway: number,
+    request: HttpRequest,
+    read: (response: FetchResponse) => Promise<StreamResult>,
+    done: Ended,
+  ): Cancel => {
     const controller = platform.AbortController && new platform.AbortController();
     let isOver = false;
     const end: Ended = (result) => {
@@ -64,10 +74,15 @@ export function fetchHttp(urls: readonly string[], fetch: FetchLike, clock: Clie
   return {
     send: (gateway, request, done) => start(gateway, request, whole, done as Ended),
     open: (gateway, request, handlers) => {
-      const stop = start(gateway, request, (response) => pieces(response, handlers), (result) => {
-        stop();
-        handlers.ended(result);
-      });
+      const stop = start(
+        gateway,
+        request,
+        (response) => pieces(response, handlers),
+        (result) => {
+          stop();
+          handlers.ended(result);
+        },
+      );
       return stop;
     },
   };
@@ -75,7 +90,8 @@ export function fetchHttp(urls: readonly string[], fetch: FetchLike, clock: Clie
 
 const NOT_SENT = 'ECONNREFUSED';
 /** Only Node tells this apart. In a browser the request may have arrived. */
-const isNotSent = (error: { cause?: { code?: unknown } } | undefined): boolean => !!error && !!error.cause && error.cause.code === NOT_SENT;
+const isNotSent = (error: { cause?: { code?: unknown } } | undefined): boolean =>
+  !!error && !!error.cause && error.cause.code === NOT_SENT;
 
 async function whole(response: FetchResponse): Promise<HttpAnswer> {
   return { kind: 'answer', status: response.status, headers: headersOf(response), body: await response.text() };

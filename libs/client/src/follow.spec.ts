@@ -2,14 +2,22 @@ import { describe, expect, it } from 'vitest';
 import type { ClientError, ListUpdate } from './index.js';
 import { answer, lost, problem, refused, ScriptedGateways } from './testing/scripted-gateways.js';
 
-const favorite = (filmId: string, position?: string) => ({ filmId, addedAt: '2026-12-20T17:47:45.084Z', addedFrom: { zone: null, device: null }, ...(position && { position }) });
-const event = (name: string, data: unknown, id?: string) => `${id === undefined ? '' : `id: ${id}\n`}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
+const favorite = (filmId: string, position?: string) => ({
+  filmId,
+  addedAt: '2026-12-20T17:47:45.084Z',
+  addedFrom: { zone: null, device: null },
+  ...(position && { position }),
+});
+const event = (name: string, data: unknown, id?: string) =>
+  `${id === undefined ? '' : `id: ${id}\n`}event: ${name}\ndata: ${JSON.stringify(data)}\n\n`;
 const LIST = event('list', { items: [favorite('b', 'M'), favorite('a', 'C')] }, 'id1');
 
 function following(gateways = new ScriptedGateways(() => refused)) {
   const updates: ListUpdate[] = [];
   const errors: ClientError[] = [];
-  const stop = gateways.client.favorites.follow((update) => void updates.push(update), { onError: (error) => void errors.push(error) });
+  const stop = gateways.client.favorites.follow((update) => void updates.push(update), {
+    onError: (error) => void errors.push(error),
+  });
   const stream = () => gateways.streams.at(-1)!;
   const films = () => updates.map(({ items }) => items.map(({ filmId }) => filmId).join(''));
   const open = (text = `retry: 700\n\n${LIST}`) => {
@@ -22,7 +30,11 @@ function following(gateways = new ScriptedGateways(() => refused)) {
 describe('a followed list', () => {
   it('is given as a whole and in order, at first and after each change', () => {
     const { client, updates, films, stream, open } = following();
-    expect(stream().request).toMatchObject({ method: 'GET', path: '/v1/users/ann/favorites/events', headers: { accept: 'text/event-stream' } });
+    expect(stream().request).toMatchObject({
+      method: 'GET',
+      path: '/v1/users/ann/favorites/events',
+      headers: { accept: 'text/event-stream' },
+    });
     expect(client.status.following).toBe('connecting');
     open();
     expect(client.status).toMatchObject({ following: 'live', zone: 'zone-a' });
@@ -30,7 +42,13 @@ describe('a followed list', () => {
     stream().text(event('added', favorite('c', 'G'), 'id2'));
     stream().text(event('moved', favorite('a', 'Z'), 'id3') + event('removed', { filmId: 'b' }, 'id4'));
     expect(films()).toEqual(['ab', 'acb', 'ca']);
-    expect(updates.slice(1).map(({ changes }) => changes)).toEqual([[{ type: 'added', filmId: 'c' }], [{ type: 'moved', filmId: 'a' }, { type: 'removed', filmId: 'b' }]]);
+    expect(updates.slice(1).map(({ changes }) => changes)).toEqual([
+      [{ type: 'added', filmId: 'c' }],
+      [
+        { type: 'moved', filmId: 'a' },
+        { type: 'removed', filmId: 'b' },
+      ],
+    ]);
   });
 
   it('has the films as soon as one listener wants them', async () => {
@@ -40,13 +58,43 @@ describe('a followed list', () => {
     const more: ListUpdate[] = [];
     const stopMore = client.favorites.follow((update) => void more.push(update), { include: 'film' });
     expect(gateways.streams[0]!.isCancelled).toBe(true);
-    expect(stream().request).toMatchObject({ path: '/v1/users/ann/favorites/events?include=film', headers: { accept: 'text/event-stream' } });
+    expect(stream().request).toMatchObject({
+      path: '/v1/users/ann/favorites/events?include=film',
+      headers: { accept: 'text/event-stream' },
+    });
     expect(stream().request.headers).not.toHaveProperty('last-event-id');
-    open(`retry: 700\n\n${event('list', { items: [{ ...favorite('b', 'M'), film: null }, { ...favorite('a', 'C'), film }], degraded: false }, 'id2')}`);
-    expect(more).toEqual([{ items: [{ ...favorite('a'), film }, { ...favorite('b'), film: null }], changes: null }]);
+    open(
+      `retry: 700\n\n${event(
+        'list',
+        {
+          items: [
+            { ...favorite('b', 'M'), film: null },
+            { ...favorite('a', 'C'), film },
+          ],
+          degraded: false,
+        },
+        'id2',
+      )}`,
+    );
+    expect(more).toEqual([
+      {
+        items: [
+          { ...favorite('a'), film },
+          { ...favorite('b'), film: null },
+        ],
+        changes: null,
+      },
+    ]);
     expect(updates.at(-1)).toEqual(more[0]);
     // Without a stream the list is read, also with the films. Those that were missing are news.
-    gateways.reply = () => answer(200, { items: [{ ...favorite('a'), film }, { ...favorite('b'), film }], nextCursor: null });
+    gateways.reply = () =>
+      answer(200, {
+        items: [
+          { ...favorite('a'), film },
+          { ...favorite('b'), film },
+        ],
+        nextCursor: null,
+      });
     for (let cut = 0; gateways.sent.length === 0 && cut < 9; cut++) {
       stream().ended({ kind: 'not-sent' });
       await gateways.advance(700);
@@ -62,7 +110,8 @@ describe('a followed list', () => {
   it('is given after each step, which can take several events and arrive in pieces', async () => {
     const { gateways, films, stream, open } = following();
     open();
-    const step = event('added', favorite('c', 'G'), '0') + event('added', favorite('d', 'H')) + event('removed', { filmId: 'a' }, 'id2');
+    const step =
+      event('added', favorite('c', 'G'), '0') + event('added', favorite('d', 'H')) + event('removed', { filmId: 'a' }, 'id2');
     for (const piece of step.match(/[^]{1,50}/g)!) stream().text(piece);
     expect(films()).toEqual(['ab', 'cdb']);
     // A step without an id to resume from is complete when nothing follows.
@@ -99,14 +148,22 @@ describe('a followed list', () => {
     }
     expect(gateways.streams).toHaveLength(1);
     await gateways.advance(26_000);
-    expect(gateways.streams).toMatchObject([{ gateway: 0, isCancelled: true }, { gateway: 1, isCancelled: false }]);
+    expect(gateways.streams).toMatchObject([
+      { gateway: 0, isCancelled: true },
+      { gateway: 1, isCancelled: false },
+    ]);
   });
 
   it('leaves a gateway that fails other requests, though the stream is still open', async () => {
-    const { gateways, client, stream, open } = following(new ScriptedGateways((_request, gateway) => (gateway === 0 ? 'never' : answer(200))));
+    const { gateways, client, stream, open } = following(
+      new ScriptedGateways((_request, gateway) => (gateway === 0 ? 'never' : answer(200))),
+    );
     open();
     await gateways.settle(client.favorites.add('c'));
-    expect(gateways.streams).toMatchObject([{ gateway: 0, isCancelled: true }, { gateway: 1, atMs: 1_005, request: { headers: { 'last-event-id': 'id1' } } }]);
+    expect(gateways.streams).toMatchObject([
+      { gateway: 0, isCancelled: true },
+      { gateway: 1, atMs: 1_005, request: { headers: { 'last-event-id': 'id1' } } },
+    ]);
     // It stays when another gateway fails.
     open(':\n\n');
     gateways.reply = () => refused;
@@ -193,7 +250,11 @@ describe('a followed list', () => {
     stream().ended({ kind: 'not-sent' });
     open(event('unavailable', { code: 'WATCH_LIMIT' }));
     await gateways.advance(10);
-    expect(gateways.streams.map(({ gateway, atMs }) => [gateway, atMs])).toEqual([[0, 0], [1, 0], [2, 0]]);
+    expect(gateways.streams.map(({ gateway, atMs }) => [gateway, atMs])).toEqual([
+      [0, 0],
+      [1, 0],
+      [2, 0],
+    ]);
     expect(client.status.following).toBe('polling');
     expect(updates).toEqual([{ items: page.items, changes: null }]);
     // Between two readings it tries one gateway, and an unchanged list is no news.
@@ -208,7 +269,9 @@ describe('a followed list', () => {
   });
 
   it('is read every ten seconds in browsers that cannot read streams', async () => {
-    const gateways = new ScriptedGateways((_request, _gateway, attempt) => answer(200, { items: [favorite(`film-${attempt}`)], nextCursor: null }));
+    const gateways = new ScriptedGateways((_request, _gateway, attempt) =>
+      answer(200, { items: [favorite(`film-${attempt}`)], nextCursor: null }),
+    );
     const { films, stream } = following(gateways);
     stream().ended('unreadable');
     await gateways.advance(60_000);
@@ -323,31 +386,45 @@ describe('a followed list', () => {
   });
 
   it.each<[string, (gateways: ScriptedGateways, end: () => void) => void]>([
-    ['the list, when it is read', (gateways, end) => {
-      gateways.reply = () => answer(200, { items: [favorite('a')], nextCursor: null });
-      gateways.client.favorites.follow(end);
-    }],
-    ['the list, when it is streamed', (gateways, end) => void gateways.client.favorites.follow(end)],
-    ['an error', (gateways, end) => {
-      gateways.reply = () => problem(403, 'ACCESS_DENIED');
-      gateways.client.favorites.follow(() => {}, { onError: end });
-    }],
-    ...(['connecting', 'live', 'polling'] as const).map((state): [string, (gateways: ScriptedGateways, end: () => void) => void] => [
-      `the status ${state}`,
+    [
+      'the list, when it is read',
       (gateways, end) => {
         gateways.reply = () => answer(200, { items: [favorite('a')], nextCursor: null });
-        gateways.client.onStatus(({ following: now }) => now === state && end());
+        gateways.client.favorites.follow(end);
+      },
+    ],
+    ['the list, when it is streamed', (gateways, end) => void gateways.client.favorites.follow(end)],
+    [
+      'an error',
+      (gateways, end) => {
+        gateways.reply = () => problem(403, 'ACCESS_DENIED');
+        gateways.client.favorites.follow(() => {}, { onError: end });
+      },
+    ],
+    ...(['connecting', 'live', 'polling'] as const).map(
+      (state): [string, (gateways: ScriptedGateways, end: () => void) => void] => [
+        `the status ${state}`,
+        (gateways, end) => {
+          gateways.reply = () => answer(200, { items: [favorite('a')], nextCursor: null });
+          gateways.client.onStatus(({ following: now }) => now === state && end());
+          gateways.client.favorites.follow(() => {});
+        },
+      ],
+    ),
+    [
+      'a failed stream',
+      (gateways, end) => {
+        gateways.client.onStatus((_, activity) => activity?.type === 'failed' && end());
         gateways.client.favorites.follow(() => {});
       },
-    ]),
-    ['a failed stream', (gateways, end) => {
-      gateways.client.onStatus((_, activity) => activity?.type === 'failed' && end());
-      gateways.client.favorites.follow(() => {});
-    }],
-    ['an open stream', (gateways, end) => {
-      gateways.client.onStatus((_, activity) => activity?.type === 'following' && end());
-      gateways.client.favorites.follow(() => {});
-    }],
+    ],
+    [
+      'an open stream',
+      (gateways, end) => {
+        gateways.client.onStatus((_, activity) => activity?.type === 'following' && end());
+        gateways.client.favorites.follow(() => {});
+      },
+    ],
   ])('ends for good when close() is called by a listener to %s, and can be followed again', async (what, follow) => {
     const gateways = new ScriptedGateways(() => refused);
     let closed = 0;

@@ -123,45 +123,50 @@ export function makeFollow(
       show(update);
     };
 
-    const close = openEventStream(ports, gateway, { method: 'GET', path: eventsPath, headers }, {
-      opened(answered) {
-        isLive = true;
-        streaming = gateway;
-        noteSuccess(board.gateways[gateway]!);
-        const number = failed.length + 1;
-        failed = [];
-        failedRounds = 0;
-        tell('following', number, attempt, { kind: 'answer', status: 200, headers: answered, body: '' });
-        if (isCurrent()) board.following('live');
+    const close = openEventStream(
+      ports,
+      gateway,
+      { method: 'GET', path: eventsPath, headers },
+      {
+        opened(answered) {
+          isLive = true;
+          streaming = gateway;
+          noteSuccess(board.gateways[gateway]!);
+          const number = failed.length + 1;
+          failed = [];
+          failedRounds = 0;
+          tell('following', number, attempt, { kind: 'answer', status: 200, headers: answered, body: '' });
+          if (isCurrent()) board.following('live');
+        },
+        received(isPartial) {
+          isReceiving = isPartial;
+        },
+        events(events) {
+          cancelStep();
+          if (list.take(events)) showStep();
+          else cancelStep = clock.after(STEP_MS, showStep);
+        },
+        ended(end, retryMs) {
+          cancelStep();
+          streamLeft();
+          if (end === 'unreadable') {
+            canStream = false;
+            return poll();
+          }
+          const verdict = verdictOn(end);
+          if (verdict.next === 'new-session') session.drop(token);
+          if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
+          tell('failed', failed.length + 1, attempt, end, verdict);
+          if (isCurrent() && failedRounds === 0) board.following('connecting');
+          if (!isCurrent()) return;
+          // A stream that was only cut may go on where it was.
+          if (!isLive || end.kind === 'answer') failed.push(gateway);
+          // Devices that lose a gateway together return one by one. One that was not served yet turns to the next gateway at once.
+          if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
+          else connect();
+        },
       },
-      received(isPartial) {
-        isReceiving = isPartial;
-      },
-      events(events) {
-        cancelStep();
-        if (list.take(events)) showStep();
-        else cancelStep = clock.after(STEP_MS, showStep);
-      },
-      ended(end, retryMs) {
-        cancelStep();
-        streamLeft();
-        if (end === 'unreadable') {
-          canStream = false;
-          return poll();
-        }
-        const verdict = verdictOn(end);
-        if (verdict.next === 'new-session') session.drop(token);
-        if (end.kind !== 'answer') noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
-        tell('failed', failed.length + 1, attempt, end, verdict);
-        if (isCurrent() && failedRounds === 0) board.following('connecting');
-        if (!isCurrent()) return;
-        // A stream that was only cut may go on where it was.
-        if (!isLive || end.kind === 'answer') failed.push(gateway);
-        // Devices that lose a gateway together return one by one. One that was not served yet turns to the next gateway at once.
-        if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
-        else connect();
-      },
-    });
+    );
     const own = (cancel = () => {
       cancelStep();
       streamLeft();
@@ -216,11 +221,14 @@ export function makeFollow(
     endWait(film);
     if (streaming === null || list.has(film) === isThere) return;
     const gateway = streaming;
-    waits.set(film, clock.after(SHOWN_MS, () => {
-      if (isReceiving || list.has(film) === isThere) return watch(film, isThere);
-      noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
-      restart();
-    }));
+    waits.set(
+      film,
+      clock.after(SHOWN_MS, () => {
+        if (isReceiving || list.has(film) === isThere) return watch(film, isThere);
+        noteFailure(board.gateways[gateway]!, POLICY, clock.monotonicMs());
+        restart();
+      }),
+    );
   };
 
   const written: Following['written'] = (film, isThere) => {

@@ -9,7 +9,17 @@ export function createClient(options: ClientOptions): Client {
 
 export { type Advice, ClientError, type ClientErrorCode } from './client-error.js';
 export type { CallOptions, ConsistencyLevel } from './calls.js';
-export type { AddOptions, Client, ClientOptions, Favorites, Films, ItemsOptions, ListOptions, Marks, PageOptions } from './client.js';
+export type {
+  AddOptions,
+  Client,
+  ClientOptions,
+  Favorites,
+  Films,
+  ItemsOptions,
+  ListOptions,
+  Marks,
+  PageOptions,
+} from './client.js';
 export type { Change, ListUpdate } from './core/followed-list.js';
 export type { TokenSource } from './fetch-http.js';
 export type { FollowOptions, ListListener } from './follow.js';

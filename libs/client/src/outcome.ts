@@ -22,8 +22,10 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
   const { status, body } = result;
   const value = parsed(body);
   if (answer !== null && (value !== null || status === 204)) return { code: null, value: value || undefined };
-  if (value !== null && value.code) return { code: value.code, message: `${value.code}: ${value.detail}`, status, details: value };
-  if (status >= 500) return { code: 'UNREACHABLE', message: `no gateway answered ${request}: a server in between says ${status}`, status };
+  if (value !== null && value.code)
+    return { code: value.code, message: `${value.code}: ${value.detail}`, status, details: value };
+  if (status >= 500)
+    return { code: 'UNREACHABLE', message: `no gateway answered ${request}: a server in between says ${status}`, status };
   const advice = 'check the URLs, and whether the network wants a login';
   return { code: 'NOT_A_GATEWAY', message: `${request} was answered with ${status}, but not by a gateway: ${advice}`, status };
 }

@@ -14,15 +14,24 @@ describe('the session', () => {
     await gateways.settle(gateways.client.home());
     gateways.client.favorites.follow(() => {});
     expect(gateways.streams[0]!.request.headers).toMatchObject({ 'session-token': 't2' });
-    const again = new ScriptedGateways(() => answer(200, PAGE), {}, { storage: { getItem: (key) => gateways.stored.get(key) ?? null, setItem() {}, removeItem() {} } });
+    const again = new ScriptedGateways(
+      () => answer(200, PAGE),
+      {},
+      { storage: { getItem: (key) => gateways.stored.get(key) ?? null, setItem() {}, removeItem() {} } },
+    );
     await again.settle(again.client.favorites.list());
     expect([...tokensOf(gateways), ...tokensOf(again)]).toEqual([undefined, 't1', 't2']);
   });
 
   it('starts anew when its token is refused, as after a move to another cluster', async () => {
-    const gateways = new ScriptedGateways(({ headers }) => (headers['session-token'] === 'old' ? problem(400, 'SESSION_TOKEN_INVALID') : answer(200, PAGE, { 'session-token': 'new' })), {}, {
-      storage: { getItem: () => 'old', setItem() {}, removeItem() {} },
-    });
+    const gateways = new ScriptedGateways(
+      ({ headers }) =>
+        headers['session-token'] === 'old'
+          ? problem(400, 'SESSION_TOKEN_INVALID')
+          : answer(200, PAGE, { 'session-token': 'new' }),
+      {},
+      { storage: { getItem: () => 'old', setItem() {}, removeItem() {} } },
+    );
     await gateways.settle(gateways.client.favorites.list());
     expect(gateways.sent.map(({ gateway }) => gateway)).toEqual([0, 0]);
     expect(tokensOf(gateways)).toEqual(['old', undefined]);
@@ -33,7 +42,9 @@ describe('the session', () => {
   });
 
   it('ignores the token of a read that was sent before a write ended, because it does not know of the write', async () => {
-    const gateways = new ScriptedGateways(({ method }) => (method === 'GET' ? answer(200, PAGE, { 'session-token': 'read' }, 100) : answer(204, '', { 'session-token': 'write' })));
+    const gateways = new ScriptedGateways(({ method }) =>
+      method === 'GET' ? answer(200, PAGE, { 'session-token': 'read' }, 100) : answer(204, '', { 'session-token': 'write' }),
+    );
     const { favorites } = gateways.client;
     await gateways.settle(Promise.all([favorites.list(), favorites.remove('heat-1995')]));
     await gateways.settle(favorites.list());
@@ -48,38 +59,58 @@ describe('the session', () => {
 function tokensThatNameWrites(options: { readonly stored?: string } = {}) {
   const acknowledged: string[] = [];
   const namesIn = (token = ''): string[] => token.split('.').filter(Boolean);
-  const gateways: ScriptedGateways = new ScriptedGateways(({ method, path, headers }, _gateway, attempt) => {
-    const known = new Set(namesIn(headers['session-token']));
-    const [, , , , list, film] = path.split(/[/?]/);
-    const afterMs = 5 + ((attempt * 7) % 11);
-    if (method === 'GET') {
-      const level = (headers['consistency'] ?? 'quorum').split(',')[0]!;
-      if (level === 'quorum') acknowledged.forEach((name) => name.startsWith(`${list}~`) && known.add(name));
-      const items = [...known].filter((name) => name.startsWith(`${list}~`)).map((name) => ({ filmId: name.split('~')[1] }));
-      return answer(200, { items, nextCursor: null }, { 'session-token': [...known].join('.'), 'consistency-achieved': `${level}; replicas=2/3` }, afterMs);
-    }
-    const name = `${list}~${film}`;
-    known.add(name);
-    const token = { 'session-token': [...known].join('.') };
-    if (film === 'unsure' && method === 'PUT') return problem(504, 'STORE_WRITE_TIMEOUT', token);
-    gateways.clock.after(afterMs - 1, () => void acknowledged.push(name));
-    return answer(200, { filmId: film }, token, afterMs);
-  }, {}, options.stored === undefined ? {} : { storage: { getItem: () => options.stored!, setItem() {}, removeItem() {} } });
+  const gateways: ScriptedGateways = new ScriptedGateways(
+    ({ method, path, headers }, _gateway, attempt) => {
+      const known = new Set(namesIn(headers['session-token']));
+      const [, , , , list, film] = path.split(/[/?]/);
+      const afterMs = 5 + ((attempt * 7) % 11);
+      if (method === 'GET') {
+        const level = (headers['consistency'] ?? 'quorum').split(',')[0]!;
+        if (level === 'quorum') acknowledged.forEach((name) => name.startsWith(`${list}~`) && known.add(name));
+        const items = [...known].filter((name) => name.startsWith(`${list}~`)).map((name) => ({ filmId: name.split('~')[1] }));
+        return answer(
+          200,
+          { items, nextCursor: null },
+          { 'session-token': [...known].join('.'), 'consistency-achieved': `${level}; replicas=2/3` },
+          afterMs,
+        );
+      }
+      const name = `${list}~${film}`;
+      known.add(name);
+      const token = { 'session-token': [...known].join('.') };
+      if (film === 'unsure' && method === 'PUT') return problem(504, 'STORE_WRITE_TIMEOUT', token);
+      gateways.clock.after(afterMs - 1, () => void acknowledged.push(name));
+      return answer(200, { filmId: film }, token, afterMs);
+    },
+    {},
+    options.stored === undefined ? {} : { storage: { getItem: () => options.stored!, setItem() {}, removeItem() {} } },
+  );
   return { gateways, client: gateways.client, namesIn };
 }
 
 describe('writes at the same moment', () => {
   it('are all seen by the next read at `session`, and then it needs one replica again', async () => {
     const { gateways, client } = tokensThatNameWrites();
-    const films = async () => (await gateways.settle(client.favorites.list({ consistency: 'session' }))).items.map(({ filmId }) => filmId).sort();
+    const films = async () =>
+      (await gateways.settle(client.favorites.list({ consistency: 'session' }))).items.map(({ filmId }) => filmId).sort();
     await gateways.settle(Promise.all([client.favorites.add('x'), client.bookmarks.set('y', 5), client.favorites.add('z')]));
-    expect([await films(), await films()]).toEqual([['x', 'z'], ['x', 'z']]);
+    expect([await films(), await films()]).toEqual([
+      ['x', 'z'],
+      ['x', 'z'],
+    ]);
     const levels = gateways.sent.slice(3).map(({ request }) => request.headers['consistency']);
     expect(levels).toEqual(['quorum, session', 'session']);
   });
 
   it('are seen whatever else happens', async () => {
-    const steps = fc.array(fc.record({ list: fc.constantFrom('favorites', 'bookmarks'), isRead: fc.boolean(), waitMs: fc.constantFrom(0, 0, 3, 8, 30) }), { maxLength: 20 });
+    const steps = fc.array(
+      fc.record({
+        list: fc.constantFrom('favorites', 'bookmarks'),
+        isRead: fc.boolean(),
+        waitMs: fc.constantFrom(0, 0, 3, 8, 30),
+      }),
+      { maxLength: 20 },
+    );
     await fc.assert(
       fc.asyncProperty(steps, async (script) => {
         const { gateways, client } = tokensThatNameWrites();
@@ -89,8 +120,12 @@ describe('writes at the same moment', () => {
           const film = `film-${at}`;
           if (isRead) {
             const before = [...acknowledged[list]!];
-            const read: Promise<{ items: readonly { filmId: string }[] }> = client[list as 'favorites'].list({ consistency: 'session' });
-            reads.push(read.then(({ items }) => expect(items.map(({ filmId }) => filmId)).toEqual(expect.arrayContaining(before))));
+            const read: Promise<{ items: readonly { filmId: string }[] }> = client[list as 'favorites'].list({
+              consistency: 'session',
+            });
+            reads.push(
+              read.then(({ items }) => expect(items.map(({ filmId }) => filmId)).toEqual(expect.arrayContaining(before))),
+            );
           } else {
             const write: Promise<unknown> = list === 'favorites' ? client.favorites.add(film) : client.bookmarks.set(film, 5);
             void write.then(() => acknowledged[list]!.push(film));
@@ -118,7 +153,12 @@ describe('writes at the same moment', () => {
     await gateways.settle(client.home({ consistency: 'one' }));
     await gateways.settle(client.films.genres({ consistency: 'one' }));
     await gateways.settle(client.favorites.list({ consistency: 'session, one' }));
-    expect(gateways.sent.map(({ request }) => request.headers['consistency'])).toEqual(['quorum, one', 'quorum, one', 'one', 'session, one']);
+    expect(gateways.sent.map(({ request }) => request.headers['consistency'])).toEqual([
+      'quorum, one',
+      'quorum, one',
+      'one',
+      'session, one',
+    ]);
   });
 });
 
@@ -134,7 +174,9 @@ describe('storage', () => {
   ])('that is %s does no harm', (_, storage) => {
     const session = openSession(storage, 'key');
     expect(session.token).toBeNull();
-    session.keep({ method: 'PUT', path: '/v1/users/ann/favorites/f' }, session.forRequest({ method: 'PUT', path: '' }), { token: 't1' });
+    session.keep({ method: 'PUT', path: '/v1/users/ann/favorites/f' }, session.forRequest({ method: 'PUT', path: '' }), {
+      token: 't1',
+    });
     expect(session.token).toBe('t1');
     session.drop('t0');
     expect(session.token).toBe('t1');

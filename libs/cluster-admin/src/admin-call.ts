@@ -12,7 +12,11 @@ export interface AdminCall {
 }
 
 /** @throws CommandError if the process refuses; another Error if it fails, cannot be reached or is too slow */
-export async function adminCall<T>(tokenFile: string, { adminPort, name }: ProcessRecord, { method, path, body, timeoutMs }: AdminCall): Promise<T> {
+export async function adminCall<T>(
+  tokenFile: string,
+  { adminPort, name }: ProcessRecord,
+  { method, path, body, timeoutMs }: AdminCall,
+): Promise<T> {
   const token = readFileSync(tokenFile, 'utf8').trim();
   const response = await fetch(`http://127.0.0.1:${adminPort}/admin/${path}`, {
     method,

@@ -25,10 +25,17 @@ afterEach(() => {
 describe('a supervisor that dies during a call', () => {
   it.each([
     ['before it answers', (outgoing: ServerResponse) => void outgoing.socket!.destroy()],
-    ['halfway through its answer', (outgoing: ServerResponse) => void outgoing.write('{"say":"b3 runs"}\n{"sa', () => outgoing.socket!.destroy())],
+    [
+      'halfway through its answer',
+      (outgoing: ServerResponse) => void outgoing.write('{"say":"b3 runs"}\n{"sa', () => outgoing.socket!.destroy()),
+    ],
   ])('%s is reported in one line', async (_, dies) => {
     answer = dies;
-    const calls = [() => readStatus(socket), () => sendAction(socket, 'kill', 'a1'), () => sendMemberCommand(socket, { kind: 'add', zone: 'zone-b' }, () => {})];
+    const calls = [
+      () => readStatus(socket),
+      () => sendAction(socket, 'kill', 'a1'),
+      () => sendMemberCommand(socket, { kind: 'add', zone: 'zone-b' }, () => {}),
+    ];
     for (const call of calls) {
       const error = await call().catch((thrown: unknown) => thrown);
       expect(error).toBeInstanceOf(CommandError);
@@ -39,5 +46,7 @@ describe('a supervisor that dies during a call', () => {
 
 it('an older supervisor, which does not know a command, is reported as such', async () => {
   answer = (outgoing) => void outgoing.writeHead(409).end('{"error":"unknown request"}');
-  await expect(sendUpgrade(socket, { build: null }, () => {})).rejects.toThrow('this cluster was started by an older release: stop it and run npm start');
+  await expect(sendUpgrade(socket, { build: null }, () => {})).rejects.toThrow(
+    'this cluster was started by an older release: stop it and run npm start',
+  );
 });

@@ -85,7 +85,8 @@ async function answer(incoming: IncomingMessage, target: AdminTarget): Promise<u
   if (incoming.method === 'GET' && incoming.url === '/status') return target.status();
   if (incoming.method === 'GET' && incoming.url === '/members') return target.members();
   if (incoming.method === 'GET' && incoming.url === '/features') return target.features();
-  if (incoming.method === 'POST' && incoming.url === '/token') return { token: await target.tokenFor(JSON.parse(await textOf(incoming)) as TokenRequest) };
+  if (incoming.method === 'POST' && incoming.url === '/token')
+    return { token: await target.tokenFor(JSON.parse(await textOf(incoming)) as TokenRequest) };
   const action = ACTIONS.find((candidate) => incoming.url === `/${candidate}`);
   if (incoming.method !== 'POST' || action === undefined) throw new CommandError(UNKNOWN_REQUEST);
   const { target: name } = JSON.parse(await textOf(incoming)) as { target: string };
@@ -134,7 +135,8 @@ export const sendUpgrade = (socket: string, command: UpgradeCommand, say: (line:
   follow(socket, '/upgrade', command, say);
 
 /** @throws CommandError if the change fails, or the supervisor ends first */
-export const sendTls = (socket: string, command: TlsCommand, say: (line: string) => void): Promise<void> => follow(socket, '/tls', command, say);
+export const sendTls = (socket: string, command: TlsCommand, say: (line: string) => void): Promise<void> =>
+  follow(socket, '/tls', command, say);
 
 async function follow(socket: string, url: string, command: object, say: (line: string) => void): Promise<void> {
   const incoming = await open(socket, 'POST', url, command);
@@ -160,7 +162,8 @@ export const sendAction = (socket: string, action: Action, target: string): Prom
   call(socket, 'POST', `/${action}`, { target });
 
 /** @throws CommandError if the cluster is open to everybody */
-export const readToken = async (socket: string, request: TokenRequest): Promise<string> => (await call<{ token: string }>(socket, 'POST', '/token', request)).token;
+export const readToken = async (socket: string, request: TokenRequest): Promise<string> =>
+  (await call<{ token: string }>(socket, 'POST', '/token', request)).token;
 
 async function open(socket: string, method: string, url: string, body?: object): Promise<IncomingMessage> {
   const outgoing = request({ socketPath: shorterPath(socket), method, path: url, agent: false });
@@ -171,7 +174,9 @@ async function open(socket: string, method: string, url: string, body?: object):
     if (error.code === 'ECONNRESET' || error.code === 'EPIPE') throw supervisorGone();
     if (error.code !== 'ENOENT' && error.code !== 'ECONNREFUSED') throw error;
     const directory = path.dirname(socket);
-    throw new CommandError(`no cluster is running in ${directory}: start one with ${commandTo('start')}, or choose another directory with --data`);
+    throw new CommandError(
+      `no cluster is running in ${directory}: start one with ${commandTo('start')}, or choose another directory with --data`,
+    );
   })) as [IncomingMessage];
   incoming.setEncoding('utf8');
   return incoming;
@@ -186,9 +191,12 @@ async function* piecesOf(incoming: IncomingMessage): AsyncGenerator<string> {
 }
 
 const supervisorGone = () =>
-  new CommandError('the supervisor ended before it answered: start the cluster again, and check with status and history what was done');
+  new CommandError(
+    'the supervisor ended before it answered: start the cluster again, and check with status and history what was done',
+  );
 
-const call = async <T>(socket: string, method: string, url: string, body?: object): Promise<T> => bodyOf<T>(await open(socket, method, url, body));
+const call = async <T>(socket: string, method: string, url: string, body?: object): Promise<T> =>
+  bodyOf<T>(await open(socket, method, url, body));
 
 /** @throws CommandError with the reason if the supervisor refuses */
 async function bodyOf<T>(incoming: IncomingMessage): Promise<T> {
@@ -197,7 +205,9 @@ async function bodyOf<T>(incoming: IncomingMessage): Promise<T> {
   const answered = JSON.parse(text) as T & { error: string };
   if (incoming.statusCode === 200) return answered;
   const isOlder = answered.error === UNKNOWN_REQUEST;
-  throw new CommandError(isOlder ? `this cluster was started by an older release: stop it and run ${commandTo('start')}` : answered.error);
+  throw new CommandError(
+    isOlder ? `this cluster was started by an older release: stop it and run ${commandTo('start')}` : answered.error,
+  );
 }
 
 function shorterPath(socket: string): string {

@@ -9,7 +9,12 @@ import { fillCatalog } from './catalog-loader.js';
 /** A part of the films, to keep the specs fast. */
 const FILMS: readonly Film[] = readFilms().slice(1_000, 1_200);
 const WRITES = FILMS.length + FILMS.filter(({ genre }) => genre !== null).length + topRated(FILMS).length;
-const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'test' } };
+const context: CallContext = {
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'test' },
+};
 
 let store: MemoryListStore;
 let written: string[];
@@ -30,7 +35,8 @@ beforeEach(() => {
 });
 
 const fill = (films = FILMS): Promise<number> => fillCatalog(store, films, () => {}, cut.signal);
-const itemsOf = async (row: RowKey): Promise<string[]> => (await lastValueFrom(store.list({ ...row, limit: 500 }, context))).items.map(({ item }) => item);
+const itemsOf = async (row: RowKey): Promise<string[]> =>
+  (await lastValueFrom(store.list({ ...row, limit: 500 }, context))).items.map(({ item }) => item);
 
 describe('the catalog', () => {
   it('is marked as loaded only after a quorum has all of it, also if a write ended with an unknown outcome', async () => {
@@ -44,7 +50,10 @@ describe('the catalog', () => {
       if (lost !== '' || request.row !== ALL_FILMS.row) return addAll(request, itsContext);
       lost = request.items[5]!.item;
       const some$ = addAll({ ...request, items: request.items.slice(0, 5) }, itsContext);
-      return concat(some$.pipe(ignoreElements()), throwError(() => new TriptychError('STORE_WRITE_UNCERTAIN', 'no quorum answered')));
+      return concat(
+        some$.pipe(ignoreElements()),
+        throwError(() => new TriptychError('STORE_WRITE_UNCERTAIN', 'no quorum answered')),
+      );
     };
     expect(await fill()).toBe(FILMS.length);
     expect(levels).toEqual(new Set(['QUORUM']));
@@ -62,7 +71,11 @@ describe('the catalog', () => {
   it('holds all films, the films of each genre, and the top rated in order', async () => {
     expect(await fill()).toBe(FILMS.length);
     expect((await itemsOf(ALL_FILMS)).toSorted()).toEqual(FILMS.map(({ id }) => id).toSorted());
-    expect((await itemsOf(genreRow('Horror'))).toSorted()).toEqual(FILMS.filter(({ genre }) => genre === 'Horror').map(({ id }) => id).toSorted());
+    expect((await itemsOf(genreRow('Horror'))).toSorted()).toEqual(
+      FILMS.filter(({ genre }) => genre === 'Horror')
+        .map(({ id }) => id)
+        .toSorted(),
+    );
     expect(topRated(FILMS).length).toBeGreaterThan(10);
     expect(await itemsOf(TOP_RATED)).toEqual(topRated(FILMS).map(({ id }) => id));
     expect(written).toHaveLength(WRITES + 1);
@@ -78,8 +91,12 @@ describe('the catalog', () => {
   it('gets the films of a new edition at the next start, and keeps the others as they are', async () => {
     const [added, ...released] = FILMS;
     await fill(released);
-    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context));
-    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: 'movies-2', operation: { kind: 'add', value: new Uint8Array(0) } }, context));
+    await lastValueFrom(
+      store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context),
+    );
+    await lastValueFrom(
+      store.write({ ...CATALOG_LOADED, item: 'movies-2', operation: { kind: 'add', value: new Uint8Array(0) } }, context),
+    );
     written = [];
     expect(await fill([...released, added!])).toBe(FILMS.length);
     expect(written.filter((each) => each.startsWith('films/'))).toEqual([`films/${added!.id}`]);
@@ -109,20 +126,29 @@ describe('the catalog', () => {
     let failures = 1;
     store.addAll = (request, itsContext) => (failures-- > 0 ? throwError(() => refused) : addAll(request, itsContext));
     expect(await fill()).toBe(FILMS.length);
-    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context));
+    await lastValueFrom(
+      store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context),
+    );
     failures = Infinity;
     await expect(fill(readFilms().slice(0, 300))).rejects.toThrow(/still missing after 3 attempts: too few are up/);
   });
 
   it('gets only the new and changed films of a later edition', async () => {
     await fill(FILMS.map((film, at) => (at === 7 ? { ...film, title: 'once called otherwise' } : film)));
-    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context));
-    for (const film of topRated(FILMS)) await lastValueFrom(store.write({ ...TOP_RATED, item: film.id, operation: { kind: 'remove' } }, context));
+    await lastValueFrom(
+      store.write({ ...CATALOG_LOADED, item: (await itemsOf(CATALOG_LOADED))[0]!, operation: { kind: 'remove' } }, context),
+    );
+    for (const film of topRated(FILMS))
+      await lastValueFrom(store.write({ ...TOP_RATED, item: film.id, operation: { kind: 'remove' } }, context));
     written = [];
     expect(await fill()).toBe(FILMS.length);
     const changed = FILMS[7]!;
     const rows = ['films', ...(changed.genre === null ? [] : [genreRow(changed.genre).row])];
-    const expected = [...rows.map((row) => `${row}/${changed.id}`), ...topRated(FILMS).map(({ id }) => `top-rated/${id}`), (await itemsOf(CATALOG_LOADED)).map((edition) => `loaded/${edition}`)[0]];
+    const expected = [
+      ...rows.map((row) => `${row}/${changed.id}`),
+      ...topRated(FILMS).map(({ id }) => `top-rated/${id}`),
+      (await itemsOf(CATALOG_LOADED)).map((edition) => `loaded/${edition}`)[0],
+    ];
     expect(new Set(written)).toEqual(new Set(expected));
     expect(written).toHaveLength(expected.length);
   });

@@ -30,8 +30,12 @@ export interface CatalogTarget {
 }
 
 /** @returns the number of films in a new edition; 0 if this edition was loaded before, or `signal` aborted the load */
-export async function loadCatalog({ clusterId, zone, seeds, network, say, connect }: CatalogTarget, signal: AbortSignal): Promise<number> {
-  const connection = connect?.() ?? connectListStore({ seeds, clusterId, nodeName: OWN_CALLS.name, zone, ...(network && { network }) });
+export async function loadCatalog(
+  { clusterId, zone, seeds, network, say, connect }: CatalogTarget,
+  signal: AbortSignal,
+): Promise<number> {
+  const connection =
+    connect?.() ?? connectListStore({ seeds, clusterId, nodeName: OWN_CALLS.name, zone, ...(network && { network }) });
   try {
     await whenReady(connection, CONNECT_TIMEOUT_MS, signal);
     return signal.aborted ? 0 : await fillCatalog(connection.store, readFilms(), say, signal);
@@ -40,7 +44,12 @@ export async function loadCatalog({ clusterId, zone, seeds, network, say, connec
   }
 }
 
-export async function fillCatalog(store: ListStore, films: readonly Film[], say: (line: string) => void, signal: AbortSignal): Promise<number> {
+export async function fillCatalog(
+  store: ListStore,
+  films: readonly Film[],
+  say: (line: string) => void,
+  signal: AbortSignal,
+): Promise<number> {
   const mark = await lastValueFrom(store.get({ ...CATALOG_LOADED, items: [EDITION], level: 'QUORUM' }, context()));
   if (mark.items[0] !== null) return 0;
   const rows = catalogRows(films);
@@ -49,7 +58,12 @@ export async function fillCatalog(store: ListStore, films: readonly Film[], say:
     failure = await fill(store, await Promise.all(rows.map((row) => missingOf(store, row))), say, signal);
     if (signal.aborted) return 0;
     if (failure !== null) continue;
-    await lastValueFrom(store.write({ ...CATALOG_LOADED, item: EDITION, operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' }, context()));
+    await lastValueFrom(
+      store.write(
+        { ...CATALOG_LOADED, item: EDITION, operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' },
+        context(),
+      ),
+    );
     return films.length;
   }
   const why = failure instanceof Error ? `: ${failure.message}` : '';
@@ -57,7 +71,12 @@ export async function fillCatalog(store: ListStore, films: readonly Film[], say:
 }
 
 /** @returns null if a quorum acknowledged every film, else the last failure; the next round finds the films that are still missing */
-async function fill(store: ListStore, missing: readonly CatalogRow[], say: (line: string) => void, signal: AbortSignal): Promise<unknown> {
+async function fill(
+  store: ListStore,
+  missing: readonly CatalogRow[],
+  say: (line: string) => void,
+  signal: AbortSignal,
+): Promise<unknown> {
   const count = missing.reduce((sum, { films }) => sum + films.length, 0);
   let written = 0;
   let failure: unknown = null;
@@ -95,7 +114,9 @@ async function missingOf(store: ListStore, { row, films }: CatalogRow): Promise<
 
 const bytesOf = (film: Film): Uint8Array => Buffer.from(JSON.stringify(film));
 const partsOf = (films: readonly Film[]): Film[][] =>
-  Array.from({ length: Math.ceil(films.length / ITEMS_AT_ONCE_MAX) }, (_, part) => films.slice(part * ITEMS_AT_ONCE_MAX, (part + 1) * ITEMS_AT_ONCE_MAX));
+  Array.from({ length: Math.ceil(films.length / ITEMS_AT_ONCE_MAX) }, (_, part) =>
+    films.slice(part * ITEMS_AT_ONCE_MAX, (part + 1) * ITEMS_AT_ONCE_MAX),
+  );
 
 const context = (): CallContext => ({
   deadlineMs: systemClock.monotonicMs() + WRITE_TIMEOUT_MS,

@@ -8,7 +8,10 @@ export function changeLines({ next, history, change }: Pick<MembersState, 'next'
   const { waitingFor, estimatedLeftMs, isStuck, runningForMs } = change;
   const estimate = estimatedLeftMs === null ? 'no estimate yet' : `about ${secondsOf(estimatedLeftMs)} s left`;
   const time = `${secondsOf(runningForMs)} s so far, ${isStuck ? 'stuck' : estimate}`;
-  return [progress, `fault tolerance is reduced until the rows have reached ${waitingFor.join(', ')} (${time}): do not stop another store node`];
+  return [
+    progress,
+    `fault tolerance is reduced until the rows have reached ${waitingFor.join(', ')} (${time}): do not stop another store node`,
+  ];
 }
 
 const secondsOf = (durationMs: number): number => Math.ceil(durationMs / 1_000);

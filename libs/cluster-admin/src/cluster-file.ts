@@ -124,5 +124,10 @@ function syncDirectory(directory: string): void {
 }
 
 /** The cells that every table of processes begins with. */
-export const cellsOf = ({ name, role, zone, pid, port }: ProcessRecord): string[] =>
-  [name, role, zone ?? '-', String(pid ?? '-'), String(port)];
+export const cellsOf = ({ name, role, zone, pid, port }: ProcessRecord): string[] => [
+  name,
+  role,
+  zone ?? '-',
+  String(pid ?? '-'),
+  String(port),
+];

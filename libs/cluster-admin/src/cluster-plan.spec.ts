@@ -40,7 +40,10 @@ describe('the plan of a cluster', () => {
     [26, 1],
   ])('gives %i zones of %i nodes unique names and ports, from a block without gaps', (zones, nodesPerZone) => {
     const { processes, consolePort } = planCluster({ zones, nodesPerZone }, 10_000, DATA);
-    const ports = [consolePort, ...processes.flatMap(({ port, adminPort, metricsPort }) => [port, metricsPort, ...(adminPort === null ? [] : [adminPort])])];
+    const ports = [
+      consolePort,
+      ...processes.flatMap(({ port, adminPort, metricsPort }) => [port, metricsPort, ...(adminPort === null ? [] : [adminPort])]),
+    ];
     const block = Array.from({ length: portCountOf({ zones, nodesPerZone }) }, (_, index) => 10_000 + index);
     expect(ports.sort((a, b) => a - b)).toEqual(block);
     expect(new Set(processes.map(({ name }) => name)).size).toBe(1 + zones + zones * nodesPerZone);
@@ -67,7 +70,9 @@ describe('the plan of a cluster', () => {
   it('uses the ports that docs/OPERATIONS.md lists', () => {
     const { processes, consolePort } = planCluster({ zones: 3, nodesPerZone: 2 }, 3000, DATA);
     const range = (ports: (number | null)[]) => (ports.length === 1 ? String(ports[0]) : `${ports[0]} to ${ports.at(-1)}`);
-    const [robin, gateways, stores] = ['round-robin', 'gateway', 'store'].map((role) => processes.filter((each) => each.role === role));
+    const [robin, gateways, stores] = ['round-robin', 'gateway', 'store'].map((role) =>
+      processes.filter((each) => each.role === role),
+    );
     const groups = [robin!, gateways!, stores!].map((group) => group.map(({ port }) => port));
     const adminGroups = [stores!, gateways!].map((group) => group.map(({ adminPort }) => adminPort));
     const metricsPorts = [robin!, gateways!, stores!].flatMap((group) => group.map(({ metricsPort }) => metricsPort));
@@ -97,10 +102,26 @@ describe('what a layout can survive', () => {
   });
 
   it.each([
-    [1, 1, '1 zone of 1 store node cannot survive losing a zone: 0 of 1 copy would remain, and a quorum is 1; use three zones or more'],
-    [1, 6, '1 zone of 6 store nodes cannot survive losing a zone: 0 of 3 copies would remain, and a quorum is 2; use three zones or more'],
-    [2, 1, '2 zones of 1 store node cannot survive losing a zone: 1 of 2 copies would remain, and a quorum is 2; use three zones or more'],
-    [2, 9, '2 zones of 9 store nodes cannot survive losing a zone: 1 of 3 copies would remain, and a quorum is 2; use three zones or more'],
+    [
+      1,
+      1,
+      '1 zone of 1 store node cannot survive losing a zone: 0 of 1 copy would remain, and a quorum is 1; use three zones or more',
+    ],
+    [
+      1,
+      6,
+      '1 zone of 6 store nodes cannot survive losing a zone: 0 of 3 copies would remain, and a quorum is 2; use three zones or more',
+    ],
+    [
+      2,
+      1,
+      '2 zones of 1 store node cannot survive losing a zone: 1 of 2 copies would remain, and a quorum is 2; use three zones or more',
+    ],
+    [
+      2,
+      9,
+      '2 zones of 9 store nodes cannot survive losing a zone: 1 of 3 copies would remain, and a quorum is 2; use three zones or more',
+    ],
     [3, 1, null],
     [4, 1, null],
     [9, 9, null],

@@ -113,7 +113,16 @@ export function planCluster(
   const common = { region: REGION, host: HOST };
 
   const processes: PlannedProcess[] = [
-    { name: 'round-robin', role: 'round-robin', zone: null, ...common, port: basePort, adminPort: null, metricsPort, dataDirectory: null },
+    {
+      name: 'round-robin',
+      role: 'round-robin',
+      zone: null,
+      ...common,
+      port: basePort,
+      adminPort: null,
+      metricsPort,
+      dataDirectory: null,
+    },
   ];
   for (let zone = 0; zone < zones; zone++) {
     processes.push({
@@ -127,12 +136,22 @@ export function planCluster(
       dataDirectory: null,
     });
   }
-  const store = (name: string, zone: ZoneId, ports: Pick<PlannedProcess, 'port' | 'adminPort' | 'metricsPort'>): PlannedProcess => {
+  const store = (
+    name: string,
+    zone: ZoneId,
+    ports: Pick<PlannedProcess, 'port' | 'adminPort' | 'metricsPort'>,
+  ): PlannedProcess => {
     return { name, role: 'store', zone, ...common, ...ports, dataDirectory: path.join(dataDirectory, name, 'data') };
   };
   for (let index = 0; index < stores; index++) {
     const zone = Math.floor(index / nodesPerZone);
-    processes.push(store(`${letter(zone)}${(index % nodesPerZone) + 1}`, zoneNamed(zone), { port: wirePort + index, adminPort: storeAdminPort + index, metricsPort: metricsPort + 1 + zones + index }));
+    processes.push(
+      store(`${letter(zone)}${(index % nodesPerZone) + 1}`, zoneNamed(zone), {
+        port: wirePort + index,
+        adminPort: storeAdminPort + index,
+        metricsPort: metricsPort + 1 + zones + index,
+      }),
+    );
   }
   const firstAdded = basePort + portCountOf(layout);
   changes.added.forEach(({ name, zone }, i) => {
@@ -140,7 +159,13 @@ export function planCluster(
     processes.push(store(name, zone, { port, adminPort: port + 1, metricsPort: port + 2 }));
   });
   const left = processes.filter(({ name }) => !changes.removed.includes(name));
-  return { layout, replicationFactor: replicationFactorOf(layout), survive, processes: left, consolePort: gatewayAdminPort + zones };
+  return {
+    layout,
+    replicationFactor: replicationFactorOf(layout),
+    survive,
+    processes: left,
+    consolePort: gatewayAdminPort + zones,
+  };
 }
 
 /** A name for a new store node that no earlier node of the zone had. */

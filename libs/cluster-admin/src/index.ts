@@ -1,10 +1,60 @@
 export { adminCall, type AdminCall } from './admin-call.js';
-export { type Action, type ActionOutcome, ACTIONS, type AdminTarget, readClusterFeatures, readClusterMembers, readStatus, readToken, sendAction, sendMemberCommand, sendTls, sendUpgrade, serveAdmin, type TlsCommand } from './admin-socket.js';
+export {
+  type Action,
+  type ActionOutcome,
+  ACTIONS,
+  type AdminTarget,
+  readClusterFeatures,
+  readClusterMembers,
+  readStatus,
+  readToken,
+  sendAction,
+  sendMemberCommand,
+  sendTls,
+  sendUpgrade,
+  serveAdmin,
+  type TlsCommand,
+} from './admin-socket.js';
 export { loadCatalog } from './catalog-loader.js';
 export { changeLines } from './change-lines.js';
-export { type BuildsRecord, cellsOf, CLUSTER_FILE, CLUSTER_FORMAT, type ClusterRecord, type ProcessRecord, type ProcessState, readClusterFile, writeClusterFile } from './cluster-file.js';
-export { type ClusterLayout, type ClusterPlan, HOST, type LayoutChanges, nextNameIn, NO_CHANGES, planCluster, type PlanDetails, type PlannedProcess, portCountOf, type ProcessRole, ringMembersOf, START_ORDER, strongestSurvival, zoneLossProblem } from './cluster-plan.js';
-export { ADMIN_SOCKET, ADMIN_TOKEN_FILE, adminSocketIn, CERTIFICATES, certificatesIn, PRIVATE_KEY_FILE, SECRET_FILE, secretFilesIn } from './directory-layout.js';
+export {
+  type BuildsRecord,
+  cellsOf,
+  CLUSTER_FILE,
+  CLUSTER_FORMAT,
+  type ClusterRecord,
+  type ProcessRecord,
+  type ProcessState,
+  readClusterFile,
+  writeClusterFile,
+} from './cluster-file.js';
+export {
+  type ClusterLayout,
+  type ClusterPlan,
+  HOST,
+  type LayoutChanges,
+  nextNameIn,
+  NO_CHANGES,
+  planCluster,
+  type PlanDetails,
+  type PlannedProcess,
+  portCountOf,
+  type ProcessRole,
+  ringMembersOf,
+  START_ORDER,
+  strongestSurvival,
+  zoneLossProblem,
+} from './cluster-plan.js';
+export {
+  ADMIN_SOCKET,
+  ADMIN_TOKEN_FILE,
+  adminSocketIn,
+  CERTIFICATES,
+  certificatesIn,
+  PRIVATE_KEY_FILE,
+  SECRET_FILE,
+  secretFilesIn,
+} from './directory-layout.js';
 export { type MembersState, readMembers, type StoreNodes } from './member-admin.js';
 export { changeMembers, type MemberCommand, type MemberHost } from './member-commands.js';
 export { migrationEnvironmentFor, type MigrationOptions } from './migrating-cluster.js';

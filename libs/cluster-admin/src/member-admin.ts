@@ -48,12 +48,21 @@ export async function hasLeft(nodes: StoreNodes, name: string): Promise<boolean>
   return !(best.next ?? best.members).some(({ node }) => node === name);
 }
 
-async function statesAt({ adminTokenFile }: StoreNodes, stores: readonly ProcessRecord[], timeoutMs: number): Promise<MembersState[]> {
-  const states = await Promise.all(stores.map((store) => adminCall<MembersState>(adminTokenFile, store, { method: 'GET', path: 'members', timeoutMs }).catch(() => null)));
+async function statesAt(
+  { adminTokenFile }: StoreNodes,
+  stores: readonly ProcessRecord[],
+  timeoutMs: number,
+): Promise<MembersState[]> {
+  const states = await Promise.all(
+    stores.map((store) =>
+      adminCall<MembersState>(adminTokenFile, store, { method: 'GET', path: 'members', timeoutMs }).catch(() => null),
+    ),
+  );
   return states.filter((state) => state !== null);
 }
 
-const latestOf = (states: readonly MembersState[]): MembersState | null => states.toSorted((one, other) => other.epoch - one.epoch)[0] ?? null;
+const latestOf = (states: readonly MembersState[]): MembersState | null =>
+  states.toSorted((one, other) => other.epoch - one.epoch)[0] ?? null;
 
 /** @param except a node not to ask, because the change is about it @throws CommandError with the reason */
 export async function requestChange(nodes: StoreNodes, change: MemberChange, by: string, except: string | null): Promise<void> {
@@ -65,7 +74,11 @@ export async function cancelChange(nodes: StoreNodes): Promise<void> {
 }
 
 /** Asks one after another until one answers, even with a refusal. */
-async function atAnyStore(nodes: StoreNodes, except: string | null, ask: (store: ProcessRecord) => Promise<unknown>): Promise<void> {
+async function atAnyStore(
+  nodes: StoreNodes,
+  except: string | null,
+  ask: (store: ProcessRecord) => Promise<unknown>,
+): Promise<void> {
   let failure: Error = new CommandError('no store node is running');
   for (const store of running(nodes)) {
     if (store.name === except) continue;
@@ -82,5 +95,11 @@ async function atAnyStore(nodes: StoreNodes, except: string | null, ask: (store:
 
 const running = ({ stores }: StoreNodes): ProcessRecord[] => stores.filter(({ state }) => state === 'running');
 
-const call = ({ adminTokenFile }: StoreNodes, store: ProcessRecord, method: AdminCall['method'], path: string, body?: object): Promise<unknown> =>
+const call = (
+  { adminTokenFile }: StoreNodes,
+  store: ProcessRecord,
+  method: AdminCall['method'],
+  path: string,
+  body?: object,
+): Promise<unknown> =>
   adminCall(adminTokenFile, store, { method, path, timeoutMs: ANSWER_TIMEOUT_MS, ...(body !== undefined && { body }) });

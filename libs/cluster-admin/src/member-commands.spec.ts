@@ -20,7 +20,15 @@ let states: object[];
 let done: string[];
 let host: MemberHost;
 
-const stable = { epoch: 5, phase: 'stable', members: [{ node: 'a1' }], next: null, adopted: ['a1'], slotsLeft: {}, waiting: { slots: 0, hints: 0 } };
+const stable = {
+  epoch: 5,
+  phase: 'stable',
+  members: [{ node: 'a1' }],
+  next: null,
+  adopted: ['a1'],
+  slotsLeft: {},
+  waiting: { slots: 0, hints: 0 },
+};
 const joint = { ...stable, epoch: 4, phase: 'joint', members: [{ node: 'a1' }, { node: 'b2' }], next: [{ node: 'a1' }] };
 
 beforeEach(async () => {
@@ -54,20 +62,36 @@ async function store(name: string): Promise<ProcessRecord> {
   await once(server, 'listening');
   servers.push(server);
   const { port } = server.address() as AddressInfo;
-  return { name, role: 'store', zone: zoneId('zone-a'), region: 'local', host: '127.0.0.1', port: 1, adminPort: port, dataDirectory: null, pid: 1, state: 'running', since: '', exit: null };
+  return {
+    name,
+    role: 'store',
+    zone: zoneId('zone-a'),
+    region: 'local',
+    host: '127.0.0.1',
+    port: 1,
+    adminPort: port,
+    dataDirectory: null,
+    pid: 1,
+    state: 'running',
+    since: '',
+    exit: null,
+  };
 }
 
 it.each([
   ['remove', 'over', () => [stable]],
   ['replace', 'over', () => [stable]],
   ['remove', 'under way', () => [joint, joint, joint, joint, stable]],
-] as const)('[M22] %s stops the process of a node whose leaving is already %s, after a restart of the supervisor', async (kind, _, told) => {
-  states = [...told()];
-  const said: string[] = [];
-  await changeMembers(host, { kind, node: 'b2' }, (line) => said.push(line), new AbortController().signal);
-  expect(done).toEqual(['b2 stopped']);
-  expect(said).toEqual(['b2 has left and was stopped']);
-});
+] as const)(
+  '[M22] %s stops the process of a node whose leaving is already %s, after a restart of the supervisor',
+  async (kind, _, told) => {
+    states = [...told()];
+    const said: string[] = [];
+    await changeMembers(host, { kind, node: 'b2' }, (line) => said.push(line), new AbortController().signal);
+    expect(done).toEqual(['b2 stopped']);
+    expect(said).toEqual(['b2 has left and was stopped']);
+  },
+);
 
 it.each([
   [{ kind: 'add', zone: 'zone-a' }, ['b3 has joined']],
@@ -76,7 +100,12 @@ it.each([
   const before = { ...stable, members: [{ node: 'a1' }, { node: 'b2' }] };
   const after = [{ node: 'a1' }, { node: 'b3', weight: 1 }];
   host = { ...host, addStore: async () => ({ ...(await store('b3')), state: 'waiting' }) };
-  states = [...(command.kind === 'replace' ? [before, before] : []), { ...joint, next: after }, { ...joint, next: after }, { ...stable, members: after }];
+  states = [
+    ...(command.kind === 'replace' ? [before, before] : []),
+    { ...joint, next: after },
+    { ...joint, next: after },
+    { ...stable, members: after },
+  ];
   const said: string[] = [];
   await changeMembers(host, command, (line) => said.push(line), new AbortController().signal);
   // The stub refuses, as a node does that has learnt of the decision.
@@ -86,7 +115,9 @@ it.each([
 
 it('stops the new node if its change is refused', async () => {
   host = { ...host, addStore: () => store('b3') };
-  await expect(changeMembers(host, { kind: 'add', zone: 'zone-a' }, () => {}, new AbortController().signal)).rejects.toThrow('b2 is no member');
+  await expect(changeMembers(host, { kind: 'add', zone: 'zone-a' }, () => {}, new AbortController().signal)).rejects.toThrow(
+    'b2 is no member',
+  );
   expect(done).toEqual(['POST /admin/members', 'b3 stopped']);
 });
 

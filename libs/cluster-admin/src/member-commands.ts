@@ -31,12 +31,22 @@ const POLL_MS = 200;
 const BEGIN_TIMEOUT_MS = 30_000;
 const HANDOVER_TIMEOUT_MS = 30_000;
 /** Parts of refusals (libs/store/src/node/membership) that may succeed a moment later. */
-export const RETRYABLE = ['not known to have left', 'no majority of the members', 'has not heard of its cluster', 'does not respond at'];
+export const RETRYABLE = [
+  'not known to have left',
+  'no majority of the members',
+  'has not heard of its cluster',
+  'does not respond at',
+];
 const isRetryable = (error: unknown): boolean =>
   error instanceof CommandError && RETRYABLE.some((words) => error.message.includes(words));
 
 /** @throws CommandError with the reason; a change that has begun stays in progress */
-export async function changeMembers(host: MemberHost, command: MemberCommand, say: (line: string) => void, ending: AbortSignal): Promise<void> {
+export async function changeMembers(
+  host: MemberHost,
+  command: MemberCommand,
+  say: (line: string) => void,
+  ending: AbortSignal,
+): Promise<void> {
   const gone = (command.gone ?? []).map(nodeId);
   switch (command.kind) {
     case 'add': {
@@ -52,7 +62,14 @@ export async function changeMembers(host: MemberHost, command: MemberCommand, sa
       if (await hasLeft(host, replaced.name)) return changeMembers(host, { kind: 'remove', node: replaced.name }, say, ending);
       const added = await host.addStore(replaced.zone ?? '');
       say(`${added.name} started (pid ${added.pid}) and is replacing ${replaced.name}`);
-      await beginChange(host, { kind: 'replace', node: nodeId(replaced.name), member: memberOf(added), gone }, added.name, say, ending, replaced.name);
+      await beginChange(
+        host,
+        { kind: 'replace', node: nodeId(replaced.name), member: memberOf(added), gone },
+        added.name,
+        say,
+        ending,
+        replaced.name,
+      );
       await waitUntilApplied(host, say, ending, (members) => members.has(added.name));
       await stopRemovedNode(host, replaced, say, ending);
       say(`${added.name} has replaced ${replaced.name}`);
@@ -61,14 +78,21 @@ export async function changeMembers(host: MemberHost, command: MemberCommand, sa
     case 'remove': {
       const leaving = storeNamed(host, command.node);
       // If it left while the supervisor was down, only its process remains to be stopped.
-      if (!(await hasLeft(host, leaving.name))) await beginChange(host, { kind: 'leave', node: nodeId(leaving.name), gone }, null, say, ending, leaving.name);
+      if (!(await hasLeft(host, leaving.name)))
+        await beginChange(host, { kind: 'leave', node: nodeId(leaving.name), gone }, null, say, ending, leaving.name);
       await waitUntilApplied(host, say, ending, (members) => !members.has(leaving.name));
       return stopRemovedNode(host, leaving, say, ending);
     }
     case 'drain':
     case 'weight': {
       const weight = command.kind === 'drain' ? 0 : command.weight;
-      await beginChange(host, { kind: 'weigh', node: nodeId(storeNamed(host, command.node).name), weight, gone }, null, say, ending);
+      await beginChange(
+        host,
+        { kind: 'weigh', node: nodeId(storeNamed(host, command.node).name), weight, gone },
+        null,
+        say,
+        ending,
+      );
       await waitUntilApplied(host, say, ending, (members) => members.get(command.node) === weight);
       say(weight === 0 ? `${command.node} no longer holds any rows` : `${command.node} now has weight ${weight}`);
       return;
@@ -88,7 +112,14 @@ export async function changeMembers(host: MemberHost, command: MemberCommand, sa
 }
 
 /** @param newcomer the process that was started for the change, and is stopped again if the change is refused */
-async function beginChange(host: MemberHost, change: MemberChange, newcomer: string | null, say: (line: string) => void, ending: AbortSignal, about: string | null = null): Promise<void> {
+async function beginChange(
+  host: MemberHost,
+  change: MemberChange,
+  newcomer: string | null,
+  say: (line: string) => void,
+  ending: AbortSignal,
+  about: string | null = null,
+): Promise<void> {
   const untilMs = performance.now() + BEGIN_TIMEOUT_MS;
   for (;;) {
     try {
@@ -119,7 +150,12 @@ async function hasBegun(host: MemberHost, newcomer: string): Promise<boolean> {
 }
 
 /** Waits until the change is complete. @param isMade whether members and weights are as requested   @throws CommandError if cancelled */
-async function waitUntilApplied(host: MemberHost, say: (line: string) => void, ending: AbortSignal, isMade: (members: ReadonlyMap<string, number>) => boolean): Promise<void> {
+async function waitUntilApplied(
+  host: MemberHost,
+  say: (line: string) => void,
+  ending: AbortSignal,
+  isMade: (members: ReadonlyMap<string, number>) => boolean,
+): Promise<void> {
   let said = '';
   for (;;) {
     if (ending.aborted) throw new CommandError('the cluster is stopping; the change continues after the next start');
@@ -136,7 +172,12 @@ async function waitUntilApplied(host: MemberHost, say: (line: string) => void, e
 }
 
 /** Stops a process that is no longer a member, once it has delivered its hints. */
-async function stopRemovedNode(host: MemberHost, leaving: ProcessRecord, say: (line: string) => void, ending: AbortSignal): Promise<void> {
+async function stopRemovedNode(
+  host: MemberHost,
+  leaving: ProcessRecord,
+  say: (line: string) => void,
+  ending: AbortSignal,
+): Promise<void> {
   const untilMs = performance.now() + HANDOVER_TIMEOUT_MS;
   while (isRunning(host, leaving.name) && !ending.aborted) {
     const hints = (await readMembers(host, leaving.name).catch(() => null))?.waiting.hints ?? 0;
@@ -154,10 +195,13 @@ async function stopRemovedNode(host: MemberHost, leaving: ProcessRecord, say: (l
 function storeNamed({ stores }: StoreNodes, name: string): ProcessRecord {
   const found = stores.find((store) => store.name === name);
   if (found !== undefined) return found;
-  throw new CommandError(`there is no store node ${JSON.stringify(name)}: choose one of ${stores.map((store) => store.name).join(', ')}`);
+  throw new CommandError(
+    `there is no store node ${JSON.stringify(name)}: choose one of ${stores.map((store) => store.name).join(', ')}`,
+  );
 }
 
-const isRunning = ({ stores }: StoreNodes, name: string): boolean => stores.some((store) => store.name === name && store.state === 'running');
+const isRunning = ({ stores }: StoreNodes, name: string): boolean =>
+  stores.some((store) => store.name === name && store.state === 'running');
 
 function memberOf({ name, zone, region, host, port }: ProcessRecord): RingMember {
   if (zone === null) throw new CommandError(`${name} is in no zone`);

@@ -10,7 +10,12 @@ export interface MigrationOptions {
 }
 
 /** Variables that a gateway needs besides its usual ones. @param given the environment of the supervisor */
-export function migrationEnvironmentFor(child: PlannedProcess, { processes }: ClusterPlan, given: NodeJS.ProcessEnv, { from, contactPoints }: MigrationOptions): NodeJS.ProcessEnv {
+export function migrationEnvironmentFor(
+  child: PlannedProcess,
+  { processes }: ClusterPlan,
+  given: NodeJS.ProcessEnv,
+  { from, contactPoints }: MigrationOptions,
+): NodeJS.ProcessEnv {
   if (child.role !== 'gateway') return {};
   const stores = textOfAddresses(processes.filter(({ role }) => role === 'store'));
   const cassandra = textOfAddresses(contactPoints);

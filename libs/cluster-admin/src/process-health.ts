@@ -21,7 +21,12 @@ interface StoreState {
     readonly slotSync: { readonly waitingSlots: number; readonly syncedSlots?: number; readonly rowsCompared?: number };
     readonly hints: { readonly targets: Readonly<Record<string, { readonly waitingCount: number }>> };
     /** Older releases have no features. */
-    readonly membership: { readonly epoch: number; readonly phase: string; readonly members: readonly { readonly node: string }[]; readonly features?: Features };
+    readonly membership: {
+      readonly epoch: number;
+      readonly phase: string;
+      readonly members: readonly { readonly node: string }[];
+      readonly features?: Features;
+    };
   };
   readonly peers: Readonly<Record<string, { readonly state: string }>>;
 }
@@ -66,7 +71,10 @@ async function gatewayObstacle(gateway: ProcessRecord): Promise<string | null> {
 }
 
 /** Why a gateway is not ready, in its own words, or '' if it does not say; null if it is ready. */
-export async function readinessObstacle({ host, port }: Pick<ProcessRecord, 'host' | 'port'>, signal: AbortSignal): Promise<string | null> {
+export async function readinessObstacle(
+  { host, port }: Pick<ProcessRecord, 'host' | 'port'>,
+  signal: AbortSignal,
+): Promise<string | null> {
   try {
     const answer = await fetch(`http://${host}:${port}/health/ready`, { signal });
     const text = await answer.text();
@@ -79,7 +87,8 @@ export async function readinessObstacle({ host, port }: Pick<ProcessRecord, 'hos
 /** How far the store nodes have compared their rows, which they do after a start from copies or lost disks; null if none has to. */
 export async function comparisonAmong(nodes: StoreNodes): Promise<string | null> {
   const told = [...(await statesOf(nodes)).values()].flatMap((state) => (state === null ? [] : [state.store.slotSync]));
-  const sum = (countOf: (sync: StoreState['store']['slotSync']) => number | undefined): number => told.reduce((total, sync) => total + (countOf(sync) ?? 0), 0);
+  const sum = (countOf: (sync: StoreState['store']['slotSync']) => number | undefined): number =>
+    told.reduce((total, sync) => total + (countOf(sync) ?? 0), 0);
   const waiting = sum(({ waitingSlots }) => waitingSlots);
   if (waiting === 0) return null;
   const synced = sum(({ syncedSlots }) => syncedSlots);
@@ -88,7 +97,9 @@ export async function comparisonAmong(nodes: StoreNodes): Promise<string | null>
 
 /** As the store nodes that answer know them; null if none does. */
 export async function readFeatures(nodes: StoreNodes): Promise<Features | null> {
-  const told = [...(await statesOf(nodes)).values()].flatMap((state) => (state === null ? [] : [state.store.membership.features]));
+  const told = [...(await statesOf(nodes)).values()].flatMap((state) =>
+    state === null ? [] : [state.store.membership.features],
+  );
   if (told.length === 0) return null;
   // A node that was away may not know yet that a feature is active.
   const active = new Set(told.flatMap((features) => features?.active ?? []));
@@ -103,14 +114,18 @@ export async function membershipObstacle(nodes: StoreNodes): Promise<string | nu
   const members = told.toSorted((one, other) => other.epoch - one.epoch)[0]?.members ?? [];
   // Left by an `add` or a `remove` that was cut off. The members do not connect to it, so it would never count as serving.
   const outsider = members.length === 0 ? undefined : nodes.stores.find(({ name }) => !members.some(({ node }) => node === name));
-  return outsider === undefined ? null : `${outsider.name} is not a member: run ${commandTo('cluster', `remove ${outsider.name}`)}`;
+  return outsider === undefined
+    ? null
+    : `${outsider.name} is not a member: run ${commandTo('cluster', `remove ${outsider.name}`)}`;
 }
 
 /** By name; null for a node that does not answer. */
 async function statesOf({ stores, adminTokenFile }: StoreNodes): Promise<ReadonlyMap<string, StoreState | null>> {
   const ask = (store: ProcessRecord): Promise<StoreState | null> =>
     store.state === 'running'
-      ? adminCall<StoreState>(adminTokenFile, store, { method: 'GET', path: 'state', timeoutMs: ANSWER_TIMEOUT_MS }).catch(() => null)
+      ? adminCall<StoreState>(adminTokenFile, store, { method: 'GET', path: 'state', timeoutMs: ANSWER_TIMEOUT_MS }).catch(
+          () => null,
+        )
       : Promise.resolve(null);
   return new Map(await Promise.all(stores.map(async (store) => [store.name, await ask(store)] as const)));
 }

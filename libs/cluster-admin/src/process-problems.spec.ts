@@ -17,7 +17,10 @@ it('a store node that is not ready holds up zone restarts, and `status` shows it
   const cluster = await stubs.cluster({ STUB_TROUBLED: 'b1' });
   expect((await status()).slice(-2)).toEqual(['b1 is not ready: it is cut off', 'b1 has a problem: it has expired']);
   expect(JSON.parse((await status('--json')).join('\n'))).toMatchObject({
-    problems: [{ process: 'b1', kind: 'not-ready' }, { process: 'b1', kind: 'certificate', detail: 'it has expired' }],
+    problems: [
+      { process: 'b1', kind: 'not-ready' },
+      { process: 'b1', kind: 'certificate', detail: 'it has expired' },
+    ],
   });
   const stores = cluster.status().processes.filter(({ role }) => role === 'store');
   expect(await obstacleAmong(stores, secretFilesIn(stubs.directory).adminTokenFile)).toBe('b1 is not ready: it is cut off');

@@ -32,7 +32,8 @@ export async function changeTls(host: TlsHost, mode: TlsMode, say: (line: string
   refuseIfDown(host, null);
   const obstacle = await membershipObstacle(host);
   if (obstacle !== null) throw new CommandError(obstacle);
-  if (host.survive !== 'zone') say('warning: this cluster does not survive the loss of a zone: requests fail while processes restart');
+  if (host.survive !== 'zone')
+    say('warning: this cluster does not survive the loss of a zone: requests fail while processes restart');
   const modes = new Set(inZones(host).map(({ name }) => host.modeOf(name)));
   const opposite = OPPOSITE[mode];
   if (opposite !== null && modes.has(opposite)) await round(host, 'optional', say, limits);
@@ -50,14 +51,23 @@ async function round(host: TlsHost, mode: TlsMode, say: (line: string) => void, 
   for (const zone of new Set(inZones(host).map((process) => process.zone))) {
     if (staleIn(zone).length === 0) continue;
     const restart = (names: readonly string[]): Promise<string | null> => host.restart(names, mode);
-    await restartZone(host, { what: 'the change of TLS', zone, names: () => staleIn(zone), how: `with TLS ${mode}`, restart }, say, limits);
+    await restartZone(
+      host,
+      { what: 'the change of TLS', zone, names: () => staleIn(zone), how: `with TLS ${mode}`, restart },
+      say,
+      limits,
+    );
   }
 }
 
 /** Our own processes use TLS by now. Others of the user's may not. */
 async function refuseUnprotected({ processes, adminTokenFile }: TlsHost): Promise<void> {
   const countOf = async (process: ProcessRecord): Promise<number> => {
-    const { tls } = await adminCall<StateWithTls>(adminTokenFile, process, { method: 'GET', path: 'state', timeoutMs: ANSWER_TIMEOUT_MS });
+    const { tls } = await adminCall<StateWithTls>(adminTokenFile, process, {
+      method: 'GET',
+      path: 'state',
+      timeoutMs: ANSWER_TIMEOUT_MS,
+    });
     return tls?.unprotectedConnections ?? 0;
   };
   for (const process of inZones({ processes })) {

@@ -29,8 +29,22 @@ beforeEach(async () => {
   directory = mkdtempSync(path.join(tmpdir(), 'triptych-upgrade-'));
   const adminTokenFile = path.join(directory, 'token');
   writeFileSync(adminTokenFile, 'secret');
-  [servers, restarts, failing, waitingSlots, hints, membership] = [[], [], {}, {}, {}, { epoch: 3, phase: 'stable', members: ['a1', 'b1', 'c1'].map((node) => ({ node })) }];
-  const names = [['gateway', 'gateway-a', 'zone-a'], ['gateway', 'gateway-b', 'zone-b'], ['gateway', 'gateway-c', 'zone-c'], ['store', 'a1', 'zone-a'], ['store', 'b1', 'zone-b'], ['store', 'c1', 'zone-c']] as const;
+  [servers, restarts, failing, waitingSlots, hints, membership] = [
+    [],
+    [],
+    {},
+    {},
+    {},
+    { epoch: 3, phase: 'stable', members: ['a1', 'b1', 'c1'].map((node) => ({ node })) },
+  ];
+  const names = [
+    ['gateway', 'gateway-a', 'zone-a'],
+    ['gateway', 'gateway-b', 'zone-b'],
+    ['gateway', 'gateway-c', 'zone-c'],
+    ['store', 'a1', 'zone-a'],
+    ['store', 'b1', 'zone-b'],
+    ['store', 'c1', 'zone-c'],
+  ] as const;
   processes = await Promise.all(names.map(([role, name, zone]) => started(role, name, zone)));
   host = {
     adminTokenFile,
@@ -47,7 +61,10 @@ beforeEach(async () => {
       restarts.push(`${chosen.join(' ')} ${release}`);
       const failures = chosen.flatMap((name) => {
         const failure = failing[`${name} ${release}`];
-        Object.assign(processes.find((one) => one.name === name)!, { release, state: failure === undefined ? 'running' : 'exited' });
+        Object.assign(
+          processes.find((one) => one.name === name)!,
+          { release, state: failure === undefined ? 'running' : 'exited' },
+        );
         return failure ?? [];
       });
       return failures[0] ?? null;
@@ -72,24 +89,48 @@ async function started(role: 'gateway' | 'store', name: string, zone: string): P
   await once(server.listen(0, '127.0.0.1'), 'listening');
   servers.push(server);
   const { port } = server.address() as AddressInfo;
-  return { name, role, zone: zoneId(zone), region: 'local', host: '127.0.0.1', port, adminPort: port, dataDirectory: null, pid: 1, state: 'running', since: '', exit: null, release: 'v1' };
+  return {
+    name,
+    role,
+    zone: zoneId(zone),
+    region: 'local',
+    host: '127.0.0.1',
+    port,
+    adminPort: port,
+    dataDirectory: null,
+    pid: 1,
+    state: 'running',
+    since: '',
+    exit: null,
+    release: 'v1',
+  };
 }
 
 /** What an upgrade says, ending with the reason if it fails. @param build null goes back */
-async function run(build: string | null, { zone, ending = new AbortController() }: { zone?: string; ending?: AbortController } = {}): Promise<string[]> {
+async function run(
+  build: string | null,
+  { zone, ending = new AbortController() }: { zone?: string; ending?: AbortController } = {},
+): Promise<string[]> {
   const said: string[] = [];
   const command: UpgradeCommand = { build, ...(zone !== undefined && { zone }) };
-  await upgrade(host, command, (line) => said.push(line), { returnTimeoutMs: 100, ending: ending.signal }).catch((error: Error) => said.push(error.message));
+  await upgrade(host, command, (line) => said.push(line), { returnTimeoutMs: 100, ending: ending.signal }).catch((error: Error) =>
+    said.push(error.message),
+  );
   return said;
 }
 
 it('restarts zone after zone, and leaves the round robin alone', async () => {
-  const steps = ['a', 'b', 'c'].flatMap((zone) => [`zone-${zone}: restarting gateway-${zone}, ${zone}1 from v2`, `zone-${zone}: serving, and up to date`]);
+  const steps = ['a', 'b', 'c'].flatMap((zone) => [
+    `zone-${zone}: restarting gateway-${zone}, ${zone}1 from v2`,
+    `zone-${zone}: serving, and up to date`,
+  ]);
   expect(await run('v2')).toEqual([...steps, `done: ${all('v2')}`]);
   expect(restarts).toEqual(['gateway-a a1 v2', 'gateway-b b1 v2', 'gateway-c c1 v2']);
   expect(await run('v2')).toEqual([`nothing to do: ${all('v2')}`]);
   host = { ...host, processes: host.processes, stores: host.stores, survive: 'node' };
-  expect((await run('v3'))[0]).toBe('warning: this cluster does not survive the loss of a zone: requests fail while processes restart');
+  expect((await run('v3'))[0]).toBe(
+    'warning: this cluster does not survive the loss of a zone: requests fail while processes restart',
+  );
 });
 
 it('returns to the build before, once', async () => {
@@ -114,11 +155,14 @@ it('takes one zone if it is named', async () => {
 
 it('ends at a zone that does not start, which a better build or the one before replaces first', async () => {
   failing = { 'b1 v2': 'b1 exited with code 3' };
-  const now = 'Now zone-a runs v2, zone-b runs v2, zone-c runs v1. Repeat the command to go on, or return to v1 with: npm run cluster -- upgrade --back';
+  const now =
+    'Now zone-a runs v2, zone-b runs v2, zone-c runs v1. Repeat the command to go on, or return to v1 with: npm run cluster -- upgrade --back';
   expect((await run('v2')).at(-1)).toBe(`zone-b did not come back: b1 exited with code 3. ${now}`);
   restarts = [];
   failing = { 'a1 v3': 'a1 exited with code 4' };
-  expect((await run('v3')).at(-1)).toContain('zone-a did not come back: a1 exited with code 4. Now zone-a runs v3, zone-b runs v3, zone-c runs v1.');
+  expect((await run('v3')).at(-1)).toContain(
+    'zone-a did not come back: a1 exited with code 4. Now zone-a runs v3, zone-b runs v3, zone-c runs v1.',
+  );
   // Not to v2, which never ran everywhere.
   expect((await run(null)).at(-1)).toBe(`done: ${all('v1')}`);
   expect(restarts).toEqual(['gateway-b b1 v3', 'gateway-a a1 v3', 'gateway-a a1 v1', 'gateway-b b1 v1']);
@@ -133,16 +177,22 @@ it.each([
     if (release === 'v2') spoil();
     return restart(names, release);
   };
-  expect((await run('v2')).at(-1)).toContain(`zone-a did not come back within 0.1 s: ${obstacle}. Now zone-a runs v2, zone-b runs v1`);
+  expect((await run('v2')).at(-1)).toContain(
+    `zone-a did not come back within 0.1 s: ${obstacle}. Now zone-a runs v2, zone-b runs v1`,
+  );
   expect(restarts).toEqual(['gateway-a a1 v2']);
 });
 
 it('stops no zone while another is not up to date, or down', async () => {
   waitingSlots = { c1: 5 };
-  expect((await run('v2')).at(-1)).toBe(`zone-a was not stopped within 0.1 s: c1 still has to fetch 5 slots of the ring. Now ${all('v1')}. Repeat the command to go on`);
+  expect((await run('v2')).at(-1)).toBe(
+    `zone-a was not stopped within 0.1 s: c1 still has to fetch 5 slots of the ring. Now ${all('v1')}. Repeat the command to go on`,
+  );
   waitingSlots = {};
   processes.find(({ name }) => name === 'b1')!.state = 'exited';
-  const refusal = ['not running: b1 (exited). A second zone must not stop meanwhile: first bring back what is down, with start or resume'];
+  const refusal = [
+    'not running: b1 (exited). A second zone must not stop meanwhile: first bring back what is down, with start or resume',
+  ];
   expect([await run('v2'), await run('v2', { zone: 'zone-a' })]).toEqual([refusal, refusal]);
   expect(restarts).toEqual([]);
   // The zone that is down may be upgraded itself.
@@ -161,7 +211,9 @@ it('can be interrupted between zones, and repeated', async () => {
     ending.abort();
     return restart(names, release);
   };
-  expect((await run('v2', { ending })).at(-1)).toContain('the upgrade was interrupted. Now zone-a runs v2, zone-b runs v1, zone-c runs v1.');
+  expect((await run('v2', { ending })).at(-1)).toContain(
+    'the upgrade was interrupted. Now zone-a runs v2, zone-b runs v1, zone-c runs v1.',
+  );
   expect((await run('v2')).at(-1)).toBe(`done: ${all('v2')}`);
   expect(restarts).toEqual(['gateway-a a1 v2', 'gateway-b b1 v2', 'gateway-c c1 v2']);
 });
@@ -178,7 +230,10 @@ it('does not go back once a feature is in use that the build before may not know
 
 it('after a new start, the build of the last run is the one before', () => {
   const last = (release: string, before: string | null): ClusterRecord =>
-    ({ processes, builds: { release, before: before === null ? null : { release: before, features: ['old'] }, unfinished: null } }) as unknown as ClusterRecord;
+    ({
+      processes,
+      builds: { release, before: before === null ? null : { release: before, features: ['old'] }, unfinished: null },
+    }) as unknown as ClusterRecord;
   const before = (release: string, previous: ClusterRecord | null) => buildsAtStart(release, previous).before;
   expect(before('v1', null)).toBeNull();
   expect(before('v2', last('v1', 'v0'))).toEqual({ release: 'v1', features: [] });

@@ -28,7 +28,8 @@ export interface UpgradeHost extends ZonedCluster {
 /** Where a cluster is that starts with a release. @param previous its last run */
 export function buildsAtStart(release: string, previous: ClusterRecord | null): BuildsRecord {
   const last = previous?.builds;
-  const hasServed = last !== undefined && last.untried !== true && last.unfinished === null && runsEverywhere(previous!, last.release);
+  const hasServed =
+    last !== undefined && last.untried !== true && last.unfinished === null && runsEverywhere(previous!, last.release);
   let before = last?.before ?? null;
   if (hasServed && last.release !== release) {
     // Which features were in use is not known, so any that is now may be too new for it.
@@ -39,7 +40,12 @@ export function buildsAtStart(release: string, previous: ClusterRecord | null): 
 }
 
 /** @throws CommandError with the reason, and how to go on */
-export async function upgrade(host: UpgradeHost, { zone: only, build }: UpgradeCommand, say: (line: string) => void, limits: RestartLimits): Promise<void> {
+export async function upgrade(
+  host: UpgradeHost,
+  { zone: only, build }: UpgradeCommand,
+  say: (line: string) => void,
+  limits: RestartLimits,
+): Promise<void> {
   const zones = [...new Set(inZones(host).map(({ zone }) => zone))];
   if (only !== undefined && !zones.some((zone) => zone === only)) {
     throw new CommandError(`there is no zone ${JSON.stringify(only)}: choose one of ${zones.join(', ')}`);
@@ -77,7 +83,9 @@ async function begin(host: UpgradeHost, release: string): Promise<void> {
     const known = before.features;
     const since = features.filter((feature) => !known.includes(feature));
     if (since.length > 0) {
-      throw new CommandError(`there is no way back to ${release} any more: the cluster now uses ${since.join(', ')}, which that release may not know`);
+      throw new CommandError(
+        `there is no way back to ${release} any more: the cluster now uses ${since.join(', ')}, which that release may not know`,
+      );
     }
   } else if (release !== builds.release && builds.unfinished === null && runsEverywhere(host, builds.release)) {
     // A release that never served everywhere may be a broken one, and is nothing to return to.
@@ -86,7 +94,13 @@ async function begin(host: UpgradeHost, release: string): Promise<void> {
   host.builds = { ...builds, release, before };
 }
 
-function upgradeZone(host: UpgradeHost, zone: string, release: string, say: (line: string) => void, limits: RestartLimits): Promise<void> {
+function upgradeZone(
+  host: UpgradeHost,
+  zone: string,
+  release: string,
+  say: (line: string) => void,
+  limits: RestartLimits,
+): Promise<void> {
   const names = (): string[] => staleIn(host, zone, release).map(({ name }) => name);
   const restart = (chosen: readonly string[]): Promise<string | null> => {
     host.builds = { ...host.builds, unfinished: zone };
@@ -105,7 +119,10 @@ function formerRelease({ before }: BuildsRecord): string {
 /** What is left of an upgrade that failed. */
 function waysFrom(host: UpgradeHost): string {
   const { before } = host.builds;
-  const back = before === null || runsEverywhere(host, before.release) ? '' : `, or return to ${before.release} with: ${commandTo('cluster', 'upgrade', '--back')}`;
+  const back =
+    before === null || runsEverywhere(host, before.release)
+      ? ''
+      : `, or return to ${before.release} with: ${commandTo('cluster', 'upgrade', '--back')}`;
   return `Now ${summaryOf(host)}. Repeat the command to go on${back}`;
 }
 
@@ -119,4 +136,5 @@ function summaryOf(host: UpgradeHost): string {
 const staleIn = (host: UpgradeHost, zone: string, release: string): InZone[] =>
   inZones(host).filter((process) => process.zone === zone && (process.release !== release || process.state !== 'running'));
 
-const runsEverywhere = (host: Pick<UpgradeHost, 'processes'>, release: string): boolean => inZones(host).every((process) => process.release === release);
+const runsEverywhere = (host: Pick<UpgradeHost, 'processes'>, release: string): boolean =>
+  inZones(host).every((process) => process.release === release);

@@ -85,10 +85,13 @@ export function refuseIfDown(cluster: ZonedCluster, except: string | null): void
   const down = inZones(cluster).filter(({ zone, state }) => zone !== except && state !== 'running');
   if (down.length === 0) return;
   const list = down.map(({ name, state }) => `${name} (${state})`).join(', ');
-  throw new CommandError(`not running: ${list}. A second zone must not stop meanwhile: first bring back what is down, with start or resume`);
+  throw new CommandError(
+    `not running: ${list}. A second zone must not stop meanwhile: first bring back what is down, with start or resume`,
+  );
 }
 
 export type InZone = ProcessRecord & { readonly zone: string };
 
 /** Without the nodes of Cassandra, which are of no release of ours and take no admin calls. */
-export const inZones = ({ processes }: Pick<ZonedCluster, 'processes'>): InZone[] => processes.filter((process): process is InZone => process.zone !== null && process.role !== 'cassandra');
+export const inZones = ({ processes }: Pick<ZonedCluster, 'processes'>): InZone[] =>
+  processes.filter((process): process is InZone => process.zone !== null && process.role !== 'cassandra');

@@ -1,4 +1,31 @@
 /** `@app/admin`: the names that it exported before it was split. New code imports the libraries below. */
-export { ADMIN, ADMIN_HOST, adminServer, type AdminPage, type AdminPorts, type AdminRoute, faultRoutes, type FaultLog, type InjectableFaults, type LoopDelay, loopDelayRoute, adminToken, clusterSecrets, type ClusterSecret } from '@app/admin-api';
-export { PROBLEM_JSON, problemOf, PROBLEMS, refusalOf, refuse, requestInvalid, type ErrorLog, type Problem, type SchemaIssue, traceIds, type TraceIdOf } from '@app/http';
+export {
+  ADMIN,
+  ADMIN_HOST,
+  adminServer,
+  type AdminPage,
+  type AdminPorts,
+  type AdminRoute,
+  faultRoutes,
+  type FaultLog,
+  type InjectableFaults,
+  type LoopDelay,
+  loopDelayRoute,
+  adminToken,
+  clusterSecrets,
+  type ClusterSecret,
+} from '@app/admin-api';
+export {
+  PROBLEM_JSON,
+  problemOf,
+  PROBLEMS,
+  refusalOf,
+  refuse,
+  requestInvalid,
+  type ErrorLog,
+  type Problem,
+  type SchemaIssue,
+  traceIds,
+  type TraceIdOf,
+} from '@app/http';
 export { saveMemoryWhenIdle } from '@app/runtime';

@@ -6,7 +6,8 @@ export type NodeId = string & { readonly __brand: 'NodeId' };
 export type ZoneId = string & { readonly __brand: 'ZoneId' };
 
 /** Without lookahead, which the regular expressions of Go and Rust do not have: generated clients use this pattern. */
-export const ID_PATTERN = /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
+export const ID_PATTERN =
+  /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
 
 export const nodeId = (text: string): NodeId => text as NodeId;
 export const zoneId = (text: string): ZoneId => text as ZoneId;

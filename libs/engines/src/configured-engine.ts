@@ -16,23 +16,39 @@ export interface ConfiguredEngine extends Pick<ListEngine, 'sessionMemory' | 'ob
   readonly sides: { readonly old: ListEngine; readonly new?: ListEngine };
 }
 
-type EngineConfiguration = Pick<GatewayConfiguration, 'seeds' | 'clusterId' | 'nodeId' | 'zone' | 'replicationFactor' | 'cassandra' | 'migration'>;
+type EngineConfiguration = Pick<
+  GatewayConfiguration,
+  'seeds' | 'clusterId' | 'nodeId' | 'zone' | 'replicationFactor' | 'cassandra' | 'migration'
+>;
 
 /** @param build the directory of build.json   @param reportsAs the name under which others wait for it during a migration; null: nobody does */
 export function configuredEngine(
   configuration: EngineConfiguration,
-  { warn, ...own }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection'> & Pick<CassandraEngineOptions, 'warn'>,
+  {
+    warn,
+    ...own
+  }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection'> & Pick<CassandraEngineOptions, 'warn'>,
   build: string,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,
 ): ConfiguredEngine {
   const { seeds, clusterId, nodeId, zone, replicationFactor, cassandra, migration } = configuration;
-  const triptych = (nodes: readonly Address[]): ListEngine => triptychEngine({ seeds: nodes, clusterId, nodeName: nodeId, zone, replicationFactor, ...own });
+  const triptych = (nodes: readonly Address[]): ListEngine =>
+    triptychEngine({ seeds: nodes, clusterId, nodeName: nodeId, zone, replicationFactor, ...own });
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
     cassandraEngine({ ...access, build, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
   if (migration === null) return { ...old, migration: null, sides: { old } };
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);
   const sides = { old, new: next };
-  return { ...migratingEngine(sides, { gateway: reportsAs ?? nodeId, settings, clock: systemClock, random: systemRandom, isReporting: reportsAs !== null }), sides };
+  return {
+    ...migratingEngine(sides, {
+      gateway: reportsAs ?? nodeId,
+      settings,
+      clock: systemClock,
+      random: systemRandom,
+      isReporting: reportsAs !== null,
+    }),
+    sides,
+  };
 }

@@ -24,20 +24,36 @@ function triptych(): Opened {
 function cassandra(): Opened {
   const clock = new SimClock();
   const cells = new LosingCells(new MemoryCells());
-  return { store: new CassandraListStore({ cells, clock, random: new SeededRandom(1) }), clock, lose: () => void cells.lost.push(true) };
+  return {
+    store: new CassandraListStore({ cells, clock, random: new SeededRandom(1) }),
+    clock,
+    lose: () => void cells.lost.push(true),
+  };
 }
 
-it.each([['triptych', triptych], ['cassandra', cassandra]] as const)('what %s gives to devices is known to be its own', (name, open) => {
+it.each([
+  ['triptych', triptych],
+  ['cassandra', cassandra],
+] as const)('what %s gives to devices is known to be its own', (name, open) => {
   const { store, clock, lose } = open();
-  const context = (): CallContext => ({ deadlineMs: clock.monotonicMs() + 3_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } });
+  const context = (): CallContext => ({
+    deadlineMs: clock.monotonicMs() + 3_000,
+    traceId: 't',
+    priority: 'write',
+    principal: { kind: 'device', name: 'ann' },
+  });
   const write = (item: string, operation: Operation): Partial<WriteReply & WriteFailure> => {
     let outcome: Partial<WriteReply & WriteFailure> = {};
-    store.write({ table: 'favorites', row: 'ann', item, operation }, context()).subscribe({ next: (reply) => (outcome = reply), error: (error: WriteFailure) => (outcome = error) });
+    store
+      .write({ table: 'favorites', row: 'ann', item, operation }, context())
+      .subscribe({ next: (reply) => (outcome = reply), error: (error: WriteFailure) => (outcome = error) });
     clock.advance(3_000);
     return outcome;
   };
   const add = (placement: Placement) => ({ kind: 'add', value: Buffer.from('x'), placement }) as const;
-  const placed = (['last', 'first', { after: '0' }, { before: '0' }, { after: '1' }] as const).map((placement, at) => write(String(at), add(placement)));
+  const placed = (['last', 'first', { after: '0' }, { before: '0' }, { after: '1' }] as const).map((placement, at) =>
+    write(String(at), add(placement)),
+  );
   lose();
   const lost = write('lost', add('last')).pending!;
   const given = [...placed.map(({ seen }) => seen!), lost.delta];

@@ -1,9 +1,20 @@
 /** What keeps the lists: the own engine, or Cassandra. Both come with their sessions, their state, and what keeps them from serving. */
-import { cassandraDriverIn, type CassandraConnectionOptions, connectCassandraStore, stampedSessionMemory } from '@app/cassandra-store';
+import {
+  cassandraDriverIn,
+  type CassandraConnectionOptions,
+  connectCassandraStore,
+  stampedSessionMemory,
+} from '@app/cassandra-store';
 import type { TriptychError } from '@app/contracts';
 import type { ListStore, SessionMemory, TableScan } from '@app/list-store';
 import type { MigrationSide } from '@app/migration';
-import { causalSessionMemory, connectListStore, FirstReads, type ListStoreConnectionOptions, type ListStoreState } from '@app/store-client';
+import {
+  causalSessionMemory,
+  connectListStore,
+  FirstReads,
+  type ListStoreConnectionOptions,
+  type ListStoreState,
+} from '@app/store-client';
 import { systemClock } from '@app/time';
 import { quorumObstacle } from './quorum-obstacle.js';
 
@@ -45,7 +56,10 @@ export function cassandraEngine({ build, ...options }: CassandraEngineOptions): 
   };
 }
 
-export function triptychEngine({ replicationFactor, ...options }: ListStoreConnectionOptions & { readonly replicationFactor: number }): ListEngine {
+export function triptychEngine({
+  replicationFactor,
+  ...options
+}: ListStoreConnectionOptions & { readonly replicationFactor: number }): ListEngine {
   const connection = connectListStore(options);
   const firstReads = new FirstReads({ store: connection.store, clock: systemClock, table: 'favorites' });
   let endFirstReads = (): void => {};

@@ -9,14 +9,18 @@ export interface MigratingEngine extends Omit<ListEngine, 'engine' | 'made' | 'm
   readonly migration: MigratingStore;
 }
 
-export function migratingEngine(sides: Readonly<Record<'old' | 'new', ListEngine>>, ports: Omit<MigratingStorePorts, 'sides'>): MigratingEngine {
+export function migratingEngine(
+  sides: Readonly<Record<'old' | 'new', ListEngine>>,
+  ports: Omit<MigratingStorePorts, 'sides'>,
+): MigratingEngine {
   const migration = new MigratingStore({ ...ports, sides });
   const serving = (): ListEngine => sides[migration.plan.serving];
   return {
     store: migration.store,
     migration,
     sessionMemory: servingMemory(serving),
-    obstacle: () => serving().obstacle() ?? (migration.plan.writesBoth ? sides[otherSide(migration.plan.serving)].obstacle() : null),
+    obstacle: () =>
+      serving().obstacle() ?? (migration.plan.writesBoth ? sides[otherSide(migration.plan.serving)].obstacle() : null),
     state: () => serving().state(),
     begin: () => {
       sides.old.begin();

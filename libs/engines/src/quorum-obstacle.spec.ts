@@ -20,7 +20,10 @@ describe('quorumObstacle for three copies', () => {
 
   it('reports the loss of a second zone, also while its nodes reconnect', () => {
     const lost = { a1: 'down', a2: 'connecting', b1: 'down', b2: 'down' };
-    expect(quorumObstacle(nodes(SIX, lost), 3)).toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE', details: { needed: 2, alive: 1 } });
+    expect(quorumObstacle(nodes(SIX, lost), 3)).toMatchObject({
+      code: 'STORE_QUORUM_UNAVAILABLE',
+      details: { needed: 2, alive: 1 },
+    });
   });
 
   it('counts nodes if there are fewer zones than copies', () => {

@@ -52,9 +52,18 @@ export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context
   // Without tokens, all devices that use `me` would share one list.
   if (keys === undefined && issuer === undefined && audience === undefined && !mapsUsers) return null;
   const missing = { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH_ISSUER: issuer, TRIPTYCH_AUTH_AUDIENCE: audience };
-  const expected = { TRIPTYCH_AUTH_KEYS: KEYS_EXPECTED, TRIPTYCH_AUTH_ISSUER: 'the `iss` of the tokens to accept', TRIPTYCH_AUTH_AUDIENCE: 'the `aud` of the tokens to accept' };
+  const expected = {
+    TRIPTYCH_AUTH_KEYS: KEYS_EXPECTED,
+    TRIPTYCH_AUTH_ISSUER: 'the `iss` of the tokens to accept',
+    TRIPTYCH_AUTH_AUDIENCE: 'the `aud` of the tokens to accept',
+  };
   for (const name of Object.keys(missing) as (keyof typeof missing)[]) {
-    if (missing[name] === undefined) context.addIssue({ code: 'custom', path: [name], message: `${expected[name]}, because another TRIPTYCH_AUTH_ variable is set` });
+    if (missing[name] === undefined)
+      context.addIssue({
+        code: 'custom',
+        path: [name],
+        message: `${expected[name]}, because another TRIPTYCH_AUTH_ variable is set`,
+      });
   }
   return z.NEVER;
 }

@@ -14,7 +14,12 @@ const LOCAL_ORIGINS = 'http://localhost:*,https://localhost:*,http://127.0.0.1:*
 
 const CQL_PORT = 9042;
 const contactPoints = variable(`host or host:port, or several with commas between; the port is ${CQL_PORT} by default`, (text) =>
-  readAddresses(text.split(',').map((part) => (/:\d+$/.test(part.trim()) ? part : `${part}:${CQL_PORT}`)).join(',')),
+  readAddresses(
+    text
+      .split(',')
+      .map((part) => (/:\d+$/.test(part.trim()) ? part : `${part}:${CQL_PORT}`))
+      .join(','),
+  ),
 );
 
 export const clusterSchema = z
@@ -40,13 +45,18 @@ export const clusterSchema = z
   })
   .superRefine((read, context) => {
     const refuse = (name: string, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
-    if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined) refuse('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
+    if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined)
+      refuse('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
     const isCassandraUsed = read.TRIPTYCH_ENGINE === 'cassandra' || read.TRIPTYCH_MIGRATE_TO === 'cassandra';
-    if (read.TRIPTYCH_CONTACT_POINTS !== undefined && !isCassandraUsed) refuse('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
+    if (read.TRIPTYCH_CONTACT_POINTS !== undefined && !isCassandraUsed)
+      refuse('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
     if (read.TRIPTYCH_MIGRATE_TO === read.TRIPTYCH_ENGINE) refuse('TRIPTYCH_MIGRATE_TO', 'the other engine than --engine');
-    else if (read.TRIPTYCH_MIGRATE_TO !== undefined && read.TRIPTYCH_CONTACT_POINTS === undefined) refuse('TRIPTYCH_MIGRATE_TO', '--contact-points as well: the Cassandra has to run already');
-    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_ENGINE === 'cassandra') refuse('TRIPTYCH_RESTORE', 'no --engine cassandra beside it: backups are of the own engine');
-    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_FRESH === 'on') refuse('TRIPTYCH_RESTORE', 'no --fresh beside it: choose an empty directory with --data');
+    else if (read.TRIPTYCH_MIGRATE_TO !== undefined && read.TRIPTYCH_CONTACT_POINTS === undefined)
+      refuse('TRIPTYCH_MIGRATE_TO', '--contact-points as well: the Cassandra has to run already');
+    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_ENGINE === 'cassandra')
+      refuse('TRIPTYCH_RESTORE', 'no --engine cassandra beside it: backups are of the own engine');
+    if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_FRESH === 'on')
+      refuse('TRIPTYCH_RESTORE', 'no --fresh beside it: choose an empty directory with --data');
   })
   .transform((read) => ({
     zones: read.TRIPTYCH_ZONES,
@@ -57,7 +67,8 @@ export const clusterSchema = z
     /** Delete the data of an earlier cluster first. */
     fresh: read.TRIPTYCH_FRESH === 'on',
     /** The backup to create the cluster from, and the time, ms since 1970; null for the latest. Undefined: no restore. */
-    restore: read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
+    restore:
+      read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
     /** The file with the key of an encrypted backup; undefined if it is not encrypted. */
     backupKey: read.TRIPTYCH_BACKUP_KEY,
     /** The loss that the cluster must survive; undefined: the largest that the layout can. */
@@ -127,11 +138,30 @@ function parseFlags(flags: readonly string[]): Record<string, string | boolean> 
       ...parseArgs({
         args: [...flags],
         strict: true,
-        options: { zones: text, 'nodes-per-zone': text, port: text, data: text, survive: text, console: text, restore: text, at: text, key: text, fresh: { type: 'boolean' }, faults: { type: 'boolean' }, tls: { type: 'boolean' }, auth: { type: 'boolean' }, engine: text, 'contact-points': text, 'migrate-to': text },
+        options: {
+          zones: text,
+          'nodes-per-zone': text,
+          port: text,
+          data: text,
+          survive: text,
+          console: text,
+          restore: text,
+          at: text,
+          key: text,
+          fresh: { type: 'boolean' },
+          faults: { type: 'boolean' },
+          tls: { type: 'boolean' },
+          auth: { type: 'boolean' },
+          engine: text,
+          'contact-points': text,
+          'migrate-to': text,
+        },
       }).values,
     };
   } catch (error) {
     const complaint = (error as Error).message.split(/[.\n]/)[0];
-    throw new ConfigurationError(`${complaint}: expected --zones N, --nodes-per-zone N, --port N, --data DIR, --survive zone|node|nothing, --console on|off, --restore DIR, --at TIME, --key FILE, --engine triptych|cassandra, --contact-points HOST:PORT, --migrate-to triptych|cassandra, --fresh, --faults, --tls or --auth`);
+    throw new ConfigurationError(
+      `${complaint}: expected --zones N, --nodes-per-zone N, --port N, --data DIR, --survive zone|node|nothing, --console on|off, --restore DIR, --at TIME, --key FILE, --engine triptych|cassandra, --contact-points HOST:PORT, --migrate-to triptych|cassandra, --fresh, --faults, --tls or --auth`,
+    );
   }
 }

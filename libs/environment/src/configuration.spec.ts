@@ -1,14 +1,15 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { clusterConfiguration, ConfigurationError, gatewayConfiguration, roundRobinConfiguration, storeConfiguration } from './index.js';
+import {
+  clusterConfiguration,
+  ConfigurationError,
+  gatewayConfiguration,
+  roundRobinConfiguration,
+  storeConfiguration,
+} from './index.js';
 
 const MEMBER = { node: 'a1', zone: 'zone-a', region: 'local', host: '127.0.0.1', port: 3004, weight: 1 };
-const COMMON = {
-  TRIPTYCH_NODE_ID: 'a1',
-  TRIPTYCH_REGION: 'local',
-  TRIPTYCH_HOST: '127.0.0.1',
-  TRIPTYCH_CLUSTER_ID: 'c-1',
-};
+const COMMON = { TRIPTYCH_NODE_ID: 'a1', TRIPTYCH_REGION: 'local', TRIPTYCH_HOST: '127.0.0.1', TRIPTYCH_CLUSTER_ID: 'c-1' };
 const ZONED = {
   ...COMMON,
   TRIPTYCH_ZONE: 'zone-a',
@@ -71,7 +72,20 @@ describe('the configuration of a cluster', () => {
       logLevel: 'debug',
       isGiven: { zones: true, nodesPerZone: true },
     });
-    const flags = ['--zones', '5', '--nodes-per-zone=1', '--port', '4000', '--data', 'there', '--fresh', '--faults', '--console', 'off', '--auth'];
+    const flags = [
+      '--zones',
+      '5',
+      '--nodes-per-zone=1',
+      '--port',
+      '4000',
+      '--data',
+      'there',
+      '--fresh',
+      '--faults',
+      '--console',
+      'off',
+      '--auth',
+    ];
     expect(clusterConfiguration(flags, environment)).toEqual({
       zones: 5,
       nodesPerZone: 1,
@@ -98,7 +112,9 @@ describe('the configuration of a cluster', () => {
       expect(() => restoreAt(wrong)).toThrow(`--at is "${wrong}": expected a date and time of day, such as 2026-12-24T18:00:00Z`);
     }
     expect(() => clusterConfiguration(['--at', '2026-12-24T18:00Z'], {})).toThrow('expected --restore DIR as well');
-    expect(() => clusterConfiguration(['--restore', 'backup', '--fresh'], {})).toThrow('expected no --fresh beside it: choose an empty directory with --data');
+    expect(() => clusterConfiguration(['--restore', 'backup', '--fresh'], {})).toThrow(
+      'expected no --fresh beside it: choose an empty directory with --data',
+    );
   });
 
   it('treats an empty variable as unset', () => {
@@ -106,7 +122,9 @@ describe('the configuration of a cluster', () => {
   });
 
   it('refuses an empty flag instead of using the default', () => {
-    expect(() => clusterConfiguration(['--fresh', '--data', ''], { TRIPTYCH_DATA: '/elsewhere' })).toThrow('--data is "": expected a value, or no --data');
+    expect(() => clusterConfiguration(['--fresh', '--data', ''], { TRIPTYCH_DATA: '/elsewhere' })).toThrow(
+      '--data is "": expected a value, or no --data',
+    );
   });
 
   it.each([
@@ -198,13 +216,17 @@ describe('the configuration of a child', () => {
     expect(complaint(() => storeConfiguration({ ...STORE, TRIPTYCH_TLS: 'required' }))).toBe(
       'TRIPTYCH_TLS_DIR is not set: expected the directory of the certificates, because TRIPTYCH_TLS is required',
     );
-    expect(storeConfiguration({ ...STORE, TRIPTYCH_TLS: 'optional', TRIPTYCH_TLS_DIR: 'tls' }).tls).toEqual({ mode: 'optional', directory: path.resolve('tls') });
+    expect(storeConfiguration({ ...STORE, TRIPTYCH_TLS: 'optional', TRIPTYCH_TLS_DIR: 'tls' }).tls).toEqual({
+      mode: 'optional',
+      directory: path.resolve('tls'),
+    });
     expect(storeConfiguration({ ...STORE, TRIPTYCH_TLS_DIR: 'tls' }).tls).toBeUndefined();
     expect([[], ['--tls']].map((flags) => clusterConfiguration(flags, {}).tls)).toEqual([undefined, 'required']);
   });
 
   it('reads where services of other processes listen', () => {
-    const read = (services: string) => gatewayConfiguration({ ...ZONED, TRIPTYCH_PORT_HTTP: '3001', TRIPTYCH_SERVICES: services });
+    const read = (services: string) =>
+      gatewayConfiguration({ ...ZONED, TRIPTYCH_PORT_HTTP: '3001', TRIPTYCH_SERVICES: services });
     expect(read('rows=rows.example:4100, films=[fd00::1]:4200').hostedServices).toEqual({
       rows: { host: 'rows.example', port: 4100 },
       films: { host: 'fd00::1', port: 4200 },
@@ -223,26 +245,45 @@ describe('the configuration of a child', () => {
 
   describe('of access control', () => {
     const GATEWAY = { ...ZONED, TRIPTYCH_PORT_HTTP: '3001' };
-    const AUTH = { TRIPTYCH_AUTH_KEYS: 'keys.json', TRIPTYCH_AUTH_ISSUER: 'https://id.example/', TRIPTYCH_AUTH_AUDIENCE: 'triptych' };
+    const AUTH = {
+      TRIPTYCH_AUTH_KEYS: 'keys.json',
+      TRIPTYCH_AUTH_ISSUER: 'https://id.example/',
+      TRIPTYCH_AUTH_AUDIENCE: 'triptych',
+    };
 
     it('names the keys, the issuer and the audience', () => {
       expect(gatewayConfiguration(GATEWAY).auth).toBeNull();
-      const auth = { keys: path.resolve('keys.json'), issuers: ['https://id.example/'], audiences: ['triptych'], audienceClaim: 'aud', mapsUsers: false, toleranceS: 15 };
+      const auth = {
+        keys: path.resolve('keys.json'),
+        issuers: ['https://id.example/'],
+        audiences: ['triptych'],
+        audienceClaim: 'aud',
+        mapsUsers: false,
+        toleranceS: 15,
+      };
       expect(gatewayConfiguration({ ...GATEWAY, ...AUTH }).auth).toEqual(auth);
       const url = 'https://id.example/.well-known/jwks.json';
       expect(gatewayConfiguration({ ...GATEWAY, ...AUTH, TRIPTYCH_AUTH_KEYS: url }).auth).toMatchObject({ keys: url });
     });
 
-    it.each(Object.keys(AUTH) as (keyof typeof AUTH)[])('is refused without %s, so that a gateway is never open by mistake', (name) => {
-      const { [name]: _, ...others } = AUTH;
-      expect(complaint(() => gatewayConfiguration({ ...GATEWAY, ...others }))).toMatch(new RegExp(`^${name} is not set: expected .* because another TRIPTYCH_AUTH_ variable is set$`));
-    });
+    it.each(Object.keys(AUTH) as (keyof typeof AUTH)[])(
+      'is refused without %s, so that a gateway is never open by mistake',
+      (name) => {
+        const { [name]: _, ...others } = AUTH;
+        expect(complaint(() => gatewayConfiguration({ ...GATEWAY, ...others }))).toMatch(
+          new RegExp(`^${name} is not set: expected .* because another TRIPTYCH_AUTH_ variable is set$`),
+        );
+      },
+    );
 
-    it.each(['http://id.example/keys', 'ftp://id.example/keys', 'https://', 'https://ann:secret@id.example/keys'])('refuses keys from %s', (place) => {
-      expect(complaint(() => gatewayConfiguration({ ...GATEWAY, ...AUTH, TRIPTYCH_AUTH_KEYS: place }))).toBe(
-        `TRIPTYCH_AUTH_KEYS is ${JSON.stringify(place)}: expected a file with a JSON Web Key Set, or the https URL of one`,
-      );
-    });
+    it.each(['http://id.example/keys', 'ftp://id.example/keys', 'https://', 'https://ann:secret@id.example/keys'])(
+      'refuses keys from %s',
+      (place) => {
+        expect(complaint(() => gatewayConfiguration({ ...GATEWAY, ...AUTH, TRIPTYCH_AUTH_KEYS: place }))).toBe(
+          `TRIPTYCH_AUTH_KEYS is ${JSON.stringify(place)}: expected a file with a JSON Web Key Set, or the https URL of one`,
+        );
+      },
+    );
   });
 
   it('names every variable that is missing', () => {

@@ -12,8 +12,15 @@ const fileWith = (name: string, text: string): string => {
 };
 
 const GATEWAY = {
-  TRIPTYCH_NODE_ID: 'gateway-a', TRIPTYCH_REGION: 'eu', TRIPTYCH_CLUSTER_ID: 'c', TRIPTYCH_ZONE: 'zone-a', TRIPTYCH_PORT_ADMIN: '3011', TRIPTYCH_PORT_HTTP: '3001',
-  TRIPTYCH_SECRET_FILE: '/s', TRIPTYCH_ADMIN_TOKEN_FILE: '/t', TRIPTYCH_SEEDS: '10.0.0.1:9042',
+  TRIPTYCH_NODE_ID: 'gateway-a',
+  TRIPTYCH_REGION: 'eu',
+  TRIPTYCH_CLUSTER_ID: 'c',
+  TRIPTYCH_ZONE: 'zone-a',
+  TRIPTYCH_PORT_ADMIN: '3011',
+  TRIPTYCH_PORT_HTTP: '3001',
+  TRIPTYCH_SECRET_FILE: '/s',
+  TRIPTYCH_ADMIN_TOKEN_FILE: '/t',
+  TRIPTYCH_SEEDS: '10.0.0.1:9042',
 };
 
 describe('the settings of Cassandra', () => {
@@ -29,7 +36,11 @@ describe('the settings of Cassandra', () => {
       TRIPTYCH_CASSANDRA_CA: fileWith('ca.crt', 'PEM'),
       TRIPTYCH_CASSANDRA_SCHEMA: 'create',
     };
-    expect(cassandraConfiguration(environment)).toMatchObject({ createsSchema: true, credentials: { user: 'triptych', password: 'pass word ' }, tls: { ca: 'PEM' } });
+    expect(cassandraConfiguration(environment)).toMatchObject({
+      createsSchema: true,
+      credentials: { user: 'triptych', password: 'pass word ' },
+      tls: { ca: 'PEM' },
+    });
   });
 
   it('name the expected server and a client certificate', () => {
@@ -46,16 +57,28 @@ describe('the settings of Cassandra', () => {
     [{ TRIPTYCH_CASSANDRA_SERVER_NAME: 'nodes.test' }, 'expected on, because TRIPTYCH_CASSANDRA_SERVER_NAME is set'],
     [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_SERVER_NAME: '10.0.0.1' }, 'expected a DNS name'],
     [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CERT: '/none' }, 'TRIPTYCH_CASSANDRA_KEY is not set'],
-    [{ TRIPTYCH_CASSANDRA_USER: 'ann' }, 'TRIPTYCH_CASSANDRA_PASSWORD_FILE is not set: expected the file with the password of TRIPTYCH_CASSANDRA_USER'],
+    [
+      { TRIPTYCH_CASSANDRA_USER: 'ann' },
+      'TRIPTYCH_CASSANDRA_PASSWORD_FILE is not set: expected the file with the password of TRIPTYCH_CASSANDRA_USER',
+    ],
     [{ TRIPTYCH_CASSANDRA_CA: '/none' }, 'TRIPTYCH_CASSANDRA_TLS is not set: expected on, because TRIPTYCH_CASSANDRA_CA is set'],
-    [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CA: '/none' }, 'TRIPTYCH_CASSANDRA_CA is "/none": expected a file that can be read'],
-    [{ TRIPTYCH_CASSANDRA_KEYSPACE: 'my-lists' }, 'TRIPTYCH_CASSANDRA_KEYSPACE is "my-lists": expected 1 to 48 characters of a-z 0-9 _, the first one a letter'],
+    [
+      { TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CA: '/none' },
+      'TRIPTYCH_CASSANDRA_CA is "/none": expected a file that can be read',
+    ],
+    [
+      { TRIPTYCH_CASSANDRA_KEYSPACE: 'my-lists' },
+      'TRIPTYCH_CASSANDRA_KEYSPACE is "my-lists": expected 1 to 48 characters of a-z 0-9 _, the first one a letter',
+    ],
   ])('refuse %j', (environment, message) => {
     expect(() => cassandraConfiguration(environment)).toThrow(message);
   });
 
   it('free a gateway from naming store nodes', () => {
-    expect(gatewayConfiguration({ ...GATEWAY, TRIPTYCH_ENGINE: 'cassandra' })).toMatchObject({ seeds: [{ host: '10.0.0.1', port: 9042 }], cassandra: { keyspace: 'triptych' } });
+    expect(gatewayConfiguration({ ...GATEWAY, TRIPTYCH_ENGINE: 'cassandra' })).toMatchObject({
+      seeds: [{ host: '10.0.0.1', port: 9042 }],
+      cassandra: { keyspace: 'triptych' },
+    });
     expect(() => gatewayConfiguration(GATEWAY)).toThrow('TRIPTYCH_MEMBERS is not set');
   });
 });
@@ -65,8 +88,14 @@ describe('npm start', () => {
     const flags = ['--contact-points', '10.0.0.1,db.example:19042,[::1]:9043'];
     expect(clusterConfiguration([...flags, '--engine', 'cassandra'], {})).toMatchObject({
       engine: 'cassandra',
-      contactPoints: [{ host: '10.0.0.1', port: 9042 }, { host: 'db.example', port: 19_042 }, { host: '::1', port: 9043 }],
+      contactPoints: [
+        { host: '10.0.0.1', port: 9042 },
+        { host: 'db.example', port: 19_042 },
+        { host: '::1', port: 9043 },
+      ],
     });
-    expect(() => clusterConfiguration(flags, {})).toThrow('--contact-points is "10.0.0.1,db.example:19042,[::1]:9043": expected --engine cassandra as well');
+    expect(() => clusterConfiguration(flags, {})).toThrow(
+      '--contact-points is "10.0.0.1,db.example:19042,[::1]:9043": expected --engine cassandra as well',
+    );
   });
 });

@@ -58,7 +58,8 @@ export interface CassandraSettings {
 export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>>, context: z.RefinementCtx): CassandraSettings {
   const { TRIPTYCH_CASSANDRA_USER: user, TRIPTYCH_CASSANDRA_PASSWORD_FILE: passwordFile, TRIPTYCH_CASSANDRA_CA: ca } = read;
   const { TRIPTYCH_CASSANDRA_SERVER_NAME: serverName, TRIPTYCH_CASSANDRA_CERT: cert, TRIPTYCH_CASSANDRA_KEY: key } = read;
-  const refuse = (name: keyof typeof cassandraVariables, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
+  const refuse = (name: keyof typeof cassandraVariables, message: string): void =>
+    context.addIssue({ code: 'custom', path: [name], message });
   const textOf = (name: keyof typeof cassandraVariables, at: string): string => {
     try {
       return readFileSync(at, 'utf8');
@@ -67,8 +68,10 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
       return '';
     }
   };
-  if (user !== undefined && passwordFile === undefined) refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the file with the password of TRIPTYCH_CASSANDRA_USER');
-  if (user === undefined && passwordFile !== undefined) refuse('TRIPTYCH_CASSANDRA_USER', 'the user whose password is in TRIPTYCH_CASSANDRA_PASSWORD_FILE');
+  if (user !== undefined && passwordFile === undefined)
+    refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the file with the password of TRIPTYCH_CASSANDRA_USER');
+  if (user === undefined && passwordFile !== undefined)
+    refuse('TRIPTYCH_CASSANDRA_USER', 'the user whose password is in TRIPTYCH_CASSANDRA_PASSWORD_FILE');
   const needsTls = NEED_TLS.find((name) => read[name] !== undefined);
   if (needsTls !== undefined && read.TRIPTYCH_CASSANDRA_TLS === 'off') {
     refuse('TRIPTYCH_CASSANDRA_TLS', `on, because ${needsTls} is set`);
@@ -84,7 +87,10 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
     ...(serverName !== undefined && { serverName }),
     ...(cert && key && { client: { cert: textOf('TRIPTYCH_CASSANDRA_CERT', cert), key: textOf('TRIPTYCH_CASSANDRA_KEY', key) } }),
   });
-  const password = user === undefined || passwordFile === undefined ? '' : textOf('TRIPTYCH_CASSANDRA_PASSWORD_FILE', passwordFile).replace(/\r?\n$/, '');
+  const password =
+    user === undefined || passwordFile === undefined
+      ? ''
+      : textOf('TRIPTYCH_CASSANDRA_PASSWORD_FILE', passwordFile).replace(/\r?\n$/, '');
   return {
     datacenter: read.TRIPTYCH_CASSANDRA_DATACENTER,
     keyspace: read.TRIPTYCH_CASSANDRA_KEYSPACE,
@@ -101,10 +107,15 @@ export const migrationVariables = {
   TRIPTYCH_MIGRATE_SEEDS: addresses.optional(),
 };
 
-export function migrationOf(read: z.infer<z.ZodObject<typeof cassandraVariables & typeof migrationVariables>>, context: z.RefinementCtx): { readonly seeds: readonly Address[]; readonly cassandra: CassandraSettings | null } | null {
+export function migrationOf(
+  read: z.infer<z.ZodObject<typeof cassandraVariables & typeof migrationVariables>>,
+  context: z.RefinementCtx,
+): { readonly seeds: readonly Address[]; readonly cassandra: CassandraSettings | null } | null {
   const { TRIPTYCH_MIGRATE_TO: to, TRIPTYCH_MIGRATE_SEEDS: seeds } = read;
   if (to === undefined) return null;
-  if (to === read.TRIPTYCH_ENGINE) context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_TO'], message: 'the other engine than TRIPTYCH_ENGINE' });
-  if (seeds === undefined) context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_SEEDS'], message: 'nodes of the engine that lists move to' });
+  if (to === read.TRIPTYCH_ENGINE)
+    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_TO'], message: 'the other engine than TRIPTYCH_ENGINE' });
+  if (seeds === undefined)
+    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_SEEDS'], message: 'nodes of the engine that lists move to' });
   return { seeds: seeds ?? [], cassandra: to === 'cassandra' ? cassandraOf(read, context) : null };
 }

@@ -3,9 +3,22 @@ export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';
 export { backupLocation, localPath, localPathSetting } from './locations.js';
-export { gatewayConfiguration, type GatewayConfiguration, roundRobinConfiguration, storeConfiguration, type StoreConfiguration, type RoundRobinConfiguration } from './process-configuration.js';
+export {
+  gatewayConfiguration,
+  type GatewayConfiguration,
+  roundRobinConfiguration,
+  storeConfiguration,
+  type StoreConfiguration,
+  type RoundRobinConfiguration,
+} from './process-configuration.js';
 export { PROCESS_VARIABLES } from './process-variables.js';
 export { ConfigurationError, type Environment } from './read-environment.js';
 export { TLS_MODES, type TlsMode } from './tls-variables.js';
-export { backupConfiguration, type BackupConfiguration, cassandraConfiguration, migrateConfiguration, type MigrateConfiguration } from './tool-configuration.js';
+export {
+  backupConfiguration,
+  type BackupConfiguration,
+  cassandraConfiguration,
+  migrateConfiguration,
+  type MigrateConfiguration,
+} from './tool-configuration.js';
 export { type Address, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';

@@ -19,9 +19,16 @@ describe('the location of a backup', () => {
     expect(() => backupLocation(text)).toThrow(`is ${JSON.stringify(text)}: expected a local path or s3://BUCKET/PREFIX`);
   });
 
-  it.each(['//nas/films', '/backup/$HOSTNAME', '/backup-$(POD)', 's3://films/${ENV}', 's3://films/x?region=eu', '/backup ', 's3://films/x '])(
-    'cannot be %j, which would put the backup in an unintended location',
-    (text) => expect(() => backupLocation(text)).toThrow('expected a local path or s3://BUCKET/PREFIX, '),
+  it.each([
+    '//nas/films',
+    '/backup/$HOSTNAME',
+    '/backup-$(POD)',
+    's3://films/${ENV}',
+    's3://films/x?region=eu',
+    '/backup ',
+    's3://films/x ',
+  ])('cannot be %j, which would put the backup in an unintended location', (text) =>
+    expect(() => backupLocation(text)).toThrow('expected a local path or s3://BUCKET/PREFIX, '),
   );
 
   it.each([
@@ -30,7 +37,9 @@ describe('the location of a backup', () => {
     ['~/', '/people/ann'],
     ['~//films/x', '/people/ann/films/x'],
     ['/backup/18:00', '/backup/18:00'],
-    ...['films', 'a/b:c', 'a/~', './~', './$x', './gs:/x', '../x', 'my films', 'films-2026-12-24T18:00:00+01:00/x'].map((text) => [text, path.resolve(text)]),
+    ...['films', 'a/b:c', 'a/~', './~', './$x', './gs:/x', '../x', 'my films', 'films-2026-12-24T18:00:00+01:00/x'].map(
+      (text) => [text, path.resolve(text)],
+    ),
   ])('%j is %j', (text, location) => {
     expect(backupLocation(text)).toBe(location);
   });
@@ -50,7 +59,8 @@ describe('a setting with a path', () => {
   });
 
   it.each(['data', 'key', 'restore'])('--%s rejects what is not a path', (flag) => {
-    for (const text of NOT_PATHS) expect(() => clusterConfiguration([`--${flag}=${text}`], {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
+    for (const text of NOT_PATHS)
+      expect(() => clusterConfiguration([`--${flag}=${text}`], {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
   });
 
   it.each<[string, (environment: Record<string, string>) => unknown]>([
@@ -67,6 +77,8 @@ describe('a setting with a path', () => {
   });
 
   it('TRIPTYCH_AUTH_KEYS does not take a mistyped URL for a file', () => {
-    expect(() => gatewayConfiguration({ TRIPTYCH_AUTH_KEYS: 'https:/id.example/keys' })).toThrow('TRIPTYCH_AUTH_KEYS is "https:/');
+    expect(() => gatewayConfiguration({ TRIPTYCH_AUTH_KEYS: 'https:/id.example/keys' })).toThrow(
+      'TRIPTYCH_AUTH_KEYS is "https:/',
+    );
   });
 });

@@ -31,7 +31,9 @@ function readPath(text: string, expected: string): Reading {
   if (kind !== undefined) return { expected: `${expected}, not ${kind} (put ./ in front of a local name like this)` };
   if (!text.startsWith('~')) return { location: path.resolve(text) };
   const home = homeDirectory();
-  return home === null ? { expected: `${expected} without ~, because HOME is not set` } : { location: path.resolve(home, `.${text.slice(1)}`) };
+  return home === null
+    ? { expected: `${expected} without ~, because HOME is not set` }
+    : { location: path.resolve(home, `.${text.slice(1)}`) };
 }
 
 function homeDirectory(): string | null {

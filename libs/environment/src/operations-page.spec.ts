@@ -12,8 +12,16 @@ const page = readFileSync(new URL('../../../docs/OPERATIONS.md', import.meta.url
 /** The first three cells of each row of the table below a heading, without code marks. */
 function tableOf(heading: string): string[][] {
   const [, section = ''] = page.split(`\n### ${heading}\n`);
-  const lines = section.split('\n#')[0]!.split('\n').filter((line) => line.startsWith('|'));
-  return lines.slice(2).map((line) => line.split('|').slice(1, 4).map((cell) => cell.trim().replaceAll('`', '')));
+  const lines = section
+    .split('\n#')[0]!
+    .split('\n')
+    .filter((line) => line.startsWith('|'));
+  return lines.slice(2).map((line) =>
+    line
+      .split('|')
+      .slice(1, 4)
+      .map((cell) => cell.trim().replaceAll('`', '')),
+  );
 }
 
 /** The variables of a process, each with its default as text. */
@@ -35,11 +43,19 @@ it('the table of npm start has every flag and variable with its default', () => 
 });
 
 it('the table of processes has every variable with its default and the processes that use it', () => {
-  const schemas = { store: defaultsOf(storeSchema), gateway: defaultsOf(gatewaySchema), 'round robin': defaultsOf(roundRobinSchema) };
+  const schemas = {
+    store: defaultsOf(storeSchema),
+    gateway: defaultsOf(gatewaySchema),
+    'round robin': defaultsOf(roundRobinSchema),
+  };
   const names = new Set(Object.values(schemas).flatMap((defaults) => [...defaults.keys()]));
   const expected = [...names].map((name) => {
     const users = Object.entries(schemas).filter(([, defaults]) => defaults.has(name));
-    return [name, users.length === 3 ? 'all' : users.map(([user]) => user).join(', '), ...new Set(users.map(([, defaults]) => defaults.get(name)))];
+    return [
+      name,
+      users.length === 3 ? 'all' : users.map(([user]) => user).join(', '),
+      ...new Set(users.map(([, defaults]) => defaults.get(name))),
+    ];
   });
   const byName = (rows: string[][]): string[][] => rows.toSorted(([a = ''], [b = '']) => a.localeCompare(b));
   expect(byName(tableOf('Processes'))).toEqual(byName(expected as string[][]));

@@ -6,23 +6,38 @@ import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
 import { type Environment, readEnvironment } from './read-environment.js';
 import { needsCertificates, tlsOf, tlsVariables } from './tls-variables.js';
-import { type Address, addresses, file, host, logLevel, members, name, oneOf, port, readAddresses, wholeNumber } from './values.js';
+import {
+  type Address,
+  addresses,
+  file,
+  host,
+  logLevel,
+  members,
+  name,
+  oneOf,
+  port,
+  readAddresses,
+  wholeNumber,
+} from './values.js';
 import { variable } from './variable.js';
 
 const origins = variable(ORIGINS_EXPECTED, readOrigins);
 
 const SERVICES = ['favorites', 'films', 'bookmarks', 'ratings', 'rows'] as const;
-const serviceAddresses = variable(`service=host:port, or several with commas between; services are ${SERVICES.join(', ')}`, (text) => {
-  const read: Partial<Record<(typeof SERVICES)[number], Address>> = {};
-  for (const part of text.split(',')) {
-    const [service = '', address = ''] = part.trim().split('=');
-    const name = SERVICES.find((known) => known === service);
-    const [at] = readAddresses(address) ?? [];
-    if (name === undefined || at === undefined || read[name] !== undefined) return undefined;
-    read[name] = at;
-  }
-  return read;
-});
+const serviceAddresses = variable(
+  `service=host:port, or several with commas between; services are ${SERVICES.join(', ')}`,
+  (text) => {
+    const read: Partial<Record<(typeof SERVICES)[number], Address>> = {};
+    for (const part of text.split(',')) {
+      const [service = '', address = ''] = part.trim().split('=');
+      const name = SERVICES.find((known) => known === service);
+      const [at] = readAddresses(address) ?? [];
+      if (name === undefined || at === undefined || read[name] !== undefined) return undefined;
+      read[name] = at;
+    }
+    return read;
+  },
+);
 
 const processVariables = {
   TRIPTYCH_NODE_ID: name.transform(nodeId),
@@ -48,8 +63,14 @@ const zonedVariables = {
 };
 
 /** Where to serve metrics and health checks; absent: nowhere. */
-export const metricsOf = (read: { TRIPTYCH_HOST: string; TRIPTYCH_PORT_METRICS?: number | undefined; TRIPTYCH_HOST_METRICS?: string | undefined }) =>
-  read.TRIPTYCH_PORT_METRICS === undefined ? {} : { metrics: { host: read.TRIPTYCH_HOST_METRICS ?? read.TRIPTYCH_HOST, port: read.TRIPTYCH_PORT_METRICS } };
+export const metricsOf = (read: {
+  TRIPTYCH_HOST: string;
+  TRIPTYCH_PORT_METRICS?: number | undefined;
+  TRIPTYCH_HOST_METRICS?: string | undefined;
+}) =>
+  read.TRIPTYCH_PORT_METRICS === undefined
+    ? {}
+    : { metrics: { host: read.TRIPTYCH_HOST_METRICS ?? read.TRIPTYCH_HOST, port: read.TRIPTYCH_PORT_METRICS } };
 
 const processOf = (read: z.infer<z.ZodObject<typeof processVariables>>) => ({
   nodeId: read.TRIPTYCH_NODE_ID,
@@ -99,46 +120,53 @@ export const storeSchema = z
 export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;
 
 /** @param ring of the founding, which a gateway over Cassandra does not have */
-const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) => z
-  .object({
-    ...zonedVariables,
-    TRIPTYCH_MEMBERS: ring,
-    TRIPTYCH_PORT_HTTP: port,
-    TRIPTYCH_CORS: origins.default([]),
-    TRIPTYCH_SERVICES: serviceAddresses.default({}),
-    TRIPTYCH_ENDPOINTS: file.optional(),
-    TRIPTYCH_DRAIN_MS: wholeNumber(0, 600_000).default(0),
-    TRIPTYCH_KEEP_ALIVE_MS: wholeNumber(1_000, 3_600_000).default(72_000),
-    ...authVariables,
-    ...migrationVariables,
-    ...cassandraVariables,
-    TRIPTYCH_USER_LIMIT: wholeNumber(1, 100_000).default(50),
-    TRIPTYCH_ADDRESS_LIMIT: wholeNumber(1, 1_000_000).optional(),
-    TRIPTYCH_ADDRESS_HEADER: variable('the name of a header', (text) => (/^[\w-]+$/.test(text) ? text.toLowerCase() : undefined)).optional(),
-  })
-  .superRefine(needsCertificates)
-  .transform((read, context) => ({
-    ...zonedOf(read),
-    /** Whose tokens to accept; null: there is no access control. */
-    auth: authOf(read, context),
-    /** How to use Cassandra, whose contact points are the seeds; null: lists are in the own engine. */
-    cassandra: read.TRIPTYCH_ENGINE === 'cassandra' ? cassandraOf(read, context) : null,
-    /** The store that lists move to: its nodes, and how to use them if they are of Cassandra. Null: lists stay where they are. */
-    migration: migrationOf(read, context),
-    /** Requests a second for each user and address, and where a load balancer passes the address. */
-    limits: { perUser: read.TRIPTYCH_USER_LIMIT, perAddress: read.TRIPTYCH_ADDRESS_LIMIT, addressHeader: read.TRIPTYCH_ADDRESS_HEADER },
-    httpPort: read.TRIPTYCH_PORT_HTTP,
-    /** Web origins whose pages may call the API; `*` in a host or port is a wildcard. */
-    corsOrigins: read.TRIPTYCH_CORS,
-    /** Services that other processes host, by name; the gateway has the others itself. */
-    hostedServices: read.TRIPTYCH_SERVICES,
-    /** A module that exports more endpoints. */
-    endpointsFile: read.TRIPTYCH_ENDPOINTS,
-    /** How long to serve on after SIGTERM, reported as not ready, ms. */
-    drainNoticeMs: read.TRIPTYCH_DRAIN_MS,
-    /** How long a connection may be idle between requests, ms. */
-    keepAliveMs: read.TRIPTYCH_KEEP_ALIVE_MS,
-  }));
+const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
+  z
+    .object({
+      ...zonedVariables,
+      TRIPTYCH_MEMBERS: ring,
+      TRIPTYCH_PORT_HTTP: port,
+      TRIPTYCH_CORS: origins.default([]),
+      TRIPTYCH_SERVICES: serviceAddresses.default({}),
+      TRIPTYCH_ENDPOINTS: file.optional(),
+      TRIPTYCH_DRAIN_MS: wholeNumber(0, 600_000).default(0),
+      TRIPTYCH_KEEP_ALIVE_MS: wholeNumber(1_000, 3_600_000).default(72_000),
+      ...authVariables,
+      ...migrationVariables,
+      ...cassandraVariables,
+      TRIPTYCH_USER_LIMIT: wholeNumber(1, 100_000).default(50),
+      TRIPTYCH_ADDRESS_LIMIT: wholeNumber(1, 1_000_000).optional(),
+      TRIPTYCH_ADDRESS_HEADER: variable('the name of a header', (text) =>
+        /^[\w-]+$/.test(text) ? text.toLowerCase() : undefined,
+      ).optional(),
+    })
+    .superRefine(needsCertificates)
+    .transform((read, context) => ({
+      ...zonedOf(read),
+      /** Whose tokens to accept; null: there is no access control. */
+      auth: authOf(read, context),
+      /** How to use Cassandra, whose contact points are the seeds; null: lists are in the own engine. */
+      cassandra: read.TRIPTYCH_ENGINE === 'cassandra' ? cassandraOf(read, context) : null,
+      /** The store that lists move to: its nodes, and how to use them if they are of Cassandra. Null: lists stay where they are. */
+      migration: migrationOf(read, context),
+      /** Requests a second for each user and address, and where a load balancer passes the address. */
+      limits: {
+        perUser: read.TRIPTYCH_USER_LIMIT,
+        perAddress: read.TRIPTYCH_ADDRESS_LIMIT,
+        addressHeader: read.TRIPTYCH_ADDRESS_HEADER,
+      },
+      httpPort: read.TRIPTYCH_PORT_HTTP,
+      /** Web origins whose pages may call the API; `*` in a host or port is a wildcard. */
+      corsOrigins: read.TRIPTYCH_CORS,
+      /** Services that other processes host, by name; the gateway has the others itself. */
+      hostedServices: read.TRIPTYCH_SERVICES,
+      /** A module that exports more endpoints. */
+      endpointsFile: read.TRIPTYCH_ENDPOINTS,
+      /** How long to serve on after SIGTERM, reported as not ready, ms. */
+      drainNoticeMs: read.TRIPTYCH_DRAIN_MS,
+      /** How long a connection may be idle between requests, ms. */
+      keepAliveMs: read.TRIPTYCH_KEEP_ALIVE_MS,
+    }));
 export const gatewaySchema = gatewaySchemaWith(members);
 const cassandraGatewaySchema = gatewaySchemaWith(members.default([]));
 export type GatewayConfiguration = Readonly<z.infer<typeof gatewaySchema>>;
@@ -159,4 +187,5 @@ export const storeConfiguration = (environment: Environment): StoreConfiguration
 export const gatewayConfiguration = (environment: Environment): GatewayConfiguration =>
   readEnvironment(environment.TRIPTYCH_ENGINE === 'cassandra' ? cassandraGatewaySchema : gatewaySchema, environment);
 /** @throws ConfigurationError */
-export const roundRobinConfiguration = (environment: Environment): RoundRobinConfiguration => readEnvironment(roundRobinSchema, environment);
+export const roundRobinConfiguration = (environment: Environment): RoundRobinConfiguration =>
+  readEnvironment(roundRobinSchema, environment);

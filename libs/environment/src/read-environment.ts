@@ -10,7 +10,11 @@ export class ConfigurationError extends UsageError {
 }
 
 /** @param names the flags by which variables were given, for error messages   @throws ConfigurationError */
-export function readEnvironment<T extends object>(schema: z.ZodType<T>, environment: Environment, names: Record<string, string> = {}): T {
+export function readEnvironment<T extends object>(
+  schema: z.ZodType<T>,
+  environment: Environment,
+  names: Record<string, string> = {},
+): T {
   // An empty variable counts as unset, so that a shell can clear a setting for one command.
   const set = Object.fromEntries(Object.entries(environment).filter(([, value]) => value !== undefined && value !== ''));
   const result = schema.safeParse(set);

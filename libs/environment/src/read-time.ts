@@ -1,6 +1,7 @@
 /** The one parser for times that users give. It accepts RFC 3339, and the variants of it that databases and logs print. */
 
-export const TIME_EXPECTED = 'a date and time of day, such as 2026-12-24T18:00:00Z (the date must exist; omit the Z for local time)';
+export const TIME_EXPECTED =
+  'a date and time of day, such as 2026-12-24T18:00:00Z (the date must exist; omit the Z for local time)';
 
 const DATE_TIME = /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)? ?(.*)$/i;
 /** A time zone name may follow an offset, as in Go's output. Without an offset, any name except UTC is ambiguous. */

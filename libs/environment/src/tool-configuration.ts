@@ -62,6 +62,8 @@ export type MigrateConfiguration = Readonly<z.infer<typeof migrateSchema>>;
 /** @throws ConfigurationError */
 export const backupConfiguration = (environment: Environment): BackupConfiguration => readEnvironment(backupSchema, environment);
 /** @throws ConfigurationError */
-export const migrateConfiguration = (environment: Environment): MigrateConfiguration => readEnvironment(migrateSchema, environment);
+export const migrateConfiguration = (environment: Environment): MigrateConfiguration =>
+  readEnvironment(migrateSchema, environment);
 /** How to use Cassandra, for programs that are no gateway. @throws ConfigurationError */
-export const cassandraConfiguration = (environment: Environment): CassandraSettings => readEnvironment(z.object(cassandraVariables).transform(cassandraOf), environment);
+export const cassandraConfiguration = (environment: Environment): CassandraSettings =>
+  readEnvironment(z.object(cassandraVariables).transform(cassandraOf), environment);

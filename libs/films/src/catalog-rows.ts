@@ -27,7 +27,13 @@ export function genreSlug(genre: string): string {
 /** The id of a film's genre. Null if the film has none, or if no id can be made of its name, as in a catalog in another alphabet. */
 export function genreIdOf({ genre }: { readonly genre?: unknown }): string | null {
   if (typeof genre !== 'string') return null;
-  return genre.normalize('NFD').toLowerCase().replaceAll(/[^a-z0-9]+/g, '-').replaceAll(/^-|-$/g, '') || null;
+  return (
+    genre
+      .normalize('NFD')
+      .toLowerCase()
+      .replaceAll(/[^a-z0-9]+/g, '-')
+      .replaceAll(/^-|-$/g, '') || null
+  );
 }
 
 export interface CatalogRow {
@@ -37,7 +43,10 @@ export interface CatalogRow {
 
 /** The catalog's rows with their films: all films, then the genres in order of their first film, then the top-rated films. */
 export function catalogRows(films: readonly Film[]): CatalogRow[] {
-  const byGenre = Map.groupBy(films.filter((film) => genreIdOf(film) !== null), ({ genre }) => genreRow(genre!).row);
+  const byGenre = Map.groupBy(
+    films.filter((film) => genreIdOf(film) !== null),
+    ({ genre }) => genreRow(genre!).row,
+  );
   return [
     { row: ALL_FILMS, films },
     ...[...byGenre].map(([row, ofGenre]) => ({ row: { table: TABLE, row }, films: ofGenre })),

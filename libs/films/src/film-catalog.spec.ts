@@ -18,7 +18,14 @@ describe('the film catalog', () => {
   });
 
   it('never changes an id, because stored lists refer to them', () => {
-    const hash = createHash('sha256').update(films.slice(0, 3201).map((film) => film.id).join('\n')).digest('hex');
+    const hash = createHash('sha256')
+      .update(
+        films
+          .slice(0, 3201)
+          .map((film) => film.id)
+          .join('\n'),
+      )
+      .digest('hex');
     expect(hash).toBe('216e130f09f808debf4eed4360752005fe69e1d37e5ce155b041c83b42146562');
     expect(films.slice(3201).map((film) => film.id)).toEqual(['heat-1995']);
   });
@@ -48,7 +55,15 @@ describe('the film catalog', () => {
   it('reads the nine numeric titles as text, and the missing one as Untitled', () => {
     const numeric = films.filter((film) => /^\d+$/.test(film.title)).map((film) => film.id);
     expect(numeric).toEqual([
-      '1776-1972', '1941-1979', '1408-2007', '2012-2009', '2046-2005', '21-2008', '300-2007', '9-2009', '54-1998',
+      '1776-1972',
+      '1941-1979',
+      '1408-2007',
+      '2012-2009',
+      '2046-2005',
+      '21-2008',
+      '300-2007',
+      '9-2009',
+      '54-1998',
     ]);
     expect(byId.get('untitled-2006')).toMatchObject({ title: 'Untitled', mpaaRating: 'Not Rated' });
     expect(parseFilms(published(['?!', 'Jan 01 2000'])).map((film) => film.id)).toEqual(['film-2000']);

@@ -50,7 +50,18 @@ const LATEST_YEAR = 2011;
 
 /** The correct letter for each one that was read in the wrong encoding. All others are as published. */
 const MISREAD: Readonly<Record<string, string>> = {
-  È: 'é', Ë: 'è', Í: 'ê', Î: 'ë', Ù: 'ô', Û: 'ó', '˘': 'ù', '·': 'á', '‡': 'à', '‰': 'ä', Ω: '½', Ö: '…',
+  È: 'é',
+  Ë: 'è',
+  Í: 'ê',
+  Î: 'ë',
+  Ù: 'ô',
+  Û: 'ó',
+  '˘': 'ù',
+  '·': 'á',
+  '‡': 'à',
+  '‰': 'ä',
+  Ω: '½',
+  Ö: '…',
 };
 
 export function readFilms(): Film[] {

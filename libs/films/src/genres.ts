@@ -8,8 +8,18 @@ export interface Genre {
 }
 
 const TITLES = [
-  'Drama', 'Comedy', 'Action', 'Adventure', 'Thriller/Suspense', 'Horror', 'Romantic Comedy', 'Musical', 'Documentary', 'Black Comedy',
-  'Western', 'Concert/Performance',
+  'Drama',
+  'Comedy',
+  'Action',
+  'Adventure',
+  'Thriller/Suspense',
+  'Horror',
+  'Romantic Comedy',
+  'Musical',
+  'Documentary',
+  'Black Comedy',
+  'Western',
+  'Concert/Performance',
 ];
 
 export const GENRES: readonly Genre[] = TITLES.map((title) => ({ title, slug: genreSlug(title) }));

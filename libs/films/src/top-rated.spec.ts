@@ -4,13 +4,23 @@ import { GENRES } from './genres.js';
 import { topRated, TOP_RATED_MAX, TOP_RATED_VOTES_MIN } from './top-rated.js';
 
 const films = readFilms();
-const film = (id: string, imdbRating: number | null, imdbVotes: number | null): Film => ({ ...films[0]!, id, imdbRating, imdbVotes });
+const film = (id: string, imdbRating: number | null, imdbVotes: number | null): Film => ({
+  ...films[0]!,
+  id,
+  imdbRating,
+  imdbVotes,
+});
 
 describe('the top rated films', () => {
   it('are 300, best first', () => {
     const best = topRated(films);
     expect(best).toHaveLength(TOP_RATED_MAX);
-    expect(best.slice(0, 4).map(({ id }) => id)).toEqual(['the-shawshank-redemption-1994', 'the-godfather-1972', 'inception-2010', 'the-godfather-part-ii-1974']);
+    expect(best.slice(0, 4).map(({ id }) => id)).toEqual([
+      'the-shawshank-redemption-1994',
+      'the-godfather-1972',
+      'inception-2010',
+      'the-godfather-part-ii-1974',
+    ]);
     const ratings = best.map(({ imdbRating }) => imdbRating!);
     expect(ratings).toEqual(ratings.toSorted((a, b) => b - a));
     expect(ratings.at(-1)).toBe(7.7);

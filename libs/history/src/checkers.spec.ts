@@ -11,7 +11,8 @@ const rules = (...history: Operation[]): string[] => [...new Set(checkHistory(hi
 
 describe('an acknowledged add is never lost', () => {
   it('in a later read', () => expect(rules(write('add', 0, 1), read(2, 3, []))).toEqual(['add-lost']));
-  it('but a read that began before the acknowledgement may miss it', () => expect(rules(write('add', 0, 3), read(2, 4, []))).toEqual([]));
+  it('but a read that began before the acknowledgement may miss it', () =>
+    expect(rules(write('add', 0, 3), read(2, 4, []))).toEqual([]));
   it('unless a remove explains it: acknowledged, of unknown outcome, or concurrent', () => {
     expect(rules(write('add', 0, 1), write('remove', 2, 3), read(4, 5, []))).toEqual([]);
     expect(rules(write('add', 0, 1), write('remove', 2, 3, { outcome: 'unknown', endMs: null }), read(4, 5, []))).toEqual([]);
@@ -28,19 +29,24 @@ describe('an acknowledged add is never lost', () => {
     expect(rules(write('remove', 0, 1, { level: 'ONE' }), write('add', 2, 3), read(4, 5, []))).toEqual([]);
   });
   it('only quorum reads count, and only adds that a quorum acknowledged', () => {
-    for (const more of [{ outcome: 'unknown' as const }, { outcome: 'refused' as const }, { level: 'ONE' as const }]) expect(rules(write('add', 0, 1, more), read(2, 3, []))).toEqual([]);
+    for (const more of [{ outcome: 'unknown' as const }, { outcome: 'refused' as const }, { level: 'ONE' as const }])
+      expect(rules(write('add', 0, 1, more), read(2, 3, []))).toEqual([]);
     expect(rules(write('add', 0, 1), read(2, 3, [], { level: 'ONE' }))).toEqual([]);
   });
 });
 
 describe('a removed film never comes back', () => {
-  it('in a later read', () => expect(rules(write('add', 0, 1), write('remove', 2, 3), read(4, 5, ['x']))).toEqual(['removed-came-back']));
+  it('in a later read', () =>
+    expect(rules(write('add', 0, 1), write('remove', 2, 3), read(4, 5, ['x']))).toEqual(['removed-came-back']));
   it('unless a later, concurrent or unknown add explains it', () => {
     expect(rules(write('add', 0, 1), write('remove', 2, 3), write('add', 4, 5), read(6, 7, ['x']))).toEqual([]);
     expect(rules(write('add', 2, 4), write('remove', 3, 5), read(6, 7, ['x']))).toEqual([]);
     expect(rules(write('add', 0, 1, { outcome: 'unknown' }), write('remove', 2, 3), read(4, 5, ['x']))).toEqual([]);
   });
-  it('a move is no excuse', () => expect(rules(write('add', 0, 1), write('remove', 2, 3), write('move', 4, 5), read(6, 7, ['x']))).toEqual(['removed-came-back']));
+  it('a move is no excuse', () =>
+    expect(rules(write('add', 0, 1), write('remove', 2, 3), write('move', 4, 5), read(6, 7, ['x']))).toEqual([
+      'removed-came-back',
+    ]));
 });
 
 describe('quorum reads never go back', () => {
@@ -70,7 +76,11 @@ describe('every change needs a write of its own', () => {
     expect(rules(...back, read(5, 6, ['x']))).toEqual(['removed-came-back']);
   });
   it('two disappearances need two removes, whatever their level', () => {
-    const [add, again, remove] = [write('add', 0, 1), write('add', 0, 0, { ...unknown, id: 'again' }), write('remove', 0, 1, { level: 'ONE' })];
+    const [add, again, remove] = [
+      write('add', 0, 1),
+      write('add', 0, 0, { ...unknown, id: 'again' }),
+      write('remove', 0, 1, { level: 'ONE' }),
+    ];
     const reads = [read(2, 3, ['x']), read(4, 5, []), read(6, 7, ['x']), read(8, 9, [])];
     expect(rules(add, again, remove, ...reads.slice(0, 3))).toEqual([]);
     expect(rules(add, again, remove, ...reads)).toEqual(['read-went-back']);
@@ -78,7 +88,9 @@ describe('every change needs a write of its own', () => {
   });
   it('overlapping answers prove no order', () => {
     const [add, remove] = [write('add', 0, 1), write('remove', 0, 0, unknown)];
-    expect(rules(add, remove, read(2, 5, ['x']), read(4, 7, []), read(6, 9, ['x']), write('add', 3, 8, { id: 'again' }))).toEqual([]);
+    expect(rules(add, remove, read(2, 5, ['x']), read(4, 7, []), read(6, 9, ['x']), write('add', 3, 8, { id: 'again' }))).toEqual(
+      [],
+    );
   });
 
   /**
@@ -88,7 +100,8 @@ describe('every change needs a write of its own', () => {
   function historyOf(random: SeededRandom, forgets: number): Operation[] {
     const operations = Array.from({ length: 60 }, (_, at) => {
       const [startMs, lastsMs, id] = [100 * random.fraction(), 0.01 + 10 * random.fraction() ** 2, `${at}`];
-      if (random.fraction() < 0.5) return { operation: read(startMs, startMs + lastsMs, [], { id }), momentMs: startMs + lastsMs * random.fraction() };
+      if (random.fraction() < 0.5)
+        return { operation: read(startMs, startMs + lastsMs, [], { id }), momentMs: startMs + lastsMs * random.fraction() };
       const isUnknown = random.fraction() < 0.1;
       const operation = write(random.pick(['add', 'remove']), startMs, startMs + lastsMs, { id, ...(isUnknown && unknown) });
       return { operation, momentMs: startMs + (isUnknown ? 100 : lastsMs) * random.fraction() };
@@ -96,7 +109,8 @@ describe('every change needs a write of its own', () => {
     let isThere = false;
     for (const { operation } of operations.sort((a, b) => a.momentMs - b.momentMs)) {
       if (operation.kind === 'read') operation.films = isThere ? ['x'] : [];
-      else if (operation.outcome === 'acknowledged' || random.fraction() < 0.5) isThere = operation.kind === 'add' && random.fraction() >= forgets;
+      else if (operation.outcome === 'acknowledged' || random.fraction() < 0.5)
+        isThere = operation.kind === 'add' && random.fraction() >= forgets;
     }
     return operations.map(({ operation }) => operation);
   }
@@ -122,7 +136,8 @@ describe('at every level', () => {
     expect(rules(write('add', 4, 5), read(2, 3, ['x'], { level: 'ONE' }))).toEqual(['from-nowhere']);
     expect(rules(write('move', 0, 1), read(2, 3, ['x'], { level: 'ONE' }))).toEqual(['from-nowhere']);
   });
-  it('nor one whose adds were all refused', () => expect(rules(write('add', 0, 1, { outcome: 'refused' }), read(2, 3, ['x'], { level: 'ANY' }))).toEqual(['from-nowhere']));
+  it('nor one whose adds were all refused', () =>
+    expect(rules(write('add', 0, 1, { outcome: 'refused' }), read(2, 3, ['x'], { level: 'ANY' }))).toEqual(['from-nowhere']));
   it('a film may be shown while its add is unknown or in flight', () => {
     expect(rules(write('add', 0, 1, { outcome: 'unknown' }), read(2, 3, ['x'], { level: 'ONE' }))).toEqual([]);
     expect(rules(write('add', 0, 0, { outcome: 'unknown', endMs: null }), read(2, 3, ['x'], { level: 'ONE' }))).toEqual([]);
@@ -135,16 +150,30 @@ describe('a list that is only used at LINEARIZABLE', () => {
     expect(rules(...each({ level: 'LINEARIZABLE' }, ...history))).toContain('not-linearizable');
     expect(rules(...each({ level: 'LINEARIZABLE' }, ...history.slice(0, 3)))).toEqual([]);
   });
-  it('is ignored if other levels are used', () => expect(rules(...each({ level: 'LINEARIZABLE' }, ...history), read(10, 11, ['x', 'y']))).not.toContain('not-linearizable'));
+  it('is ignored if other levels are used', () =>
+    expect(rules(...each({ level: 'LINEARIZABLE' }, ...history), read(10, 11, ['x', 'y']))).not.toContain('not-linearizable'));
 });
 
 describe('other rules', () => {
   it('a list shows a film once', () => expect(rules(write('add', 0, 1), read(2, 3, ['x', 'x']))).toEqual(['shown-twice']));
   it('users are judged separately', () => expect(rules(write('add', 0, 1), { ...read(2, 3, []), user: 'bob' })).toEqual([]));
   it('recovered replicas hold the same row in the same order', () => {
-    const of = (a: object, b: object) => new Map([['ann', new Map([['a1', a], ['b1', b]])]]) as never;
+    const of = (a: object, b: object) =>
+      new Map([
+        [
+          'ann',
+          new Map([
+            ['a1', a],
+            ['b1', b],
+          ]),
+        ],
+      ]) as never;
     expect(checkConvergence(of({ digest: '1', films: ['x', 'y'] }, { digest: '1', films: ['x', 'y'] }))).toEqual([]);
-    expect(checkConvergence(of({ digest: '1', films: ['x', 'y'] }, { digest: '2', films: ['y', 'x'] }))).toMatchObject([{ rule: 'order-differs' }]);
-    expect(checkConvergence(of({ digest: '1', films: ['x'] }, { digest: '2', films: ['x'] }))).toMatchObject([{ rule: 'replicas-differ' }]);
+    expect(checkConvergence(of({ digest: '1', films: ['x', 'y'] }, { digest: '2', films: ['y', 'x'] }))).toMatchObject([
+      { rule: 'order-differs' },
+    ]);
+    expect(checkConvergence(of({ digest: '1', films: ['x'] }, { digest: '2', films: ['x'] }))).toMatchObject([
+      { rule: 'replicas-differ' },
+    ]);
   });
 });

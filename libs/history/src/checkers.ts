@@ -29,11 +29,19 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
     const answered = operations.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged');
     const writes = operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused');
     const writesByFilm = Map.groupBy(writes, ({ film }) => film);
-    const reads = answered.filter(isQuorum).map(({ id, startMs, endMs, films }) => ({ id, startMs, endMs: endMs!, films: new Set(films) }));
+    const reads = answered
+      .filter(isQuorum)
+      .map(({ id, startMs, endMs, films }) => ({ id, startMs, endMs: endMs!, films: new Set(films) }));
     const lists: Lists = { reads: reads.sort((a, b) => a.endMs - b.endMs), writesByFilm };
     const found = [
-      ...addsLost(lists), ...removedCameBack(lists), ...readsWentBack(lists), ...changesWithoutCause(lists),
-      ...shownTwice(answered), ...fromNowhere(answered, writesByFilm), ...checkSessions(operations), ...checkRegisters(operations),
+      ...addsLost(lists),
+      ...removedCameBack(lists),
+      ...readsWentBack(lists),
+      ...changesWithoutCause(lists),
+      ...shownTwice(answered),
+      ...fromNowhere(answered, writesByFilm),
+      ...checkSessions(operations),
+      ...checkRegisters(operations),
       ...linearizable(operations),
     ];
     for (const violation of found) violations.push(violation);
@@ -46,7 +54,11 @@ export function addsLost({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const without = reads.filter(({ films }) => !films.has(film));
     return contradictions(acknowledged(writes, 'add'), without, writes, 'remove').map(([add, read]) => {
-      return { rule: 'add-lost', what: `${film} is missing in ${read.id}, though ${add.id} was acknowledged before`, operations: [add.id, read.id] } as const;
+      return {
+        rule: 'add-lost',
+        what: `${film} is missing in ${read.id}, though ${add.id} was acknowledged before`,
+        operations: [add.id, read.id],
+      } as const;
     });
   });
 }
@@ -56,7 +68,11 @@ export function removedCameBack({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const showing = reads.filter(({ films }) => films.has(film));
     return contradictions(acknowledged(writes, 'remove'), showing, writes, 'add').map(([remove, read]) => {
-      return { rule: 'removed-came-back', what: `${film} is in ${read.id}, though ${remove.id} was acknowledged before`, operations: [remove.id, read.id] } as const;
+      return {
+        rule: 'removed-came-back',
+        what: `${film} is in ${read.id}, though ${remove.id} was acknowledged before`,
+        operations: [remove.id, read.id],
+      } as const;
     });
   });
 }
@@ -69,10 +85,18 @@ export function readsWentBack({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const [showing, without] = [reads.filter(({ films }) => films.has(film)), reads.filter(({ films }) => !films.has(film))];
     const gone = contradictions(showing, without, writes, 'remove').map(([first, second]) => {
-      return { rule: 'read-went-back', what: `${film} is in ${first.id}, not in the later ${second.id}, with no remove between`, operations: [first.id, second.id] } as const;
+      return {
+        rule: 'read-went-back',
+        what: `${film} is in ${first.id}, not in the later ${second.id}, with no remove between`,
+        operations: [first.id, second.id],
+      } as const;
     });
     const back = contradictions(without, showing, writes, 'add').map(([first, second]) => {
-      return { rule: 'read-went-back', what: `${film} is in ${second.id}, not in the earlier ${first.id}, with no add between`, operations: [first.id, second.id] } as const;
+      return {
+        rule: 'read-went-back',
+        what: `${film} is in ${second.id}, not in the earlier ${first.id}, with no add between`,
+        operations: [first.id, second.id],
+      } as const;
     });
     return [...gone, ...back];
   });
@@ -123,7 +147,10 @@ export function shownTwice(reads: readonly ReadOperation[]): Violation[] {
 }
 
 /** At every level, a read only shows films whose add began before the read was answered and was not refused. */
-export function fromNowhere(reads: readonly ReadOperation[], writesByFilm: ReadonlyMap<string, readonly WriteOperation[]>): Violation[] {
+export function fromNowhere(
+  reads: readonly ReadOperation[],
+  writesByFilm: ReadonlyMap<string, readonly WriteOperation[]>,
+): Violation[] {
   const violations: Violation[] = [];
   for (const read of reads) {
     for (const film of new Set(read.films)) {
@@ -140,13 +167,22 @@ export function linearizable(operations: readonly Operation[]): Violation[] {
   const found = findNonLinearizable(operations);
   if (found === null) return [];
   const { operation, possible } = found;
-  const what = operation.kind === 'read' ? `${operation.id} shows {${operation.films.join()}}` : `${operation.id} was acknowledged`;
+  const what =
+    operation.kind === 'read' ? `${operation.id} shows {${operation.films.join()}}` : `${operation.id} was acknowledged`;
   const states = possible.map((films) => `{${films.join()}}`).join(' or ');
-  return [{ rule: 'not-linearizable', what: `${what}, but no order of the operations explains it: the list held ${states}`, operations: [operation.id] }];
+  return [
+    {
+      rule: 'not-linearizable',
+      what: `${what}, but no order of the operations explains it: the list held ${states}`,
+      operations: [operation.id],
+    },
+  ];
 }
 
 const acknowledged = (writes: readonly WriteOperation[], kind: WriteOperation['kind']): (WriteOperation & Answered)[] =>
-  writes.filter((write): write is WriteOperation & Answered => write.kind === kind && write.outcome === 'acknowledged' && isQuorum(write));
+  writes.filter(
+    (write): write is WriteOperation & Answered => write.kind === kind && write.outcome === 'acknowledged' && isQuorum(write),
+  );
 
 const begunInOrder = (writes: readonly WriteOperation[], kind: WriteOperation['kind']): WriteOperation[] =>
   writes.filter((write) => write.kind === kind).sort((a, b) => a.startMs - b.startMs);
@@ -156,15 +192,22 @@ const begunInOrder = (writes: readonly WriteOperation[], kind: WriteOperation['k
  * effect between the start of the first and the answer to the second. Of several first answers, the one that began last leaves least
  * room for such a write, so only that one is compared.
  */
-function contradictions<T extends Answered>(firsts: readonly T[], seconds: readonly Answered[], writes: readonly WriteOperation[], kind: WriteOperation['kind']): [T, Answered][] {
+function contradictions<T extends Answered>(
+  firsts: readonly T[],
+  seconds: readonly Answered[],
+  writes: readonly WriteOperation[],
+  kind: WriteOperation['kind'],
+): [T, Answered][] {
   const found: [T, Answered][] = [];
   const causes = begunInOrder(writes, kind);
   const byEnd = firsts.toSorted((a, b) => a.endMs - b.endMs);
   let last: T | null = null;
   let [past, begun, latestMs] = [0, 0, -Infinity];
   for (const second of seconds.toSorted((a, b) => a.startMs - b.startMs)) {
-    for (; past < byEnd.length && byEnd[past]!.endMs < second.startMs; past++) if (byEnd[past]!.startMs >= (last?.startMs ?? -Infinity)) last = byEnd[past]!;
-    for (; begun < causes.length && causes[begun]!.startMs < second.startMs; begun++) latestMs = Math.max(latestMs, lastEffectMs(causes[begun]!));
+    for (; past < byEnd.length && byEnd[past]!.endMs < second.startMs; past++)
+      if (byEnd[past]!.startMs >= (last?.startMs ?? -Infinity)) last = byEnd[past]!;
+    for (; begun < causes.length && causes[begun]!.startMs < second.startMs; begun++)
+      latestMs = Math.max(latestMs, lastEffectMs(causes[begun]!));
     const isBegunMeanwhile = begun < causes.length && causes[begun]!.startMs < second.endMs;
     if (last !== null && latestMs < last.startMs && !isBegunMeanwhile) found.push([last, second]);
   }

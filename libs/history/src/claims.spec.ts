@@ -1,13 +1,35 @@
 import { describe, expect, it } from 'vitest';
 import { checkClaims, readAchieved, type Absence, type Claim } from './claims.js';
 
-const ACHIEVED = 'quorum; replicas=2/3; zones=zone-a,zone-b; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no';
-const claim = (more: Partial<Claim> = {}): Claim => ({ id: 'r', startMs: 10, endMs: 12, asked: 'QUORUM', allowed: null, node: 'a1', ...readAchieved(ACHIEVED)!, ...more });
+const ACHIEVED =
+  'quorum; replicas=2/3; zones=zone-a,zone-b; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no';
+const claim = (more: Partial<Claim> = {}): Claim => ({
+  id: 'r',
+  startMs: 10,
+  endMs: 12,
+  asked: 'QUORUM',
+  allowed: null,
+  node: 'a1',
+  ...readAchieved(ACHIEVED)!,
+  ...more,
+});
 const faults = (more: Partial<Claim>, ...absences: Absence[]) => checkClaims([claim(more)], absences).map(({ what }) => what);
 
 it('is parsed from the header', () => {
-  expect(readAchieved(ACHIEVED)).toEqual({ level: 'QUORUM', replicas: 2, copies: 3, zones: ['zone-a', 'zone-b'], isFallback: false });
-  expect(readAchieved('quorum; fallback=no')).toEqual({ level: 'QUORUM', replicas: null, copies: null, zones: [], isFallback: false });
+  expect(readAchieved(ACHIEVED)).toEqual({
+    level: 'QUORUM',
+    replicas: 2,
+    copies: 3,
+    zones: ['zone-a', 'zone-b'],
+    isFallback: false,
+  });
+  expect(readAchieved('quorum; fallback=no')).toEqual({
+    level: 'QUORUM',
+    replicas: null,
+    copies: null,
+    zones: [],
+    isFallback: false,
+  });
   expect(readAchieved('')).toBeNull();
   expect(readAchieved('quorum; replicas=two')).toBeNull();
 });

@@ -70,7 +70,8 @@ function faultOf(claim: Claim, absences: readonly Absence[]): string | null {
     if (replicas > copies) return `claims ${replicas} of ${copies} replicas`;
     if (new Set(zones).size > replicas) return `names ${zones.join()} and ${replicas} replicas`;
   }
-  if (isFallback ? level !== allowed : level !== asked) return `asked for ${asked}${allowed === null ? '' : `, ${allowed}`} but claims ${level}${isFallback ? ' by fallback' : ''}`;
+  if (isFallback ? level !== allowed : level !== asked)
+    return `asked for ${asked}${allowed === null ? '' : `, ${allowed}`} but claims ${level}${isFallback ? ' by fallback' : ''}`;
   const away = absences.filter(({ fromMs, toMs }) => fromMs < claim.startMs && claim.endMs < toMs);
   const dead = zones.find((zone) => away.some((absence) => absence.zone === zone));
   if (dead !== undefined) return `names ${dead}, which was dead`;

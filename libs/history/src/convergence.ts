@@ -4,15 +4,25 @@ import type { Violation } from './violation.js';
  * After recovery, once nothing is in flight, all replicas hold the same row, so every reader sees the same order.
  * @param replicas for each user, the state of each replica by name
  */
-export function checkConvergence(replicas: ReadonlyMap<string, ReadonlyMap<string, { readonly digest: string; readonly films: readonly string[] }>>): Violation[] {
+export function checkConvergence(
+  replicas: ReadonlyMap<string, ReadonlyMap<string, { readonly digest: string; readonly films: readonly string[] }>>,
+): Violation[] {
   const violations: Violation[] = [];
   for (const [user, held] of replicas) {
     const [first, ...others] = held;
     for (const [name, state] of others) {
       if (state.films.join() !== first![1].films.join()) {
-        violations.push({ rule: 'order-differs', what: `${user}: ${first![0]} shows ${first![1].films.join()}, ${name} ${state.films.join()}`, operations: [] });
+        violations.push({
+          rule: 'order-differs',
+          what: `${user}: ${first![0]} shows ${first![1].films.join()}, ${name} ${state.films.join()}`,
+          operations: [],
+        });
       } else if (state.digest !== first![1].digest) {
-        violations.push({ rule: 'replicas-differ', what: `${user}: ${first![0]} and ${name} show the same list, but their rows differ`, operations: [] });
+        violations.push({
+          rule: 'replicas-differ',
+          what: `${user}: ${first![0]} and ${name} show the same list, but their rows differ`,
+          operations: [],
+        });
       }
     }
   }

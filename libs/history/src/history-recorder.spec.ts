@@ -34,6 +34,10 @@ describe('an operation with any number of attempts', () => {
   });
   it('are numbered per session', () => {
     const { history } = recorder();
-    expect(history.beginRead({ session: 't', user: 'ann', level: 'ONE' })).toMatchObject({ id: 't.0', kind: 'read', startMs: 10 });
+    expect(history.beginRead({ session: 't', user: 'ann', level: 'ONE' })).toMatchObject({
+      id: 't.0',
+      kind: 'read',
+      startMs: 10,
+    });
   });
 });

@@ -34,7 +34,13 @@ export class HistoryRecorder {
   #begin<T extends Operation>(begun: NewOperation<T>): T {
     const number = this.#counts.get(begun.session) ?? 0;
     this.#counts.set(begun.session, number + 1);
-    const operation = { ...begun, id: `${begun.session}.${number}`, startMs: this.nowMs(), endMs: null, outcome: 'unknown' } as unknown as T;
+    const operation = {
+      ...begun,
+      id: `${begun.session}.${number}`,
+      startMs: this.nowMs(),
+      endMs: null,
+      outcome: 'unknown',
+    } as unknown as T;
     this.operations.push(operation);
     return operation;
   }

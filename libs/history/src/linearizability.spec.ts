@@ -28,7 +28,9 @@ describe('a list is linearizable', () => {
   });
   it('a concurrent write may take effect while it changes nothing', () => {
     // x is added again while it is being removed. The second add may have found it there and changed nothing.
-    expect(isLinearizable(write('add', 0, 1), write('add', 2, 6, { id: 'again' }), write('remove', 3, 5), read(7, 8, []))).toBe(true);
+    expect(isLinearizable(write('add', 0, 1), write('add', 2, 6, { id: 'again' }), write('remove', 3, 5), read(7, 8, []))).toBe(
+      true,
+    );
   });
   it('a write of unknown outcome takes effect at any time, once, or never', () => {
     const add = write('add', 0, 1, { outcome: 'unknown' });
@@ -45,7 +47,10 @@ describe('a list is linearizable', () => {
   });
   it('equal times prove no order', () => expect(isLinearizable(write('add', 0, 1), read(1, 2, []))).toBe(true));
   it('reports the first answer that does not fit, and the possible contents', () => {
-    expect(findNonLinearizable([write('add', 0, 1), read(2, 3, []), read(4, 5, ['x'])])).toEqual({ operation: expect.objectContaining({ id: 'read-2' }), possible: [['x']] });
+    expect(findNonLinearizable([write('add', 0, 1), read(2, 3, []), read(4, 5, ['x'])])).toEqual({
+      operation: expect.objectContaining({ id: 'read-2' }),
+      possible: [['x']],
+    });
   });
 });
 
@@ -56,7 +61,9 @@ describe('a history that is too large', () => {
     const open = Array.from({ length: MAX_OPEN + 1 }, (_, i) => write('add', 0, 1, { id: `${i}` }));
     expect(() => findNonLinearizable(open)).toThrow(HistoryTooLarge);
     const unknown = Array.from({ length: 12 }, (_, i) => write('add', 0, 1, { id: `${i}`, film: `f${i}`, outcome: 'unknown' }));
-    expect(() => findNonLinearizable([...unknown, read(2, 3, ['f0', 'f1', 'f2', 'f3', 'f4', 'f5', 'f6'])], 100)).toThrow(HistoryTooLarge);
+    expect(() => findNonLinearizable([...unknown, read(2, 3, ['f0', 'f1', 'f2', 'f3', 'f4', 'f5', 'f6'])], 100)).toThrow(
+      HistoryTooLarge,
+    );
     expect(findNonLinearizable([...unknown, write('add', 2, 3), read(4, 5, ['x', 'f5'])], 10)).toBe(null);
   });
 });
@@ -71,7 +78,10 @@ function hasSomeOrder(left: readonly Operation[], state: ReadonlySet<string> = n
     if (next.kind === 'move' && next.outcome === 'acknowledged' && !state.has(next.film)) return false;
     if (next.kind === 'add') after.add(next.film);
     if (next.kind === 'remove') after.delete(next.film);
-    return hasSomeOrder(left.filter((other) => other !== next), after);
+    return hasSomeOrder(
+      left.filter((other) => other !== next),
+      after,
+    );
   });
 }
 
@@ -79,10 +89,21 @@ describe('against every order of the operations', () => {
   const film = fc.constantFrom('x', 'y');
   const common = { startMs: fc.integer({ min: 0, max: 9 }), lastsMs: fc.integer({ min: 1, max: 6 }) };
   const anyWrite = fc
-    .record({ ...common, film, kind: fc.constantFrom('add', 'remove', 'add', 'remove', 'move'), isKnown: fc.integer({ min: 0, max: 3 }) })
-    .map(({ startMs, lastsMs, film: of, kind, isKnown }): WriteOperation => write(kind as 'add', startMs, startMs + lastsMs, { film: of, outcome: isKnown > 0 ? 'acknowledged' : 'unknown' }));
-  const anyRead = fc.record({ ...common, films: fc.subarray(['x', 'y']) }).map(({ startMs, lastsMs, films }): ReadOperation => read(startMs, startMs + lastsMs, films));
-  const history = fc.array(fc.oneof(anyWrite, anyRead), { maxLength: 6 }).map((operations) => operations.map((operation, i) => ({ ...operation, id: `${i}` })));
+    .record({
+      ...common,
+      film,
+      kind: fc.constantFrom('add', 'remove', 'add', 'remove', 'move'),
+      isKnown: fc.integer({ min: 0, max: 3 }),
+    })
+    .map(({ startMs, lastsMs, film: of, kind, isKnown }): WriteOperation =>
+      write(kind as 'add', startMs, startMs + lastsMs, { film: of, outcome: isKnown > 0 ? 'acknowledged' : 'unknown' }),
+    );
+  const anyRead = fc
+    .record({ ...common, films: fc.subarray(['x', 'y']) })
+    .map(({ startMs, lastsMs, films }): ReadOperation => read(startMs, startMs + lastsMs, films));
+  const history = fc
+    .array(fc.oneof(anyWrite, anyRead), { maxLength: 6 })
+    .map((operations) => operations.map((operation, i) => ({ ...operation, id: `${i}` })));
 
   it('agrees on every small history', () => {
     let good = 0;

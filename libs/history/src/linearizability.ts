@@ -51,7 +51,10 @@ interface Open {
  * Finds the first answer that does not fit; null when the history is linearizable. @throws HistoryTooLarge
  * @param operations of one list; refused operations and unanswered reads are ignored
  */
-export function findNonLinearizable(operations: readonly Operation[], maxConfigurations = MAX_CONFIGURATIONS): NotLinearizable | null {
+export function findNonLinearizable(
+  operations: readonly Operation[],
+  maxConfigurations = MAX_CONFIGURATIONS,
+): NotLinearizable | null {
   return new Search(operations, maxConfigurations).run();
 }
 
@@ -66,15 +69,21 @@ class Search {
     readonly operations: readonly Operation[],
     readonly maxConfigurations: number,
   ) {
-    this.#films = [...new Set(operations.flatMap((each) => (isWrite(each) ? [each.film] : each.outcome === 'acknowledged' ? each.films : [])))];
-    if (this.#films.length > MAX_FILMS) throw new HistoryTooLarge(`${this.#films.length} films in one list; at most ${MAX_FILMS} can be judged`);
+    this.#films = [
+      ...new Set(operations.flatMap((each) => (isWrite(each) ? [each.film] : each.outcome === 'acknowledged' ? each.films : []))),
+    ];
+    if (this.#films.length > MAX_FILMS)
+      throw new HistoryTooLarge(`${this.#films.length} films in one list; at most ${MAX_FILMS} can be judged`);
   }
 
   run(): NotLinearizable | null {
     for (const { operation, isAnswer } of this.#events()) {
       if (!isAnswer) this.#begin(operation);
       else if (!this.#answer(operation)) {
-        return { operation, possible: [...new Set(this.#configurations.map(({ state }) => state))].map((state) => this.#namesOf(state)) };
+        return {
+          operation,
+          possible: [...new Set(this.#configurations.map(({ state }) => state))].map((state) => this.#namesOf(state)),
+        };
       }
     }
     return null;
@@ -125,7 +134,8 @@ class Search {
       }
     };
     for (const configuration of this.#configurations) visit(configuration);
-    for (let next = toVisit.pop(); next !== undefined; next = toVisit.pop()) for (const successor of this.#successors(next)) visit(successor);
+    for (let next = toVisit.pop(); next !== undefined; next = toVisit.pop())
+      for (const successor of this.#successors(next)) visit(successor);
     if (kept.size === 0) return false;
     this.#open.delete(operation);
     this.#configurations = [...kept.values()];

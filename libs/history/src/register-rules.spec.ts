@@ -6,7 +6,8 @@ import { checkRegisters } from './register-rules.js';
 import { each, read, write } from './testing/histories.js';
 
 const rules = (...history: Operation[]): string[] => [...new Set(checkRegisters(history).map(({ rule }) => rule))];
-const set = (value: string, startMs: number, endMs: number, more: Partial<WriteOperation> = {}): WriteOperation => write('add', startMs, endMs, { id: `set-${value}`, value, ...more });
+const set = (value: string, startMs: number, endMs: number, more: Partial<WriteOperation> = {}): WriteOperation =>
+  write('add', startMs, endMs, { id: `set-${value}`, value, ...more });
 const sees = (value: string | null, startMs: number, endMs: number, more: Partial<ReadOperation> = {}): ReadOperation =>
   read(startMs, endMs, value === null ? [] : ['x'], { values: value === null ? {} : { x: value }, ...more });
 
@@ -31,7 +32,9 @@ describe('an overwritten value stays away', () => {
   it('also from its own session at ONE, though not from others', () => {
     const [first, second] = [set('1', 0, 1), set('2', 2, 3, { session: 't', keptToken: true })];
     expect(rules(first, second, sees('1', 4, 5, { level: 'ONE' }))).toEqual([]);
-    expect(rules(first, second, sees('1', 4, 5, { level: 'ONE', session: 't', keptToken: true }))).toEqual(['overwritten-came-back']);
+    expect(rules(first, second, sees('1', 4, 5, { level: 'ONE', session: 't', keptToken: true }))).toEqual([
+      'overwritten-came-back',
+    ]);
     expect(rules(first, second, sees('1', 4, 5, { level: 'ONE', session: 't' }))).toEqual([]);
   });
   it('but a set acknowledged by only one replica may not overwrite it', () => {
@@ -67,7 +70,9 @@ describe('other rules', () => {
   it('shown values were set', () => expect(rules(set('1', 0, 1), sees('3', 2, 3, { level: 'ONE' }))).toEqual(['from-nowhere']));
   it('a session with a token does not see a replaced value again, at any level', () => {
     const history = [set('1', 0, 20), set('2', 0, 20), sees('1', 1, 2), sees('2', 3, 4), sees('1', 5, 6)];
-    expect(rules(...each({ level: 'ONE' }, ...history.slice(2)).map((each) => ({ ...each, keptToken: true })), ...history.slice(0, 2))).toEqual(['session-went-back']);
+    expect(
+      rules(...each({ level: 'ONE' }, ...history.slice(2)).map((each) => ({ ...each, keptToken: true })), ...history.slice(0, 2)),
+    ).toEqual(['session-went-back']);
     expect(rules(...each({ level: 'ONE' }, ...history.slice(2)), ...history.slice(0, 2))).toEqual([]);
   });
   it('lists without values are ignored', () => expect(rules(write('add', 0, 1), read(2, 3, []))).toEqual([]));
@@ -80,8 +85,12 @@ describe('other rules', () => {
         const startMs = random.below(8);
         return [startMs, startMs + 1 + random.below(6)];
       };
-      const sets = ['1', '2', '3'].slice(0, 1 + random.below(3)).map((value) => set(value, ...moments(), random.fraction() < 0.25 ? { outcome: 'unknown', endMs: null } : {}));
-      const reads = Array.from({ length: 1 + random.below(4) }, (_, at) => sees(random.pick([null, ...sets.map(({ value }) => value!)]), ...moments(), { id: `read-${at}` }));
+      const sets = ['1', '2', '3']
+        .slice(0, 1 + random.below(3))
+        .map((value) => set(value, ...moments(), random.fraction() < 0.25 ? { outcome: 'unknown', endMs: null } : {}));
+      const reads = Array.from({ length: 1 + random.below(4) }, (_, at) =>
+        sees(random.pick([null, ...sets.map(({ value }) => value!)]), ...moments(), { id: `read-${at}` }),
+      );
       const isGood = hasOrder([], [...sets, ...reads]);
       seen[isGood ? 'good' : 'bad']++;
       expect([seed, checkRegisters([...sets, ...reads]).length === 0]).toEqual([seed, isGood]);
@@ -98,6 +107,9 @@ function hasOrder(done: readonly Operation[], left: readonly Operation[]): boole
     if (left.some((other) => other !== next && other.endMs !== null && other.endMs < next.startMs)) return false;
     const last = done.findLast((operation) => operation.kind !== 'read') as WriteOperation | undefined;
     if (next.kind === 'read' && (next.values!['x'] ?? undefined) !== last?.value) return false;
-    return hasOrder([...done, next], left.filter((other) => other !== next));
+    return hasOrder(
+      [...done, next],
+      left.filter((other) => other !== next),
+    );
   });
 }

@@ -22,8 +22,14 @@ interface Register {
 /** @param operations of one list */
 export function checkRegisters(operations: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
-  const reads = operations.filter(isRead).filter(({ outcome, values }) => outcome === 'acknowledged' && values !== undefined).sort((a, b) => a.endMs! - b.endMs!);
-  const writesByFilm = Map.groupBy(operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'), ({ film }) => film);
+  const reads = operations
+    .filter(isRead)
+    .filter(({ outcome, values }) => outcome === 'acknowledged' && values !== undefined)
+    .sort((a, b) => a.endMs! - b.endMs!);
+  const writesByFilm = Map.groupBy(
+    operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'),
+    ({ film }) => film,
+  );
   for (const [film, writes] of writesByFilm) {
     if (writes.every(({ value }) => value === undefined)) continue;
     const isNeverRemoved = writes.every((write) => write.kind === 'add' && isQuorum(write));
@@ -38,8 +44,19 @@ export function checkRegisters(operations: readonly Operation[]): Violation[] {
 /** At every level, a read only shows values whose set began before the read was answered. */
 function valuesFromNowhere({ film, writes, reads }: Register): Violation[] {
   return reads
-    .filter((read) => shown(read, film) !== undefined && !writes.some(({ value, startMs }) => value === shown(read, film) && startMs <= read.endMs!))
-    .map((read) => ({ rule: 'from-nowhere', what: `${film} is ${shown(read, film)} in ${read.id}, which was never set`, operations: [read.id] }) as const);
+    .filter(
+      (read) =>
+        shown(read, film) !== undefined &&
+        !writes.some(({ value, startMs }) => value === shown(read, film) && startMs <= read.endMs!),
+    )
+    .map(
+      (read) =>
+        ({
+          rule: 'from-nowhere',
+          what: `${film} is ${shown(read, film)} in ${read.id}, which was never set`,
+          operations: [read.id],
+        }) as const,
+    );
 }
 
 /**
@@ -57,7 +74,11 @@ function overwrittenCameBack({ film, writes, reads }: Register): Violation[] {
       const isOwn = read.session === newer.session && read.keptToken === true && newer.keptToken === true;
       if (!isQuorum(read) && !isOwn) continue;
       if (!(known.get(value)! < newer.startMs)) continue;
-      violations.push({ rule: 'overwritten-came-back', what: `${film} is ${value} in ${read.id}, though ${newer.id} overwrote it`, operations: [newer.id, read.id] });
+      violations.push({
+        rule: 'overwritten-came-back',
+        what: `${film} is ${value} in ${read.id}, though ${newer.id} overwrote it`,
+        operations: [newer.id, read.id],
+      });
     }
   }
   return violations;
@@ -89,7 +110,11 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
       const isBroken = isCertain ? from < one.toMs && one.fromMs < to : one.fromMs < from && to < one.toMs;
       // Two overlapping certain periods are found twice, but reported once.
       if (!isBroken || (isCertain && seen.indexOf(other) < seen.indexOf(one))) continue;
-      violations.push({ rule: 'not-a-register', what: `${film} was ${one.value} from ${one.fromMs} to ${one.toMs}, but ${other.value} within that time`, operations: [] });
+      violations.push({
+        rule: 'not-a-register',
+        what: `${film} was ${one.value} from ${one.fromMs} to ${one.toMs}, but ${other.value} within that time`,
+        operations: [],
+      });
     }
   }
   return violations;
@@ -99,13 +124,21 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
 function sessionValuesWentBack({ film, reads, isNeverRemoved }: Register): Violation[] {
   if (!isNeverRemoved) return [];
   const violations: Violation[] = [];
-  for (const own of Map.groupBy(reads.filter(({ keptToken }) => keptToken === true), ({ session }) => session).values()) {
+  for (const own of Map.groupBy(
+    reads.filter(({ keptToken }) => keptToken === true),
+    ({ session }) => session,
+  ).values()) {
     const replaced = new Set<string | undefined>();
     let last: string | undefined;
     for (const read of own) {
       const value = shown(read, film);
       if (value !== last) replaced.add(last);
-      if (replaced.has(value)) violations.push({ rule: 'session-went-back', what: `${film} is ${value} in ${read.id} again, after another value`, operations: [read.id] });
+      if (replaced.has(value))
+        violations.push({
+          rule: 'session-went-back',
+          what: `${film} is ${value} in ${read.id} again, after another value`,
+          operations: [read.id],
+        });
       last = value;
     }
   }

@@ -23,8 +23,16 @@ describe('a session sees its own writes', () => {
   });
   it('unless another session changed it meanwhile, or at any time if the write was below a quorum', () => {
     expect(rules(...own(write('add', 2, 3), read(6, 7, [])), ...others(write('remove', 4, 5)))).toEqual([]);
-    expect(rules({ ...write('add', 2, 3, { level: 'ONE' }), keptToken: true }, ...own(read(6, 7, [])), ...others(write('remove', 0, 1)))).toEqual([]);
-    expect(rules({ ...write('add', 2, 3), keptToken: true }, ...own(read(6, 7, [])), ...others(write('remove', 0, 1)))).toEqual(['own-write-unseen']);
+    expect(
+      rules(
+        { ...write('add', 2, 3, { level: 'ONE' }), keptToken: true },
+        ...own(read(6, 7, [])),
+        ...others(write('remove', 0, 1)),
+      ),
+    ).toEqual([]);
+    expect(rules({ ...write('add', 2, 3), keptToken: true }, ...own(read(6, 7, [])), ...others(write('remove', 0, 1)))).toEqual([
+      'own-write-unseen',
+    ]);
   });
   it('a write that it already knew of is no excuse', () => {
     expect(rules(...own(write('remove', 0, 1), write('add', 2, 3), read(6, 7, [])))).toEqual(['own-write-unseen']);
@@ -34,7 +42,10 @@ describe('a session sees its own writes', () => {
     expect(rules(write('add', 0, 1), ...own(read(2, 3, [])))).toEqual([]);
     expect(rules(...own(write('add', 0, 1)), read(2, 3, [], { level: 'SESSION', keptToken: false }))).toEqual([]);
   });
-  it('but other sessions may not', () => expect(rules(...own(write('add', 0, 1)), ...each({ session: 'other', level: 'SESSION', keptToken: true }, read(2, 3, [])))).toEqual([]));
+  it('but other sessions may not', () =>
+    expect(
+      rules(...own(write('add', 0, 1)), ...each({ session: 'other', level: 'SESSION', keptToken: true }, read(2, 3, []))),
+    ).toEqual([]));
 });
 
 describe('a session never goes back', () => {
@@ -47,7 +58,10 @@ describe('a session never goes back', () => {
     expect(rules(...others(write('add', 0, 1), write('remove', 2, 3)), ...own(read(4, 5, ['x']), read(6, 7, [])))).toEqual([]);
   });
   it('by showing a removed film again, unless there is another add', () => {
-    const history = [...others(write('add', 0, 1), write('remove', 2, 3)), ...own(read(4, 5, ['x']), read(6, 7, []), read(8, 9, ['x']))];
+    const history = [
+      ...others(write('add', 0, 1), write('remove', 2, 3)),
+      ...own(read(4, 5, ['x']), read(6, 7, []), read(8, 9, ['x'])),
+    ];
     expect(rules(...history)).toEqual(['session-went-back']);
     expect(rules(...history, ...others(write('add', 1, 2)))).toEqual([]);
     expect(rules(...history, ...others(write('add', 10, 11)))).toEqual(['session-went-back']);
@@ -60,7 +74,15 @@ describe('a session never goes back', () => {
   it('each of two adds explains one change, in any order', () => {
     const adds = [...others(write('add', 0, 1, { outcome: 'unknown' })), ...own(write('add', 2, 3))];
     const removes = others(write('remove', 4, 5), write('remove', 6, 7));
-    expect(rules(...adds, ...removes, ...own(read(3, 3.5, ['x']), read(8, 9, []), read(10, 11, ['x']), read(12, 13, [])))).toEqual([]);
-    expect(rules(...adds, ...removes, ...own(read(3, 3.5, ['x']), read(8, 9, []), read(10, 11, ['x']), read(12, 13, []), read(14, 15, ['x'])))).toEqual(['session-went-back']);
+    expect(
+      rules(...adds, ...removes, ...own(read(3, 3.5, ['x']), read(8, 9, []), read(10, 11, ['x']), read(12, 13, []))),
+    ).toEqual([]);
+    expect(
+      rules(
+        ...adds,
+        ...removes,
+        ...own(read(3, 3.5, ['x']), read(8, 9, []), read(10, 11, ['x']), read(12, 13, []), read(14, 15, ['x'])),
+      ),
+    ).toEqual(['session-went-back']);
   });
 });

@@ -8,9 +8,18 @@ import type { Violation } from './violation.js';
 /** @param operations of one list */
 export function checkSessions(operations: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
-  const writesByFilm = Map.groupBy(operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'), ({ film }) => film);
-  for (const own of Map.groupBy(operations.filter(({ keptToken }) => keptToken === true), ({ session }) => session).values()) {
-    const reads = own.filter(isRead).filter(({ outcome }) => outcome === 'acknowledged').sort((a, b) => a.startMs - b.startMs);
+  const writesByFilm = Map.groupBy(
+    operations.filter(isWrite).filter(({ outcome }) => outcome !== 'refused'),
+    ({ film }) => film,
+  );
+  for (const own of Map.groupBy(
+    operations.filter(({ keptToken }) => keptToken === true),
+    ({ session }) => session,
+  ).values()) {
+    const reads = own
+      .filter(isRead)
+      .filter(({ outcome }) => outcome === 'acknowledged')
+      .sort((a, b) => a.startMs - b.startMs);
     for (const [film, writes] of writesByFilm) {
       const ownWrites = own.filter(isWrite).filter((write) => write.film === film && write.outcome === 'acknowledged');
       for (const violation of [...ownWritesUnseen(film, ownWrites, reads, writes), ...wentBack(film, reads, ownWrites, writes)]) {
@@ -26,7 +35,12 @@ export function checkSessions(operations: readonly Operation[]): Violation[] {
  * add began; the same holds for a remove and later adds. A write below a quorum relies on what one replica knew. There, any write of
  * another session is an excuse, but not one that this session had already been told of.
  */
-function ownWritesUnseen(film: string, own: readonly WriteOperation[], reads: readonly ReadOperation[], writes: readonly WriteOperation[]): Violation[] {
+function ownWritesUnseen(
+  film: string,
+  own: readonly WriteOperation[],
+  reads: readonly ReadOperation[],
+  writes: readonly WriteOperation[],
+): Violation[] {
   const violations: Violation[] = [];
   for (const write of own) {
     if (write.kind === 'move') continue;
@@ -55,7 +69,12 @@ function ownWritesUnseen(film: string, own: readonly WriteOperation[], reads: re
  * A session never goes back. Each time a film appears it needs another add, and each time it disappears another remove, begun before the
  * read was answered. The session's own write explains no difference between two reads if it was acknowledged before the first one.
  */
-function wentBack(film: string, reads: readonly ReadOperation[], own: readonly WriteOperation[], writes: readonly WriteOperation[]): Violation[] {
+function wentBack(
+  film: string,
+  reads: readonly ReadOperation[],
+  own: readonly WriteOperation[],
+  writes: readonly WriteOperation[],
+): Violation[] {
   const violations: Violation[] = [];
   const seen: Record<'add' | 'remove', Set<WriteOperation>> = { add: new Set(), remove: new Set() };
   let last: ReadOperation | null = null;

@@ -1,5 +1,14 @@
 /** Counts, for each level, the reads that missed a write acknowledged before they began. At ONE that is allowed and worth measuring. */
-import { isQuorum, isRead, isWrite, lastEffectMs, type Level, type Operation, type ReadOperation, type WriteOperation } from './history.js';
+import {
+  isQuorum,
+  isRead,
+  isWrite,
+  lastEffectMs,
+  type Level,
+  type Operation,
+  type ReadOperation,
+  type WriteOperation,
+} from './history.js';
 
 export interface Staleness {
   readonly reads: number;
@@ -12,7 +21,10 @@ export interface Staleness {
 export function staleReads(history: readonly Operation[]): ReadonlyMap<Level, Staleness> {
   const levels = new Map<Level, Staleness>();
   for (const operations of Map.groupBy(history, ({ user }) => user).values()) {
-    const writesByFilm = Map.groupBy(operations.filter(isWrite).filter(({ outcome, kind }) => outcome !== 'refused' && kind !== 'move'), ({ film }) => film);
+    const writesByFilm = Map.groupBy(
+      operations.filter(isWrite).filter(({ outcome, kind }) => outcome !== 'refused' && kind !== 'move'),
+      ({ film }) => film,
+    );
     for (const read of operations.filter(isRead)) {
       if (read.outcome !== 'acknowledged') continue;
       const shown = new Set(read.films);
@@ -31,7 +43,9 @@ function missedMs(read: ReadOperation, isShown: boolean, writes: readonly WriteO
   for (const write of writes) {
     if (write.outcome !== 'acknowledged' || !isQuorum(write) || write.endMs! >= read.startMs) continue;
     if ((write.kind === 'add') === isShown) continue;
-    const isExplained = writes.some((other) => other.kind !== write.kind && lastEffectMs(other) >= write.startMs && other.startMs < read.endMs!);
+    const isExplained = writes.some(
+      (other) => other.kind !== write.kind && lastEffectMs(other) >= write.startMs && other.startMs < read.endMs!,
+    );
     if (!isExplained) worstMs = Math.max(worstMs, read.startMs - write.endMs!);
   }
   return worstMs;

@@ -2,7 +2,17 @@ export { Cors, EXPOSED_HEADERS } from './cors.js';
 export { readRestBeforeClosing } from './early-response.js';
 export { acceptsEvents, EVENT_STREAM, EVENT_STREAM_HEADERS, unavailableStream } from './event-stream.js';
 export { acceptJsonOnly } from './json-body.js';
-export { type ErrorLog, PROBLEM_JSON, problemOf, PROBLEMS, refusalOf, refuse, requestInvalid, type Problem, type SchemaIssue } from './problem.js';
+export {
+  type ErrorLog,
+  PROBLEM_JSON,
+  problemOf,
+  PROBLEMS,
+  refusalOf,
+  refuse,
+  requestInvalid,
+  type Problem,
+  type SchemaIssue,
+} from './problem.js';
 export { ProtocolErrors } from './protocol-errors.js';
 export { keepRequestOrder } from './request-order.js';
 export { listenOnSharedPort } from './shared-port.js';

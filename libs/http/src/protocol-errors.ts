@@ -30,7 +30,9 @@ export class ProtocolErrors {
   follow(server: Server): void {
     server.on('request', (request, response) => this.#lastOf.set(request.socket, { request, response }));
     // Node would answer without a body: the request's own handler refuses them.
-    server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) => server.emit('request', request, response));
+    server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) =>
+      server.emit('request', request, response),
+    );
   }
 
   /** For data that Node could not parse as a request, or that did not arrive in time. */

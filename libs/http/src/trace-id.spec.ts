@@ -32,7 +32,14 @@ describe('the trace id of a request', () => {
 
   it('is always safe to log and to forward', () => {
     const zeros = `00-${'0'.repeat(32)}-00f067aa0ba902b7-01`;
-    for (const traceparent of [zeros, `ff-${TRACE}-00f067aa0ba902b7-01`, `00-${TRACE}-${'0'.repeat(16)}-01`, `00-${TRACE}-00f067aa0ba902b7-01-more`, `00-${TRACE.toUpperCase()}-00f067aa0ba902b7-01`, `00-${TRACE}`]) {
+    for (const traceparent of [
+      zeros,
+      `ff-${TRACE}-00f067aa0ba902b7-01`,
+      `00-${TRACE}-${'0'.repeat(16)}-01`,
+      `00-${TRACE}-00f067aa0ba902b7-01-more`,
+      `00-${TRACE.toUpperCase()}-00f067aa0ba902b7-01`,
+      `00-${TRACE}`,
+    ]) {
       expect(of({ traceparent })).toBe(FRESH);
     }
     for (const id of ['', 'a b', 'a\r\nb', 'x'.repeat(65), 'é', '<script>']) expect(of({ 'x-request-id': id })).toBe(FRESH);

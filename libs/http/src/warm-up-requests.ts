@@ -64,9 +64,11 @@ function exchange(port: number, requests: readonly string[], signal: AbortSignal
   });
   socket.write(requests[0]!);
   return new Promise((resolve) => {
-    socket.on('error', () => {}).on('close', () => {
-      signal.removeEventListener('abort', abort);
-      resolve(statuses);
-    });
+    socket
+      .on('error', () => {})
+      .on('close', () => {
+        signal.removeEventListener('abort', abort);
+        resolve(statuses);
+      });
   });
 }

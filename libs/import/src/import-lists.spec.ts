@@ -32,18 +32,44 @@ afterEach(async () => {
   await running;
 });
 
-const add = (member: number, film: string): void => void table.lists.set(member, new Map([...(table.lists.get(member) ?? []), [film, new Date(clock.wallMs())]]));
-const context = (): CallContext => ({ deadlineMs: clock.monotonicMs() + 10_000, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } });
-const films = async (member: number): Promise<string[]> => (await firstValueFrom(target.list({ table: 'favorites', row: String(member), limit: 100 }, context()))).items.map(({ item }) => item);
+const add = (member: number, film: string): void =>
+  void table.lists.set(member, new Map([...(table.lists.get(member) ?? []), [film, new Date(clock.wallMs())]]));
+const context = (): CallContext => ({
+  deadlineMs: clock.monotonicMs() + 10_000,
+  traceId: 't',
+  priority: 'background',
+  principal: { kind: 'service', name: 'test' },
+});
+const films = async (member: number): Promise<string[]> =>
+  (await firstValueFrom(target.list({ table: 'favorites', row: String(member), limit: 100 }, context()))).items.map(
+    ({ item }) => item,
+  );
 
-function begin(follows: boolean, { perSecond = Infinity, shown = clock }: { readonly perSecond?: number; readonly shown?: Clock } = {}): void {
+function begin(
+  follows: boolean,
+  { perSecond = Infinity, shown = clock }: { readonly perSecond?: number; readonly shown?: Clock } = {},
+): void {
   const pace = { perSecond, between: null };
-  running = importLists('cassandra://db/shop/favorites', {}, { target, follows, clock: shown, context, openCql: async () => table, pace, workers: 2, ending: ending.signal, print: (line) => said.push(line) });
+  running = importLists(
+    'cassandra://db/shop/favorites',
+    {},
+    {
+      target,
+      follows,
+      clock: shown,
+      context,
+      openCql: async () => table,
+      pace,
+      workers: 2,
+      ending: ending.signal,
+      print: (line) => said.push(line),
+    },
+  );
 }
 
 /** The table answers with promises, so the event loop has a turn after each step of the clock. */
 async function pass(durationMs: number, stepMs = 50): Promise<void> {
-  for (const endMs = clock.monotonicMs() + durationMs; clock.monotonicMs() < endMs; ) {
+  for (const endMs = clock.monotonicMs() + durationMs; clock.monotonicMs() < endMs;) {
     await setImmediate();
     clock.advance(stepMs);
   }
@@ -101,10 +127,14 @@ describe('lists that devices go on using', () => {
     await pass(10_000);
     add(1, 'heat');
     await pass(10_000);
-    for (const request of catalogWrites([aFilm('heat', { genre: 'Action' })])) await firstValueFrom(target.write(request, context()));
+    for (const request of catalogWrites([aFilm('heat', { genre: 'Action' })]))
+      await firstValueFrom(target.write(request, context()));
     await pass(2 * MINUTE_MS);
     const { items } = await firstValueFrom(target.list({ table: 'favorites', row: '1', limit: 10 }, context()));
-    expect(items.map(({ value }) => Buffer.from(value).toString().slice(1))).toEqual(['{"zone":null,"device":null}', '{"zone":null,"device":null,"genre":"action"}']);
+    expect(items.map(({ value }) => Buffer.from(value).toString().slice(1))).toEqual([
+      '{"zone":null,"device":null}',
+      '{"zone":null,"device":null,"genre":"action"}',
+    ]);
   });
 
   it('are in the new store once two more rounds have ended, whatever the clocks show', async () => {

@@ -29,7 +29,11 @@ export interface ImportRequest extends Pick<CopyRequest, 'clock' | 'context' | '
  * @returns the exit code: 0 if the last round that ended had copied everything
  * @throws SourceError
  */
-export async function importLists(from: string, values: Parameters<typeof openSource>[1], { target, follows, openCql = (options) => cassandraDriverIn(BUILD)(options), ...request }: ImportRequest): Promise<number> {
+export async function importLists(
+  from: string,
+  values: Parameters<typeof openSource>[1],
+  { target, follows, openCql = (options) => cassandraDriverIn(BUILD)(options), ...request }: ImportRequest,
+): Promise<number> {
   const { clock = systemClock, context = ownContext } = request;
   if (follows && !isServer(from)) throw new SourceError('--follow is for Redis and Cassandra: a file is copied once');
   const genres$ = catalogGenres(target, context);
@@ -44,10 +48,26 @@ export async function importLists(from: string, values: Parameters<typeof openSo
   }
   const { source, table, keepsExtra, reading } = opened;
   // If this fails, the next time will do.
-  const stop = repeat(clock, () => GENRES_EVERY_MS, () => void genres$.subscribe({ error: () => {} }));
+  const stop = repeat(
+    clock,
+    () => GENRES_EVERY_MS,
+    () => void genres$.subscribe({ error: () => {} }),
+  );
   try {
     reading.forEach(request.print);
-    const isComplete = await copyLists({ ...request, source, target, keepsExtra, progress: inMemory(), tables: [table], partsOfEach: PARTS, restMs: REST_MS, triesMax: follows ? Infinity : TRIES, isOnce: !follows, printsAge: follows });
+    const isComplete = await copyLists({
+      ...request,
+      source,
+      target,
+      keepsExtra,
+      progress: inMemory(),
+      tables: [table],
+      partsOfEach: PARTS,
+      restMs: REST_MS,
+      triesMax: follows ? Infinity : TRIES,
+      isOnce: !follows,
+      printsAge: follows,
+    });
     return isComplete ? 0 : 1;
   } finally {
     stop();
@@ -60,7 +80,10 @@ function inMemory(): CopyRequest['progress'] {
   const known = new Map<string, Uint8Array>();
   let state: CopyState = { coveredMs: null };
   return {
-    parts: { load: ({ part }) => known.get(String(part)) ?? null, save: ({ part }, bytes) => void known.set(String(part), bytes) },
+    parts: {
+      load: ({ part }) => known.get(String(part)) ?? null,
+      save: ({ part }, bytes) => void known.set(String(part), bytes),
+    },
     state: () => state,
     saveState: (next) => void (state = next),
   };

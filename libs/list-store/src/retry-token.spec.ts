@@ -81,7 +81,8 @@ describe('retry token', () => {
     const forged: string[] = [];
     for (let at = 0; at < token.length; at++) {
       forged.push(token.slice(0, at));
-      for (const other of ['A', 'B', '_', '=', ' ']) if (other !== token[at]) forged.push(token.slice(0, at) + other + token.slice(at + 1));
+      for (const other of ['A', 'B', '_', '=', ' '])
+        if (other !== token[at]) forged.push(token.slice(0, at) + other + token.slice(at + 1));
     }
     expect(forged.filter((text) => refusalOf(text) !== REFUSAL)).toEqual([]);
   });
@@ -122,7 +123,9 @@ describe('retry token', () => {
     expect(openRetryToken(sealRetryToken({ ...REMOVE, basis }, 'ann', [NEW])!, 'ann', [NEW])).toEqual({ ...REMOVE, basis });
     const long = { ...REMOVE, delta: new Uint8Array(11_500) };
     expect(openRetryToken(sealRetryToken({ ...long, basis }, 'ann', [NEW])!, 'ann', [NEW])).toEqual(long);
-    expect(openRetryToken(sealRetryToken({ ...REMOVE, basis: new Uint8Array(70_000) }, 'ann', [NEW])!, 'ann', [NEW])).toEqual(REMOVE);
+    expect(openRetryToken(sealRetryToken({ ...REMOVE, basis: new Uint8Array(70_000) }, 'ann', [NEW])!, 'ann', [NEW])).toEqual(
+      REMOVE,
+    );
   });
 
   it.each([

@@ -56,7 +56,9 @@ export function unseal(domain: string, owner: string, text: string, secrets: rea
   if (bytes.write(text, bodyAt, 'base64url') !== sealedBytes || bytes.toString('base64url', bodyAt) !== text) return null;
   const macAt = bytes.length - MAC_BYTES;
   const sealed = bytes.subarray(0, macAt);
-  return secrets.some(({ key }) => timingSafeEqual(macOf(key, sealed), bytes.subarray(macAt))) ? bytes.subarray(bodyAt, macAt) : null;
+  return secrets.some(({ key }) => timingSafeEqual(macOf(key, sealed), bytes.subarray(macAt)))
+    ? bytes.subarray(bodyAt, macAt)
+    : null;
 }
 
 /** A buffer that starts with domain and owner, as the MAC needs them, and has room for body and MAC. */

@@ -11,7 +11,8 @@ const NEW: SealSecret = { id: 'k2', key: Buffer.from('a newer key of 24 bytes.')
 const EMPTY = SessionToken.begin(countingSessionMemory);
 const row = (user: string) => ({ table: 'favorites', row: user });
 const plain = (bytes: Uint8Array | undefined): string | undefined => bytes && Buffer.from(bytes).toString();
-const open = (text: string, principal: string, secrets: readonly SealSecret[]): SessionToken => SessionToken.open(text, principal, secrets, countingSessionMemory);
+const open = (text: string, principal: string, secrets: readonly SealSecret[]): SessionToken =>
+  SessionToken.open(text, principal, secrets, countingSessionMemory);
 const isRefused = (...[text, principal, secrets]: Parameters<typeof open>): boolean => {
   try {
     return open(text, principal, secrets) === undefined;
@@ -67,12 +68,18 @@ describe('a session token', () => {
   it('serves only its principal, under any key that still opens', () => {
     const text = EMPTY.after(row('ann'), Buffer.from('seen')).seal('ann', [OLD]);
     expect(plain(open(text, 'ann', [NEW, OLD]).seenOf(row('ann')))).toBe('seen');
-    expect([isRefused(text, 'bob', [OLD]), isRefused(text, 'ann', [NEW]), isRefused(text, 'ann', [])]).toEqual([true, true, true]);
+    expect([isRefused(text, 'bob', [OLD]), isRefused(text, 'ann', [NEW]), isRefused(text, 'ann', [])]).toEqual([
+      true,
+      true,
+      true,
+    ]);
   });
 
   it('refuses a text with any one character changed, cut short, too long, or made by others', () => {
     const text = EMPTY.after(row('ann'), Buffer.alloc(40, 'seen')).seal('ann', [NEW]);
-    const forged = text.split('').flatMap((character, at) => [text.slice(0, at), text.slice(0, at) + (character === 'A' ? 'B' : 'A') + text.slice(at + 1)]);
+    const forged = text
+      .split('')
+      .flatMap((character, at) => [text.slice(0, at), text.slice(0, at) + (character === 'A' ? 'B' : 'A') + text.slice(at + 1)]);
     expect(forged.filter((each) => !isRefused(each, 'ann', [NEW]))).toEqual([]);
     expect(isRefused('A'.repeat(SESSION_TOKEN_MAX_LENGTH + 4), 'ann', [NEW])).toBe(true);
     fc.assert(fc.property(fc.string({ maxLength: 100 }), (any) => isRefused(any, 'ann', [NEW])));

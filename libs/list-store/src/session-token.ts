@@ -38,7 +38,7 @@ export class SessionToken {
     const body = text.length > SESSION_TOKEN_MAX_LENGTH ? null : unseal(DOMAIN, principalName, text, secrets);
     if (body === null || body[0] !== VERSION) throw invalid();
     const rows: SeenRow[] = [];
-    for (let at = HEAD_BYTES; at < body.length; ) {
+    for (let at = HEAD_BYTES; at < body.length;) {
       const end = at + ROW_HEAD_BYTES + body.readUInt16BE(at + 8);
       rows.push({ id: body.readBigUInt64BE(at), seen: body.subarray(at + ROW_HEAD_BYTES, end) });
       at = end;
@@ -48,7 +48,10 @@ export class SessionToken {
 
   /** What a request about the row is to carry; undefined where the session has not met it. */
   seenOf(key: RowKey): Uint8Array | undefined {
-    const { memory, seen: { rows, forgotten } } = this;
+    const {
+      memory,
+      seen: { rows, forgotten },
+    } = this;
     const id = memory.rowId(key);
     const row = rows.find((each) => each.id === id);
     if (row !== undefined) return byteCountOf(rows) < CROWDED_BYTES ? row.seen : memory.whenCrowded(row.seen);
@@ -58,8 +61,11 @@ export class SessionToken {
   /** After a reply about the row. */
   after(key: RowKey, seen: Uint8Array): SessionToken {
     const id = this.memory.rowId(key);
-    let next: SeenRows = { rows: [{ id, seen }, ...this.seen.rows.filter((each) => each.id !== id)], forgotten: this.seen.forgotten };
-    for (let byteCount = byteCountOf(next.rows); byteCount > MAX_BYTES; ) {
+    let next: SeenRows = {
+      rows: [{ id, seen }, ...this.seen.rows.filter((each) => each.id !== id)],
+      forgotten: this.seen.forgotten,
+    };
+    for (let byteCount = byteCountOf(next.rows); byteCount > MAX_BYTES;) {
       next = this.memory.forgetSome(next);
       const left = byteCountOf(next.rows);
       assert(left < byteCount, 'a full session token gets shorter with each thing that is forgotten');
@@ -84,6 +90,8 @@ export class SessionToken {
   }
 }
 
-const byteCountOf = (rows: readonly SeenRow[]): number => rows.reduce((sum, { seen }) => sum + ROW_HEAD_BYTES + seen.length, HEAD_BYTES);
+const byteCountOf = (rows: readonly SeenRow[]): number =>
+  rows.reduce((sum, { seen }) => sum + ROW_HEAD_BYTES + seen.length, HEAD_BYTES);
 
-const invalid = (): TriptychError => new TriptychError('SESSION_TOKEN_INVALID', 'the session token is invalid or belongs to another principal');
+const invalid = (): TriptychError =>
+  new TriptychError('SESSION_TOKEN_INVALID', 'the session token is invalid or belongs to another principal');

@@ -21,7 +21,8 @@ export class UncertainWrite extends TriptychError implements WriteFailure {
 /** Whether two requests for one item ask for the same, so that continuing one of them answers the other. */
 export function sameOperation(a: Operation, b: Operation): boolean {
   if (a.kind === 'remove' || b.kind === 'remove') return a.kind === b.kind;
-  if (a.kind === 'add' && b.kind === 'add') return Buffer.compare(a.value, b.value) === 0 && samePlacement(a.placement, b.placement);
+  if (a.kind === 'add' && b.kind === 'add')
+    return Buffer.compare(a.value, b.value) === 0 && samePlacement(a.placement, b.placement);
   return a.kind === b.kind && samePlacement(a.placement, b.placement);
 }
 

@@ -16,7 +16,14 @@ export interface Announced {
   readonly hasIdentityProvider: boolean;
 }
 
-export function announcementOf({ processes, dataDirectory, tvUrl, consoleUrl, hasAuth, hasIdentityProvider }: Announced): string[] {
+export function announcementOf({
+  processes,
+  dataDirectory,
+  tvUrl,
+  consoleUrl,
+  hasAuth,
+  hasIdentityProvider,
+}: Announced): string[] {
   const urls = (role: ProcessRecord['role']) =>
     processes.filter((candidate) => candidate.role === role).map(({ host, port }) => `http://${host}:${port}`);
   const [balanced = ''] = urls('round-robin');
@@ -37,7 +44,11 @@ export function announcementOf({ processes, dataDirectory, tvUrl, consoleUrl, ha
     ...(consoleUrl === null ? [] : [`Console         ${consoleUrl}`]),
     '',
     'Try it: add a film through one zone, then read the list through another and through the round robin.',
-    ...(hasAuth ? [`  TOKEN=$(${quietly(commandTo('token', 'ann', ...(dataDirectory === path.resolve('.triptych') ? [] : ['--data', quoted(dataDirectory)])))})`] : []),
+    ...(hasAuth
+      ? [
+          `  TOKEN=$(${quietly(commandTo('token', 'ann', ...(dataDirectory === path.resolve('.triptych') ? [] : ['--data', quoted(dataDirectory)])))})`,
+        ]
+      : []),
     ...(hasIdentityProvider ? ['  TOKEN=...   a token of your identity provider for the user ann'] : []),
     `  ${curl} -X PUT ${gateways[0]}${list}/${FILM}`,
     `  ${curl} ${gateways[1 % gateways.length]}${list}`,

@@ -9,12 +9,25 @@ import { firstPages } from './first-pages.js';
 import type { CassandraOptions } from './cassandra/local-cassandra.js';
 
 /** Returns the supervisor's `preload` and `load` for one start. @param build the directory that scripts/build.mjs makes   @param cassandra null if store nodes keep the lists */
-export function filmLoading(build: string, cassandra: CassandraOptions | null, say: (line: string) => void): Required<Pick<ClusterOptions, 'preload' | 'load'>> {
+export function filmLoading(
+  build: string,
+  cassandra: CassandraOptions | null,
+  say: (line: string) => void,
+): Required<Pick<ClusterOptions, 'preload' | 'load'>> {
   let loadedCount = 0;
   const loadFilms = async ({ clusterId, plan, network }: ServingCluster, ending: AbortSignal): Promise<void> => {
     const seeds = plan.processes.filter(({ role }) => role === 'store');
-    const connect = cassandra === null ? {} : { connect: () => connectCassandraStore({ ...cassandraConnectionOf(plan, cassandra, process.env), open: cassandraDriverIn(build) }) };
-    loadedCount = await loadCatalog({ clusterId, zone: seeds[0]?.zone ?? zoneId(''), seeds, network: network(), say, ...connect }, ending);
+    const connect =
+      cassandra === null
+        ? {}
+        : {
+            connect: () =>
+              connectCassandraStore({ ...cassandraConnectionOf(plan, cassandra, process.env), open: cassandraDriverIn(build) }),
+          };
+    loadedCount = await loadCatalog(
+      { clusterId, zone: seeds[0]?.zone ?? zoneId(''), seeds, network: network(), say, ...connect },
+      ending,
+    );
     if (loadedCount > 0) say(`Loaded ${loadedCount} films into the catalog.`);
   };
   return {
@@ -26,14 +39,17 @@ export function filmLoading(build: string, cassandra: CassandraOptions | null, s
         // Without a token nobody can see whether the pages are complete.
         if (loadedCount > 0 && !cluster.hasIdentityProvider) await untilShown(cluster, ending);
       } catch (error) {
-        if (!ending.aborted) say(`warning: the film catalog is incomplete; the next start tries again: ${(error as Error).message}`);
+        if (!ending.aborted)
+          say(`warning: the film catalog is incomplete; the next start tries again: ${(error as Error).message}`);
       }
     },
   };
 }
 
 async function untilShown(cluster: ServingCluster, ending: AbortSignal): Promise<void> {
-  const gateways = cluster.plan.processes.filter(({ role }) => role === 'gateway').map(({ host, port }) => `http://${host}:${port}`);
+  const gateways = cluster.plan.processes
+    .filter(({ role }) => role === 'gateway')
+    .map(({ host, port }) => `http://${host}:${port}`);
   const token = cluster.hasAuth ? await cluster.tokenFor({ user: 'warm-up' }) : null;
   await firstPages(gateways, readFilms().filter(({ genre }) => genre !== null).length, ending, token);
 }

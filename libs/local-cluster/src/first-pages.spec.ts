@@ -13,7 +13,9 @@ async function gateway(): Promise<{ url: string; asked: string[] }> {
   const server = createServer(({ url = '' }, response) => {
     asked.push(url);
     const count = asked.filter((each) => each === url).length;
-    response.end(JSON.stringify(url === '/v1/genres' ? { items: [{ count: 1 }, { count }] } : { degraded: count < 3 ? ['rows'] : [] }));
+    response.end(
+      JSON.stringify(url === '/v1/genres' ? { items: [{ count: 1 }, { count }] } : { degraded: count < 3 ? ['rows'] : [] }),
+    );
   });
   servers.push(server.listen(0, '127.0.0.1'));
   await once(server, 'listening');

@@ -8,7 +8,12 @@ const PAUSE_MS = 100;
 const LIMIT_MS = 10_000;
 
 /** @param urls of the gateways   @param filmsWithGenre how many the catalog has, at least   @param token for a service, if the gateways want one */
-export async function firstPages(urls: readonly string[], filmsWithGenre: number, ending: AbortSignal, token: string | null = null): Promise<void> {
+export async function firstPages(
+  urls: readonly string[],
+  filmsWithGenre: number,
+  ending: AbortSignal,
+  token: string | null = null,
+): Promise<void> {
   const signal = AbortSignal.any([ending, AbortSignal.timeout(LIMIT_MS)]);
   const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` };
   const ask = async (url: string): Promise<any> => (await fetch(url, { signal, headers })).json();

@@ -97,4 +97,8 @@ function reasonOf({ code, message, details }: TriptychError): string {
 }
 
 /** `status` prints these texts to a terminal. */
-const printable = (text: string): string => text.slice(0, TEXT_MAX_CHARACTERS).replace(/\p{Cc}/gu, ' ').trim();
+const printable = (text: string): string =>
+  text
+    .slice(0, TEXT_MAX_CHARACTERS)
+    .replace(/\p{Cc}/gu, ' ')
+    .trim();

@@ -12,7 +12,13 @@ describe('a log line', () => {
   it('is JSON with the process, the time and the trace id', () => {
     const [line] = logged('info', (logger) => logger.child({ traceId: 't-1' }).info({ rows: 3 }, 'repaired'));
     expect(line).toMatchObject({
-      level: 'info', role: 'store', node: 'a1', zone: 'zone-a', traceId: 't-1', rows: 3, msg: 'repaired',
+      level: 'info',
+      role: 'store',
+      node: 'a1',
+      zone: 'zone-a',
+      traceId: 't-1',
+      rows: 3,
+      msg: 'repaired',
     });
     expect(line?.time).toMatch(/^\d{4}-\d\d-\d\dT.*Z$/);
   });

@@ -30,7 +30,10 @@ describe('a summarized log', () => {
     summaries.record('failure', failure(1));
     clock.advance(1_000);
     summaries.record('failure', failure(2));
-    expect(lines.map(({ attempt, repeated }) => [attempt, repeated])).toEqual([[1, undefined], [2, undefined]]);
+    expect(lines.map(({ attempt, repeated }) => [attempt, repeated])).toEqual([
+      [1, undefined],
+      [2, undefined],
+    ]);
   });
 
   it('counts all kinds past its limit together, and loses no event', () => {

@@ -83,7 +83,10 @@ export class SummarizedLog {
   }
 
   #summarize(key: Kind, repeats: Repeats): void {
-    const { latest: { level, message, fields }, count } = repeats;
+    const {
+      latest: { level, message, fields },
+      count,
+    } = repeats;
     repeats.count = 0;
     this.log[level]({ ...fields, count, repeated: true, ...(key === OTHER_KINDS && { includesOtherKinds: true }) }, message);
   }

@@ -27,16 +27,22 @@ it('serves metrics to Prometheus, and nothing but reads', async () => {
   const { ask } = await started();
   expect(await ask('/metrics?x=1')).toEqual({ status: 200, type: 'text/plain; version=0.0.4; charset=utf-8', text: 'one 1\n' });
   expect(await ask('/metrics', 'HEAD')).toMatchObject({ status: 200, text: '' });
-  expect([await ask('/metrics', 'POST'), await ask('/health', 'DELETE'), await ask('/admin/state')]).toMatchObject([{ status: 405 }, { status: 405 }, { status: 404 }]);
+  expect([await ask('/metrics', 'POST'), await ask('/health', 'DELETE'), await ask('/admin/state')]).toMatchObject([
+    { status: 405 },
+    { status: 405 },
+    { status: 404 },
+  ]);
 });
 
 it('tells probes whether the process lives and whether it serves in full', async () => {
   let obstacle: string | null = 'the disk is full';
   const { ask } = await started({ obstacle: () => obstacle });
   expect(await ask('/health/live')).toMatchObject({ status: 200, text: '{"status":"live"}' });
-  for (const path of ['/health', '/health/ready']) expect(await ask(path)).toMatchObject({ status: 503, text: '{"status":"not ready","detail":"the disk is full"}' });
+  for (const path of ['/health', '/health/ready'])
+    expect(await ask(path)).toMatchObject({ status: 503, text: '{"status":"not ready","detail":"the disk is full"}' });
   obstacle = null;
-  for (const path of ['/health', '/health/ready']) expect(await ask(path)).toMatchObject({ status: 200, text: '{"status":"ready"}' });
+  for (const path of ['/health', '/health/ready'])
+    expect(await ask(path)).toMatchObject({ status: 200, text: '{"status":"ready"}' });
 });
 
 it('answers 500 if the metrics cannot be read, and logs why', async () => {
@@ -54,7 +60,10 @@ it('a process whose metrics port is in use goes on, and logs it', async () => {
   const { port } = await started();
   const log = { error: vi.fn<(details: object, message: string) => void>() };
   ends.push(serveMetrics({ host: HOST, port }, { metrics: () => '', obstacle: () => null, log }));
-  await vi.waitFor(() => expect(log.error).toHaveBeenCalledWith(expect.objectContaining({ port }), 'metrics cannot be served'), 30_000);
+  await vi.waitFor(
+    () => expect(log.error).toHaveBeenCalledWith(expect.objectContaining({ port }), 'metrics cannot be served'),
+    30_000,
+  );
 });
 
 it('listens until it is closed', async () => {
@@ -64,7 +73,11 @@ it('listens until it is closed', async () => {
   await new Promise((resolve) => free.close(resolve));
   const end = serveMetrics({ host: HOST, port }, { metrics: () => 'one 1\n', obstacle: () => null, log: { error: () => {} } });
   ends.push(end);
-  const status = () => fetch(`http://${HOST}:${port}/metrics`).then((answer) => answer.status, () => null);
+  const status = () =>
+    fetch(`http://${HOST}:${port}/metrics`).then(
+      (answer) => answer.status,
+      () => null,
+    );
   await vi.waitFor(async () => expect(await status()).toBe(200), 30_000);
   end();
   await vi.waitFor(async () => expect(await status()).toBeNull(), 30_000);

@@ -40,7 +40,12 @@ export function metricsServer(ports: MetricsPorts): Server {
   const server = createServer(LIMITS, (request, response) => {
     request.resume();
     const { status, type, body } = answerTo(request, ports);
-    const headers = { 'content-type': type, 'content-length': Buffer.byteLength(body), 'cache-control': 'no-store', ...(status === 405 && { allow: 'GET, HEAD' }) };
+    const headers = {
+      'content-type': type,
+      'content-length': Buffer.byteLength(body),
+      'cache-control': 'no-store',
+      ...(status === 405 && { allow: 'GET, HEAD' }),
+    };
     response.writeHead(status, headers).end(request.method === 'HEAD' ? undefined : body);
   });
   server.maxConnections = CONNECTIONS_MAX;

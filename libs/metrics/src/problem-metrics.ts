@@ -8,5 +8,9 @@ export function problemMetrics(text: MetricsText, problems: readonly ProcessProb
   const counts = new Map(COMMON_KINDS.map((kind) => [kind, 0]));
   for (const { kind } of problems) counts.set(kind, (counts.get(kind) ?? 0) + 1);
   const help = 'Problems that need an operator, by kind. The log and `problems` in /admin/state describe them.';
-  text.gauge('triptych_problems', help, [...counts].map(([kind, count]) => [{ kind }, count]));
+  text.gauge(
+    'triptych_problems',
+    help,
+    [...counts].map(([kind, count]) => [{ kind }, count]),
+  );
 }

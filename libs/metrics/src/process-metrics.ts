@@ -21,11 +21,17 @@ export function processMetrics(text: MetricsText, { role, node, zone = '', clust
   const { user, system } = process.cpuUsage();
   const { idle, active } = performance.eventLoopUtilization();
   text
-    .gauge('triptych_process_info', 'Always 1; its labels say which process this is.', [[{ role, node, zone, cluster: clusterId, release: release ?? '' }, 1]])
+    .gauge('triptych_process_info', 'Always 1; its labels say which process this is.', [
+      [{ role, node, zone, cluster: clusterId, release: release ?? '' }, 1],
+    ])
     .counter('process_cpu_seconds_total', 'CPU time used, user and system.', (user + system) / 1e6)
     .gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss())
     .gauge('process_start_time_seconds', 'When the process started, since 1970.', performance.timeOrigin / 1_000)
-    .counter('triptych_event_loop_busy_seconds_total', 'Time in which the event loop had work to do; the process is at its limit near one second per second.', active / 1_000)
+    .counter(
+      'triptych_event_loop_busy_seconds_total',
+      'Time in which the event loop had work to do; the process is at its limit near one second per second.',
+      active / 1_000,
+    )
     .counter('triptych_event_loop_idle_seconds_total', 'Time in which the event loop waited for work.', idle / 1_000);
   const openFiles = countOpenFiles();
   if (openFiles !== null) text.gauge('process_open_fds', 'Open files and sockets.', openFiles);

@@ -27,8 +27,9 @@ function scene() {
 describe('a process monitor', () => {
   it('logs each change of a state once, and not a normal state at first sight', () => {
     const { change } = scene();
-    const peer = (state: string) =>
-      ({ observations: [{ subject: 'b1', state, isNormal: state === 'up', level: 'info', message: state } as const] });
+    const peer = (state: string) => ({
+      observations: [{ subject: 'b1', state, isNormal: state === 'up', level: 'info', message: state } as const],
+    });
     const logged = ['up', 'down', 'down', 'up'].map((state) => change(peer(state)).map(({ msg }) => msg));
     expect(logged).toEqual([[], ['down'], [], ['up']]);
   });
@@ -51,8 +52,9 @@ describe('a process monitor', () => {
 
   it('summarizes the growth of a count, and leaves no timer when it stops', () => {
     const { change, monitor, lines, clock } = scene();
-    const dropped = (total: number) =>
-      ({ observations: [{ subject: 'hints', total, level: 'warn', message: 'dropped' } as const] });
+    const dropped = (total: number) => ({
+      observations: [{ subject: 'hints', total, level: 'warn', message: 'dropped' } as const],
+    });
     expect([0, 3, 10, 400].flatMap((total) => change(dropped(total)))).toMatchObject([{ count: 3 }]);
     monitor.stop();
     expect([lines, clock.pending]).toMatchObject([[{ count: 397 }], 0]);

@@ -19,12 +19,13 @@ export interface ProcessProblem {
 }
 
 /** @property subject what is observed, unique in the process: `peer b1` */
-export type Observation = LogLine & { readonly subject: string } & (
+export type Observation = LogLine & { readonly subject: string } &
   /** Logged whenever `state` changes, and when first observed unless `isNormal` is set. */
-  | { readonly state: string; readonly isNormal?: boolean }
-  /** A count of events since the process started. Increases are logged through SummarizedLog. */
-  | { readonly total: number }
-);
+  (
+    | { readonly state: string; readonly isNormal?: boolean }
+    /** A count of events since the process started. Increases are logged through SummarizedLog. */
+    | { readonly total: number }
+  );
 
 export interface MonitorSources {
   /** Null if the process is ready. A change of its numbers alone is not logged again. */

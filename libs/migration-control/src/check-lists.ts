@@ -43,10 +43,20 @@ export async function checkLists({
     ending.throwIfAborted();
     return result!;
   };
-  const ports: CheckPorts = { source: copied(source), target: comparedCopy(target), context, clock: systemClock, turn: turnsOf(pace, systemClock), atOnce: workers };
+  const ports: CheckPorts = {
+    source: copied(source),
+    target: comparedCopy(target),
+    context,
+    clock: systemClock,
+    turn: turnsOf(pace, systemClock),
+    atOnce: workers,
+  };
   writeFileSync(report, '');
   let [partsDone, printedMs] = [0, systemClock.monotonicMs()];
-  const parts = partsOf(FILM_TABLES.map(({ name }) => name), PARTS);
+  const parts = partsOf(
+    FILM_TABLES.map(({ name }) => name),
+    PARTS,
+  );
   const compared = new ComparedRows();
   const found = await unlessEnded(
     from(parts).pipe(
@@ -57,16 +67,31 @@ export async function checkLists({
         printedMs = systemClock.monotonicMs();
         print(`${partsDone} of ${parts.length} parts`);
       }),
-      reduce((all, { lists, different }) => ({ lists: all.lists + lists, different: [...all.different, ...different] }), { lists: 0, different: [] as ComparedList[] }),
+      reduce((all, { lists, different }) => ({ lists: all.lists + lists, different: [...all.different, ...different] }), {
+        lists: 0,
+        different: [] as ComparedList[],
+      }),
     ),
   );
   const { lists, different } = found;
   for (const { key, difference } of different) {
     const { missing = [], extra = [], changed = [], misplaced = [] } = difference ?? {};
-    appendFileSync(report, `${JSON.stringify({ ...key, ...(difference === null ? { error: 'not compared' } : { missing, extra, changed, misplaced }) })}\n`);
+    appendFileSync(
+      report,
+      `${JSON.stringify({ ...key, ...(difference === null ? { error: 'not compared' } : { missing, extra, changed, misplaced }) })}\n`,
+    );
   }
-  const items = different.reduce((sum, { difference }) => sum + (difference === null ? 0 : difference.missing.length + difference.extra.length + difference.changed.length + difference.misplaced.length), 0);
-  print(`${lists} lists compared: ${different.length === 0 ? 'all are equal' : `${different.length} differ, in ${items} items: see ${report}`}`);
+  const items = different.reduce(
+    (sum, { difference }) =>
+      sum +
+      (difference === null
+        ? 0
+        : difference.missing.length + difference.extra.length + difference.changed.length + difference.misplaced.length),
+    0,
+  );
+  print(
+    `${lists} lists compared: ${different.length === 0 ? 'all are equal' : `${different.length} differ, in ${items} items: see ${report}`}`,
+  );
   if (!isMending || different.length === 0) return different.length;
   const left = await unlessEnded(
     mendLists(
@@ -74,7 +99,11 @@ export async function checkLists({
       different.map(({ key }) => key),
     ),
   );
-  print(left === 0 ? 'all are mended' : `${left} are still different: their users change them, or a store did not answer. Check again`);
+  print(
+    left === 0
+      ? 'all are mended'
+      : `${left} are still different: their users change them, or a store did not answer. Check again`,
+  );
   return left;
 }
 

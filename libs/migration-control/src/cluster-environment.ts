@@ -21,8 +21,18 @@ const OWN_CALLS = 'catalog-loader';
 /** @param directory that of the cluster   @param environment keeps what it says of Cassandra   @throws CommandError if no cluster runs there */
 export function environmentOfCluster(directory: string, environment: Environment): Environment {
   const file = path.join(directory, 'cluster.json');
-  if (!existsSync(file)) throw new CommandError(`${directory} is not the data directory of a cluster: name it with --data, or set the variables that its gateways have`);
-  const { clusterId, replicationFactor, engine = 'triptych', tls = 'off', migration, processes } = JSON.parse(readFileSync(file, 'utf8')) as ClusterRecord;
+  if (!existsSync(file))
+    throw new CommandError(
+      `${directory} is not the data directory of a cluster: name it with --data, or set the variables that its gateways have`,
+    );
+  const {
+    clusterId,
+    replicationFactor,
+    engine = 'triptych',
+    tls = 'off',
+    migration,
+    processes,
+  } = JSON.parse(readFileSync(file, 'utf8')) as ClusterRecord;
   const nodes = textOfAddresses(processes.filter(({ role }) => role === (engine === 'cassandra' ? 'cassandra' : 'store')));
   const isFromCassandra = migration?.from === 'cassandra';
   const cassandra = textOfAddresses(migration?.contactPoints ?? []);
@@ -36,6 +46,9 @@ export function environmentOfCluster(directory: string, environment: Environment
     TRIPTYCH_TLS_DIR: path.join(directory, 'certificates', 'gateway', OWN_CALLS),
     TRIPTYCH_ENGINE: migration?.from ?? engine,
     TRIPTYCH_SEEDS: isFromCassandra ? cassandra : nodes || environment.TRIPTYCH_CONTACT_POINTS,
-    ...(migration !== undefined && { TRIPTYCH_MIGRATE_TO: isFromCassandra ? 'triptych' : 'cassandra', TRIPTYCH_MIGRATE_SEEDS: isFromCassandra ? nodes : cassandra }),
+    ...(migration !== undefined && {
+      TRIPTYCH_MIGRATE_TO: isFromCassandra ? 'triptych' : 'cassandra',
+      TRIPTYCH_MIGRATE_SEEDS: isFromCassandra ? nodes : cassandra,
+    }),
   };
 }

@@ -59,7 +59,13 @@ export async function connect(configuration: MigrateConfiguration, by: string, w
   const network = tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
   const release = releaseIn(BUILD);
   const settings = new LiveSettings(undefined, () => engine.migration?.settingsChanged());
-  const engine: ConfiguredEngine = configuredEngine(configuration, { network, ...(release !== null && { release }), warn: leftToGateways }, BUILD, settings, writesAs);
+  const engine: ConfiguredEngine = configuredEngine(
+    configuration,
+    { network, ...(release !== null && { release }), warn: leftToGateways },
+    BUILD,
+    settings,
+    writesAs,
+  );
   engine.begin();
   const store = engine.migration?.unheld ?? engine.store;
   const { old, new: next } = engine.sides;
@@ -75,36 +81,64 @@ export async function connect(configuration: MigrateConfiguration, by: string, w
   try {
     await whenReady({ obstacle: () => serving().obstacle() }, CONNECT_MS).catch(async (error: unknown) => {
       // The settings are read from the old store first. If it has failed since the lists moved, the new one knows that it serves.
-      if (next !== undefined) await lastValueFrom(readSettings(settings, { store: next.store, clock: systemClock }).pipe(catchError(() => EMPTY)), { defaultValue: null });
+      if (next !== undefined)
+        await lastValueFrom(readSettings(settings, { store: next.store, clock: systemClock }).pipe(catchError(() => EMPTY)), {
+          defaultValue: null,
+        });
       if (plan().serving === 'old') throw error;
     });
-    const read$ = readLatestSettings(settings, { store, clock: systemClock }).pipe(retry({ count: RETRIES, delay: () => pause(systemClock, RETRY_MS) }));
+    const read$ = readLatestSettings(settings, { store, clock: systemClock }).pipe(
+      retry({ count: RETRIES, delay: () => pause(systemClock, RETRY_MS) }),
+    );
     await lastValueFrom(read$, { defaultValue: null });
   } catch (error) {
     await close();
     throw new CommandError(`the lists cannot be reached: ${(error as Error).message}`, { cause: error });
   }
   const sides = (): { readonly old: ListEngine; readonly new: ListEngine } => {
-    if (next === undefined) throw new CommandError('the gateways know only one store: start them with TRIPTYCH_MIGRATE_TO and TRIPTYCH_MIGRATE_SEEDS, or a cluster of npm start with --migrate-to');
+    if (next === undefined)
+      throw new CommandError(
+        'the gateways know only one store: start them with TRIPTYCH_MIGRATE_TO and TRIPTYCH_MIGRATE_SEEDS, or a cluster of npm start with --migrate-to',
+      );
     return { old, new: next };
   };
   const reports = (): Observable<GatewayReport[]> => {
-    const others$ = next === undefined ? of([]) : readReports(sides()[otherSide(plan().serving)], context(OTHER_STORE_MS)).pipe(catchError(() => of([])));
+    const others$ =
+      next === undefined
+        ? of([])
+        : readReports(sides()[otherSide(plan().serving)], context(OTHER_STORE_MS)).pipe(catchError(() => of([])));
     return forkJoin([readReports(serving(), context()), others$]).pipe(map((all) => all.flat()));
   };
   // This command follows the plan too: it writes the next change as the last one demands.
-  const own = (): GatewayReport => ({ gateway: 'this command', at: old.engine, version: settings.version, isSettled: true, beat: systemClock.monotonicMs() });
-  const change = (changed: Partial<MigrationPlan>) => engine.migration!.changePlan(changed, { by, copies: configuration.replicationFactor });
+  const own = (): GatewayReport => ({
+    gateway: 'this command',
+    at: old.engine,
+    version: settings.version,
+    isSettled: true,
+    beat: systemClock.monotonicMs(),
+  });
+  const change = (changed: Partial<MigrationPlan>) =>
+    engine.migration!.changePlan(changed, { by, copies: configuration.replicationFactor });
   const objectionSince = (version: number): CommandError | null => {
-    const wrong = settings.changes.find(({ version: at, set }) => at > version && ('migration.writes-both' in set || 'migration.serving' in set));
-    return wrong === undefined ? null : new CommandError(`${wrong.by} has changed which store gets the writes while this command was running: check the status, then repeat this step`);
+    const wrong = settings.changes.find(
+      ({ version: at, set }) => at > version && ('migration.writes-both' in set || 'migration.serving' in set),
+    );
+    return wrong === undefined
+      ? null
+      : new CommandError(
+          `${wrong.by} has changed which store gets the writes while this command was running: check the status, then repeat this step`,
+        );
   };
   return {
     engine,
     plan,
     settings: () => settings.current.migration,
     version: () => settings.version ?? 0,
-    steps: new PlanChanges({ clock: systemClock, change, reports: () => reports().pipe(map((all) => [...all.filter(({ gateway }) => gateway !== COPYING), own()])) }),
+    steps: new PlanChanges({
+      clock: systemClock,
+      change,
+      reports: () => reports().pipe(map((all) => [...all.filter(({ gateway }) => gateway !== COPYING), own()])),
+    }),
     sides,
     reports,
     objectionSince,

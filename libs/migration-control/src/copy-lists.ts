@@ -44,8 +44,33 @@ export interface CopyRequest {
 
 /** @returns whether the last round that ended had copied everything */
 export async function copyLists(request: CopyRequest): Promise<boolean> {
-  const { source, target, progress, keepsExtra = false, tables = FILM_TABLES.map(({ name }) => name), partsOfEach = PARTS, restMs = REST_MS, triesMax = Infinity, printsAge = false, clock = systemClock, pace, workers, isOnce, ending, print } = request;
-  const ports: Parameters<typeof copyRound>[0] = { source: copied(source), target, context: request.context ?? context, keepsExtra, clock, progress: progress.parts, turn: turnsOf(pace, clock), atOnce: workers };
+  const {
+    source,
+    target,
+    progress,
+    keepsExtra = false,
+    tables = FILM_TABLES.map(({ name }) => name),
+    partsOfEach = PARTS,
+    restMs = REST_MS,
+    triesMax = Infinity,
+    printsAge = false,
+    clock = systemClock,
+    pace,
+    workers,
+    isOnce,
+    ending,
+    print,
+  } = request;
+  const ports: Parameters<typeof copyRound>[0] = {
+    source: copied(source),
+    target,
+    context: request.context ?? context,
+    keepsExtra,
+    clock,
+    progress: progress.parts,
+    turn: turnsOf(pace, clock),
+    atOnce: workers,
+  };
   const parts = partsOf(tables, partsOfEach);
   const ended$ = fromEvent(ending, 'abort');
   let isFirst = progress.state().coveredMs === null;
@@ -82,9 +107,15 @@ function linesOf(round: CopyRound, isFirst: boolean): string[] {
   const [failure] = round.failures;
   if (failure?.error instanceof ListsGone) return [`nothing is copied: ${failure.error.message}`];
   return [
-    ...(failure === undefined ? [] : [`${failure.part.table} could not be read completely (${(failure.error as Error).message}): it is tried again`]),
+    ...(failure === undefined
+      ? []
+      : [`${failure.part.table} could not be read completely (${(failure.error as Error).message}): it is tried again`]),
     ...(isFirst || round.copied > 0 || !isDone ? [`${textOf(round)}${isDone ? '' : ': not everything yet'}`] : []),
-    ...(round.refused === null ? [] : [`one that was left: ${round.refused.key.table} of ${round.refused.key.row} (${(round.refused.error as Error).message})`]),
+    ...(round.refused === null
+      ? []
+      : [
+          `one that was left: ${round.refused.key.table} of ${round.refused.key.row} (${(round.refused.error as Error).message})`,
+        ]),
   ];
 }
 
@@ -92,8 +123,12 @@ const textOf = ({ lists, looked, copied, items, left }: CopyRound): string =>
   `${counted(lists, 'list')}, ${looked} changed, ${copied} copied with ${counted(items, 'difference')}${left === 0 ? '' : `, ${left} left for later`}`;
 
 /** Without the rows that are about one store. */
-export const copied = <Source extends Pick<ListStore, 'list'> & TableScan>(source: Source): Pick<ListStore, 'list'> & TableScan => ({
+export const copied = <Source extends Pick<ListStore, 'list'> & TableScan>(
+  source: Source,
+): Pick<ListStore, 'list'> & TableScan => ({
   list: (request, call) => source.list(request, call),
   scan: (request, call) =>
-    source.scan(request, call).pipe(map((page) => ({ ...page, rows: page.rows.filter(({ row }) => isCopied({ table: request.table, row })) }))),
+    source
+      .scan(request, call)
+      .pipe(map((page) => ({ ...page, rows: page.rows.filter(({ row }) => isCopied({ table: request.table, row })) }))),
 });

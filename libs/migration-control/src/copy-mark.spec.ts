@@ -6,7 +6,12 @@ import { firstValueFrom } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
 import { type CopyMark, guarded, isCopying, markCopying } from './copy-mark.js';
 
-const context = { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 't' } } as const;
+const context = {
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'background',
+  principal: { kind: 'service', name: 't' },
+} as const;
 
 let clock: SimClock;
 let store: MemoryListStore;
@@ -20,7 +25,15 @@ beforeEach(async () => {
 });
 
 const write = () =>
-  firstValueFrom(guarded(store, mark.objection, ({ message }) => refused.push(message)).write({ table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'remove' } }, context)).then(() => 'written', () => 'refused');
+  firstValueFrom(
+    guarded(store, mark.objection, ({ message }) => refused.push(message)).write(
+      { table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'remove' } },
+      context,
+    ),
+  ).then(
+    () => 'written',
+    () => 'refused',
+  );
 const reports = () => readReports({ engine: 'triptych', store }, context);
 
 /** Lets time pass in steps, with the promises in between. */
@@ -48,7 +61,9 @@ it('a copy writes nothing more once the other store serves', async () => {
 });
 
 it('a copy that others may have taken for dead writes nothing more, although it reports again', async () => {
-  store.failNext(...Array.from({ length: 4 }, () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'cut off', { needed: 2, alive: 1 })));
+  store.failNext(
+    ...Array.from({ length: 4 }, () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'cut off', { needed: 2, alive: 1 })),
+  );
   clock.advance(9_000);
   expect(await write()).toBe('refused');
   clock.advance(20_000);

@@ -45,15 +45,24 @@ export async function markCopying({ store, plan, clock }: CopyMarkPorts): Promis
   await isKnown;
   const { serving } = plan();
   const objection = (): CommandError | null => {
-    if (plan().serving !== serving) return new CommandError('devices are now served by the other store, so nothing more is copied in this direction');
+    if (plan().serving !== serving)
+      return new CommandError('devices are now served by the other store, so nothing more is copied in this direction');
     isLost ||= !reporter.isHeard;
-    return isLost ? new CommandError('this command was paused or offline for too long, and the stores may have been switched meanwhile: start it again') : null;
+    return isLost
+      ? new CommandError(
+          'this command was paused or offline for too long, and the stores may have been switched meanwhile: start it again',
+        )
+      : null;
   };
   return { objection, end: () => lastValueFrom(reporter.leave().pipe(catchError(() => EMPTY)), { defaultValue: null }) };
 }
 
 /** Writes only while `objection` has none. @param onRefusal told of each */
-export function guarded(store: CheckPorts['target'], objection: CopyMark['objection'], onRefusal: (refusal: CommandError) => void): CheckPorts['target'] {
+export function guarded(
+  store: CheckPorts['target'],
+  objection: CopyMark['objection'],
+  onRefusal: (refusal: CommandError) => void,
+): CheckPorts['target'] {
   const allowed = <T>(call: () => Observable<T>): Observable<T> =>
     defer(() => {
       const refusal = objection();
@@ -69,13 +78,14 @@ export function guarded(store: CheckPorts['target'], objection: CopyMark['object
   };
 }
 
-const beatIn = (reports: readonly GatewayReport[]): string => reports.flatMap(({ gateway, at, beat }) => (gateway === COPYING ? `${at} ${beat}` : [])).join();
+const beatIn = (reports: readonly GatewayReport[]): string =>
+  reports.flatMap(({ gateway, at, beat }) => (gateway === COPYING ? `${at} ${beat}` : [])).join();
 
 /** Looks for some seconds, if a copy has ended without saying so. */
 export async function isCopying(reports: () => Observable<readonly GatewayReport[]>, clock: Clock): Promise<boolean> {
   const first = beatIn(await firstValueFrom(reports()));
   if (first === '') return false;
-  for (const startMs = clock.monotonicMs(); clock.monotonicMs() - startMs < SILENT_MS; ) {
+  for (const startMs = clock.monotonicMs(); clock.monotonicMs() - startMs < SILENT_MS;) {
     await new Promise((resolve) => clock.after(LOOK_EVERY_MS, () => resolve(null)));
     const now = beatIn(await firstValueFrom(reports()));
     if (now === '') return false;

@@ -21,6 +21,13 @@ it('reads no more lists a second than allowed', () => {
   expect(turns).toBe(100);
 });
 
-it.each([['0', undefined], ['fast', undefined], [undefined, '22:00'], [undefined, '25:00-06:00'], [undefined, '6:00-06:00'], [undefined, 'night']])('refuses --rate %s --between %s', (rate, between) => {
+it.each([
+  ['0', undefined],
+  ['fast', undefined],
+  [undefined, '22:00'],
+  [undefined, '25:00-06:00'],
+  [undefined, '6:00-06:00'],
+  [undefined, 'night'],
+])('refuses --rate %s --between %s', (rate, between) => {
   expect(() => paceOf(rate, between)).toThrow(/expected/);
 });

@@ -17,9 +17,21 @@ const writeCluster = (record: object): void => writeFileSync(path.join(directory
 it('records the first engine as serving, until the settings name one', () => {
   writeCluster(MIGRATING);
   recordEngines(directory, 'one', { serving: null, writesBoth: true });
-  expect(readEnginesFile(directory, 'one')).toEqual({ clusterId: 'one', serving: 'cassandra', isChosen: false, writesBoth: true, contactPoints });
+  expect(readEnginesFile(directory, 'one')).toEqual({
+    clusterId: 'one',
+    serving: 'cassandra',
+    isChosen: false,
+    writesBoth: true,
+    contactPoints,
+  });
   recordEngines(directory, 'one', { serving: 'triptych', writesBoth: false });
-  expect(readEnginesFile(directory, 'one')).toEqual({ clusterId: 'one', serving: 'triptych', isChosen: true, writesBoth: false, contactPoints });
+  expect(readEnginesFile(directory, 'one')).toEqual({
+    clusterId: 'one',
+    serving: 'triptych',
+    isChosen: true,
+    writesBoth: false,
+    contactPoints,
+  });
 });
 
 it('records nothing without a cluster, for another cluster, or for one with a single engine', () => {

@@ -4,7 +4,10 @@ import { laggingLines, type Standing, standingLines } from './status.js';
 
 const nowMs = Date.parse('2026-12-24T18:00:10Z');
 const at = (standing: Partial<Standing>): string[] =>
-  standingLines({ plan: NOT_MIGRATING, names: { old: 'cassandra', new: 'triptych' }, coveredMs: null, isCopying: false, nowMs, ...standing }, (...words) => ['migrate', ...words].join(' '));
+  standingLines(
+    { plan: NOT_MIGRATING, names: { old: 'cassandra', new: 'triptych' }, coveredMs: null, isCopying: false, nowMs, ...standing },
+    (...words) => ['migrate', ...words].join(' '),
+  );
 
 it('leads from step to step', () => {
   const next = (standing: Partial<Standing>): string => at(standing).at(-1)!;
@@ -15,7 +18,9 @@ it('leads from step to step', () => {
   const plan = { ...NOT_MIGRATING, shadowWrites: 1 };
   expect(next({ coveredMs, isCopying: true, plan })).toBe('next: migrate both on');
   expect(next({ plan: { ...plan, writesBoth: true } })).toMatch(/^next: migrate serve new is safe/);
-  expect(next({ plan: { ...plan, writesBoth: true, serving: 'new' } })).toMatch(/^next: migrate serve old is safe; migrate both off/);
+  expect(next({ plan: { ...plan, writesBoth: true, serving: 'new' } })).toMatch(
+    /^next: migrate serve old is safe; migrate both off/,
+  );
 });
 
 it('ends with the new store alone, and leads on only those who copy back', () => {
@@ -37,9 +42,23 @@ it('says who serves, and how old the copy is', () => {
 
 it('names gateways that lag', () => {
   const report = { at: 'cassandra', isSettled: true, beat: 1 } as const;
-  expect(laggingLines([{ gateway: 'gateway-a', version: 3, ...report }, { gateway: 'gateway-b', version: 4, ...report }], 4)).toEqual([
-    'gateway-a last reported version 3 of the settings, not 4: it has ended, or is cut off',
-  ]);
+  expect(
+    laggingLines(
+      [
+        { gateway: 'gateway-a', version: 3, ...report },
+        { gateway: 'gateway-b', version: 4, ...report },
+      ],
+      4,
+    ),
+  ).toEqual(['gateway-a last reported version 3 of the settings, not 4: it has ended, or is cut off']);
   // After `both off`, one of the stores still has what both had.
-  expect(laggingLines([{ gateway: 'gateway-a', version: 3, ...report }, { gateway: 'gateway-a', version: 4, ...report, at: 'triptych' }], 4)).toEqual([]);
+  expect(
+    laggingLines(
+      [
+        { gateway: 'gateway-a', version: 3, ...report },
+        { gateway: 'gateway-a', version: 4, ...report, at: 'triptych' },
+      ],
+      4,
+    ),
+  ).toEqual([]);
 });

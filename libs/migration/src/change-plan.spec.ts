@@ -22,10 +22,11 @@ class Gateway {
     readonly delayMs = 20,
   ) {
     const reached: Pick<ListStore, 'write'> = {
-      write: (request, context) => defer(() => {
-        if (!this.isReached) store.failNext(Object.assign(new Error('cut off')) as never);
-        return store.write(request, context);
-      }),
+      write: (request, context) =>
+        defer(() => {
+          if (!this.isReached) store.failNext(Object.assign(new Error('cut off')) as never);
+          return store.write(request, context);
+        }),
     };
     this.reporter = new GatewayReporter({ gateway: name, store: reached, clock, state: () => this, onArrival: () => {} });
     this.reporter.report();
@@ -55,12 +56,17 @@ beforeEach(() => {
   version = 0;
   changes = new PlanChanges({
     clock,
-    change: (change) => defer(() => {
-      version++;
-      for (const gateway of gateways) gateway.hear(change, version);
-      return of(version);
-    }),
-    reports: () => readReports({ engine: 'cassandra', store }, { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } }),
+    change: (change) =>
+      defer(() => {
+        version++;
+        for (const gateway of gateways) gateway.hear(change, version);
+        return of(version);
+      }),
+    reports: () =>
+      readReports(
+        { engine: 'cassandra', store },
+        { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } },
+      ),
   });
 });
 

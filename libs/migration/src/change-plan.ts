@@ -37,7 +37,9 @@ export class PlanChanges {
 
   /** Completes when all follow it. Errors: GatewaysBehind after `withinMs`; the change stays in force then. */
   follow(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
-    return defer(() => this.ports.change(change)).pipe(concatMap((version) => this.#followed(version, this.ports.clock.monotonicMs() + withinMs)));
+    return defer(() => this.ports.change(change)).pipe(
+      concatMap((version) => this.#followed(version, this.ports.clock.monotonicMs() + withinMs)),
+    );
   }
 
   /** Completes once it is known of each gateway whether it is alive: it has reported anew, or has been silent for too long. Takes some seconds. */
@@ -69,7 +71,12 @@ export class PlanChanges {
       return error === null ? EMPTY : throwError(() => error);
     });
     return concat(this.follow({ holdsWrites: true }, HELD_STEP_MS), checked$, this.follow({ serving }, HELD_STEP_MS)).pipe(
-      catchError((error: unknown) => concat(release$, throwError(() => error))),
+      catchError((error: unknown) =>
+        concat(
+          release$,
+          throwError(() => error),
+        ),
+      ),
       (held$) => concat(held$, release$),
     );
   }
@@ -79,7 +86,9 @@ export class PlanChanges {
     return defer(reports).pipe(
       concatMap((all) => {
         const heard = all.filter((report) => this.#isHeard(report));
-        const following = new Set(heard.filter((report) => report.isSettled && (report.version ?? -1) >= version).map(({ gateway }) => gateway));
+        const following = new Set(
+          heard.filter((report) => report.isSettled && (report.version ?? -1) >= version).map(({ gateway }) => gateway),
+        );
         const behind = [...new Set(heard.map(({ gateway }) => gateway))].filter((gateway) => !following.has(gateway));
         if (behind.length === 0) return of(null);
         if (clock.monotonicMs() >= untilMs) return throwError(() => new GatewaysBehind(behind));

@@ -46,13 +46,22 @@ export class ComparedRows {
  * The number of lists, and those that differ. Lists that only the target has count unless it may keep them. Errors: those of a scan that keeps failing.
  * @param compared the same for all parts of a check
  */
-export function checkPart(ports: CheckPorts, part: TablePart, compared: ComparedRows): Observable<{ readonly lists: number; readonly different: readonly ComparedList[] }> {
+export function checkPart(
+  ports: CheckPorts,
+  part: TablePart,
+  compared: ComparedRows,
+): Observable<{ readonly lists: number; readonly different: readonly ComparedList[] }> {
   const namesIn = (scan: TableScan): Observable<string[]> =>
-    scanPart(scan, part, ports.context).pipe(concatMap(({ rows }) => rows.map(({ row }) => row)), toArray(), retry({ count: LOOKS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }));
+    scanPart(scan, part, ports.context).pipe(
+      concatMap(({ rows }) => rows.map(({ row }) => row)),
+      toArray(),
+      retry({ count: LOOKS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }),
+    );
   return forkJoin([namesIn(ports.source), ports.keepsExtra ? of([]) : namesIn(ports.target)]).pipe(
     concatMap(([ours, theirs]) => {
       const [inSource, inTarget] = [new Set(ours), new Set(theirs)];
-      const isNew = (row: string): boolean => ports.keepsExtra === true || (inSource.has(row) && inTarget.has(row)) || compared.add(part.table, row);
+      const isNew = (row: string): boolean =>
+        ports.keepsExtra === true || (inSource.has(row) && inTarget.has(row)) || compared.add(part.table, row);
       const keys = [...new Set([...ours, ...theirs])].filter(isNew).map((row): RowKey => ({ table: part.table, row }));
       return differentIn(ports, keys).pipe(
         concatMap((seen) => stillDifferentIn(ports, seen)),
@@ -66,12 +75,24 @@ export function checkPart(ports: CheckPorts, part: TablePart, compared: Compared
  * Looks again a little later. There is one pause for all lists: with one for each, a million different lists would take a day. Lists that could
  * not be compared are tried a few more times, because a store may have been busy.
  */
-function stillDifferentIn(ports: CheckPorts, seen: readonly ComparedList[], looksLeft = LOOKS_MAX): Observable<readonly ComparedList[]> {
+function stillDifferentIn(
+  ports: CheckPorts,
+  seen: readonly ComparedList[],
+  looksLeft = LOOKS_MAX,
+): Observable<readonly ComparedList[]> {
   if (seen.length === 0 || looksLeft === 0) return of(seen);
   return pause(ports.clock, SETTLED_MS).pipe(
-    concatMap(() => differentIn(ports, seen.map(({ key }) => key))),
+    concatMap(() =>
+      differentIn(
+        ports,
+        seen.map(({ key }) => key),
+      ),
+    ),
     concatMap((again) => {
-      const [compared, failed] = [again.filter(({ difference }) => difference !== null), again.filter(({ difference }) => difference === null)];
+      const [compared, failed] = [
+        again.filter(({ difference }) => difference !== null),
+        again.filter(({ difference }) => difference === null),
+      ];
       return stillDifferentIn(ports, failed, looksLeft - 1).pipe(map((later) => [...compared, ...later]));
     }),
   );
@@ -85,5 +106,8 @@ function differentIn(ports: CheckPorts, keys: readonly RowKey[]): Observable<rea
       map((difference) => ({ key, difference })),
       catchError(() => of({ key, difference: null })),
     );
-  return from(keys).pipe(mergeMap((key) => ports.turn().pipe(concatMap(() => compare(key))), ports.atOnce), toArray());
+  return from(keys).pipe(
+    mergeMap((key) => ports.turn().pipe(concatMap(() => compare(key))), ports.atOnce),
+    toArray(),
+  );
 }

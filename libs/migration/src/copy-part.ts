@@ -15,10 +15,7 @@ export interface TablePart {
 export interface CopyPorts extends ListCopyPorts {
   readonly source: Pick<ListStore, 'list'> & TableScan;
   /** What is known of a part, across restarts. */
-  readonly progress: {
-    load(part: TablePart): Uint8Array | null;
-    save(part: TablePart, bytes: Uint8Array): void;
-  };
+  readonly progress: { load(part: TablePart): Uint8Array | null; save(part: TablePart, bytes: Uint8Array): void };
   /** Emits once the next list may be read, and completes. */
   readonly turn: () => Observable<unknown>;
   /** Lists to copy at the same time. */
@@ -74,7 +71,9 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
 
 /** The pages of a part, one after the other. */
 export function scanPart(scan: TableScan, part: TablePart, context: () => CallContext): Observable<TableScanReply> {
-  return scan.scan(part, context()).pipe(expand(({ next }) => (next === null ? EMPTY : scan.scan({ ...part, after: next }, context()))));
+  return scan
+    .scan(part, context())
+    .pipe(expand(({ next }) => (next === null ? EMPTY : scan.scan({ ...part, after: next }, context()))));
 }
 
 function copyList(ports: CopyPorts, table: string, row: ScannedRow, known: KnownVersions): Observable<CopyCounts> {

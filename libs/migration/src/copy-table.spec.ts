@@ -30,7 +30,13 @@ beforeEach(async () => {
     source,
     target,
     clock,
-    context: () => ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } }) satisfies CallContext,
+    context: () =>
+      ({
+        deadlineMs: Infinity,
+        traceId: 't',
+        priority: 'background',
+        principal: { kind: 'service', name: 'test' },
+      }) satisfies CallContext,
     progress: { load: (part) => saved.get(nameOf(part)) ?? null, save: (part, bytes) => void saved.set(nameOf(part), bytes) },
     turn: () => defer(() => of(++turns)),
     atOnce: 3,
@@ -40,10 +46,15 @@ beforeEach(async () => {
 });
 
 async function add(store: MemoryListStore, table: string, row: string, ...items: string[]): Promise<void> {
-  for (const item of items) await firstValueFrom(store.write({ table, row, item, operation: { kind: 'add', value: Buffer.from(item) }, level }, ports.context()));
+  for (const item of items)
+    await firstValueFrom(
+      store.write({ table, row, item, operation: { kind: 'add', value: Buffer.from(item) }, level }, ports.context()),
+    );
 }
-const remove = (store: MemoryListStore, row: string, item: string) => firstValueFrom(store.write({ table: 'favorites', row, item, operation: { kind: 'remove' }, level }, ports.context()));
-const listOf = async (store: MemoryListStore, row: string) => (await firstValueFrom(store.list({ table: 'favorites', row, limit: 10 }, ports.context()))).items.map(({ item }) => item);
+const remove = (store: MemoryListStore, row: string, item: string) =>
+  firstValueFrom(store.write({ table: 'favorites', row, item, operation: { kind: 'remove' }, level }, ports.context()));
+const listOf = async (store: MemoryListStore, row: string) =>
+  (await firstValueFrom(store.list({ table: 'favorites', row, limit: 10 }, ports.context()))).items.map(({ item }) => item);
 const round = (): Promise<CopyRound> => lastValueFrom(copyRound(ports, parts, 2));
 
 async function check(): Promise<{ lists: number; different: readonly ComparedList[] }> {
@@ -55,7 +66,9 @@ async function check(): Promise<{ lists: number; different: readonly ComparedLis
     scan: (request) => target.scan({ ...request, part: (request.part + 1) % request.parts }),
   };
   const compared = new ComparedRows();
-  const all = await after20Seconds(Promise.all(parts.map((part) => lastValueFrom(checkPart({ ...ports, target: divided }, part, compared)))));
+  const all = await after20Seconds(
+    Promise.all(parts.map((part) => lastValueFrom(checkPart({ ...ports, target: divided }, part, compared)))),
+  );
   return { lists: all.reduce((sum, { lists }) => sum + lists, 0), different: all.flatMap(({ different }) => different) };
 }
 
@@ -70,7 +83,16 @@ async function after20Seconds<T>(result: Promise<T>): Promise<T> {
 describe('copying tables', () => {
   it('copies everything once, and then only what has changed', async () => {
     const first = await round();
-    expect(first).toMatchObject({ lists: 41, looked: 41, copied: 41, items: 81, left: 0, partsDone: 8, parts: 8, beganMs: 1_000_000 });
+    expect(first).toMatchObject({
+      lists: 41,
+      looked: 41,
+      copied: 41,
+      items: 81,
+      left: 0,
+      partsDone: 8,
+      parts: 8,
+      beganMs: 1_000_000,
+    });
     expect(turns).toBe(41);
     expect(isComplete(first)).toBe(true);
     expect(await round()).toMatchObject({ lists: 41, looked: 0 });
@@ -108,11 +130,9 @@ describe('checking a copy', () => {
     await add(target, 'favorites', 'user-4', 'extra');
     await add(target, 'favorites', 'nobody', 'ghost');
     const { different } = await check();
-    expect(Object.fromEntries(different.map(({ key, difference }) => [key.row, [difference!.missing, difference!.extra]]))).toEqual({
-      nobody: [[], ['ghost']],
-      'user-3': [['alien'], []],
-      'user-4': [[], ['extra']],
-    });
+    expect(
+      Object.fromEntries(different.map(({ key, difference }) => [key.row, [difference!.missing, difference!.extra]])),
+    ).toEqual({ nobody: [[], ['ghost']], 'user-3': [['alien'], []], 'user-4': [[], ['extra']] });
     ports = { ...ports, keepsExtra: true };
     expect(await check()).toMatchObject({ lists: 41, different: [{ key: { row: 'user-3' } }] });
   });
@@ -121,7 +141,8 @@ describe('checking a copy', () => {
     await round();
     target.failNext(...Array.from({ length: 30 }, () => unavailable));
     expect(await check()).toEqual({ lists: 41, different: [] });
-    const list = (request: Parameters<MemoryListStore['list']>[0], call: CallContext) => (request.row === 'user-3' ? throwError(() => unavailable) : source.list(request, call));
+    const list = (request: Parameters<MemoryListStore['list']>[0], call: CallContext) =>
+      request.row === 'user-3' ? throwError(() => unavailable) : source.list(request, call);
     ports = { ...ports, source: { list, scan: (request) => source.scan(request) } };
     expect((await check()).different).toEqual([{ key: { table: 'favorites', row: 'user-3' }, difference: null }]);
   });

@@ -17,7 +17,11 @@ export const partsOf = (tables: readonly string[], parts: number): TablePart[] =
   tables.flatMap((table) => Array.from({ length: parts }, (_, part) => ({ table, part, parts })));
 
 /** Emits after each part, and completes after the last. @param workers parts to copy at the same time */
-export function copyRound(ports: CopyPorts & { readonly clock: Clock }, parts: readonly TablePart[], workers: number): Observable<CopyRound> {
+export function copyRound(
+  ports: CopyPorts & { readonly clock: Clock },
+  parts: readonly TablePart[],
+  workers: number,
+): Observable<CopyRound> {
   return defer(() => {
     const none: CopyRound = { ...NO_COPIES, partsDone: 0, parts: parts.length, failures: [], beganMs: ports.clock.monotonicMs() };
     return from(parts).pipe(
@@ -29,11 +33,20 @@ export function copyRound(ports: CopyPorts & { readonly clock: Clock }, parts: r
           ),
         workers,
       ),
-      scan((round, { counts, failures }) => ({ ...round, ...addCounts(round, counts), partsDone: round.partsDone + 1, failures: [...round.failures, ...failures] }), none),
+      scan(
+        (round, { counts, failures }) => ({
+          ...round,
+          ...addCounts(round, counts),
+          partsDone: round.partsDone + 1,
+          failures: [...round.failures, ...failures],
+        }),
+        none,
+      ),
       startWith(none),
     );
   });
 }
 
 /** Whether the other store has all that was acknowledged before the round began. */
-export const isComplete = ({ partsDone, parts, failures, left }: CopyRound): boolean => partsDone === parts && failures.length === 0 && left === 0;
+export const isComplete = ({ partsDone, parts, failures, left }: CopyRound): boolean =>
+  partsDone === parts && failures.length === 0 && left === 0;

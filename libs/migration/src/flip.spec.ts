@@ -49,14 +49,17 @@ describe('a migration, while devices add, remove and read through two gateways t
     );
   });
 
-  it.each<Step>(['both stores have each write', 'writes are held while the gateways change stores'])('would be caught if it did not wait until %s', (without) => {
-    const found = Array.from({ length: 20 }, (_, seed) => {
-      const devices = new MigratingDevices(seed);
-      migrate(devices, without);
-      for (const side of ['old', 'new', 'old', 'new', 'old'] as const) changeStore(devices, side, without);
-      devices.end();
-      return checkHistory(devices.history).length;
-    });
-    expect(found.filter((count) => count > 0).length).toBeGreaterThan(0);
-  });
+  it.each<Step>(['both stores have each write', 'writes are held while the gateways change stores'])(
+    'would be caught if it did not wait until %s',
+    (without) => {
+      const found = Array.from({ length: 20 }, (_, seed) => {
+        const devices = new MigratingDevices(seed);
+        migrate(devices, without);
+        for (const side of ['old', 'new', 'old', 'new', 'old'] as const) changeStore(devices, side, without);
+        devices.end();
+        return checkHistory(devices.history).length;
+      });
+      expect(found.filter((count) => count > 0).length).toBeGreaterThan(0);
+    },
+  );
 });

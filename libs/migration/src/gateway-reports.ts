@@ -64,16 +64,18 @@ export class GatewayReporter {
     const beganMs = clock.monotonicMs();
     const { isSettled, version } = state();
     const value = Buffer.from(JSON.stringify({ version, isSettled, beat: beganMs + this.#beat++ }));
-    this.#call = store.write({ ...REPORTS, item: gateway, operation: { kind: 'add', value }, level: 'QUORUM' }, callBy(gateway, clock)).subscribe({
-      error: () => this.#next(beganMs, REPORT_EVERY_MS),
-      complete: () => {
-        const hasLapsed = beganMs - this.#lastMs > LEASE_MS;
-        this.#lastMs = beganMs;
-        // One that waits for others to settle is waited for itself.
-        this.#next(beganMs, isSettled ? REPORT_EVERY_MS : 100);
-        onArrival(hasLapsed);
-      },
-    });
+    this.#call = store
+      .write({ ...REPORTS, item: gateway, operation: { kind: 'add', value }, level: 'QUORUM' }, callBy(gateway, clock))
+      .subscribe({
+        error: () => this.#next(beganMs, REPORT_EVERY_MS),
+        complete: () => {
+          const hasLapsed = beganMs - this.#lastMs > LEASE_MS;
+          this.#lastMs = beganMs;
+          // One that waits for others to settle is waited for itself.
+          this.#next(beganMs, isSettled ? REPORT_EVERY_MS : 100);
+          onArrival(hasLapsed);
+        },
+      });
   }
 
   stop(): void {
@@ -96,11 +98,27 @@ export class GatewayReporter {
   }
 }
 
-const callBy = (name: string, clock: Clock): CallContext => ({ deadlineMs: clock.monotonicMs() + REPORT_TIMEOUT_MS, traceId: 'migration', priority: 'background', principal: { kind: 'service', name } });
+const callBy = (name: string, clock: Clock): CallContext => ({
+  deadlineMs: clock.monotonicMs() + REPORT_TIMEOUT_MS,
+  traceId: 'migration',
+  priority: 'background',
+  principal: { kind: 'service', name },
+});
 
 /** The last report of each gateway that ever wrote one there. */
-export function readReports({ engine, store }: Pick<MigrationSide, 'engine' | 'store'>, context: CallContext): Observable<GatewayReport[]> {
-  return store.list({ ...REPORTS, limit: REPORTS_MAX, level: 'QUORUM' }, context).pipe(
-    map(({ items }) => items.map(({ item, value }) => ({ gateway: item, at: engine, ...(parseJson(value, 'the report of a gateway') as Pick<GatewayReport, 'version' | 'isSettled' | 'beat'>) }))),
-  );
+export function readReports(
+  { engine, store }: Pick<MigrationSide, 'engine' | 'store'>,
+  context: CallContext,
+): Observable<GatewayReport[]> {
+  return store
+    .list({ ...REPORTS, limit: REPORTS_MAX, level: 'QUORUM' }, context)
+    .pipe(
+      map(({ items }) =>
+        items.map(({ item, value }) => ({
+          gateway: item,
+          at: engine,
+          ...(parseJson(value, 'the report of a gateway') as Pick<GatewayReport, 'version' | 'isSettled' | 'beat'>),
+        })),
+      ),
+    );
 }

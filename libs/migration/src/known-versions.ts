@@ -16,7 +16,8 @@ export class KnownVersions {
   static decode(bytes: Uint8Array): KnownVersions {
     const known = new KnownVersions();
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    for (let at = 0; at + ENTRY_BYTES <= view.length; at += ENTRY_BYTES) known.#versions.set(view.readBigUInt64BE(at), view.readBigUInt64BE(at + HASH_BYTES));
+    for (let at = 0; at + ENTRY_BYTES <= view.length; at += ENTRY_BYTES)
+      known.#versions.set(view.readBigUInt64BE(at), view.readBigUInt64BE(at + HASH_BYTES));
     return known;
   }
 

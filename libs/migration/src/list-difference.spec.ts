@@ -22,7 +22,10 @@ function applied(list: readonly Item[], steps: readonly ListStep[]): Item[] {
 
 describe('the difference of two lists', () => {
   it('names what is missing, extra, changed and misplaced', () => {
-    const difference = listDifference([item('a'), item('b', 1), item('c'), item('d'), item('e')], [item('c'), item('b'), item('a'), item('d'), item('x')]);
+    const difference = listDifference(
+      [item('a'), item('b', 1), item('c'), item('d'), item('e')],
+      [item('c'), item('b'), item('a'), item('d'), item('x')],
+    );
     expect(difference).toMatchObject({ missing: ['e'], extra: ['x'], changed: ['b'], misplaced: ['a'] });
     expect(difference.steps.map(({ kind }) => kind)).toEqual(['remove', 'remove', 'move', 'add', 'add']);
     expect(listDifference(items('abc'), items('abc')).steps).toEqual([]);
@@ -34,7 +37,11 @@ describe('the difference of two lists', () => {
   });
 
   it('makes any list equal to any other', () => {
-    const list = fc.uniqueArray(fc.tuple(fc.constantFrom(...'abcdefghijkl'.split('')), fc.integer({ min: 0, max: 1 })), { selector: ([name]) => name }).map((all) => all.map(([name, value]) => item(name, value)));
+    const list = fc
+      .uniqueArray(fc.tuple(fc.constantFrom(...'abcdefghijkl'.split('')), fc.integer({ min: 0, max: 1 })), {
+        selector: ([name]) => name,
+      })
+      .map((all) => all.map(([name, value]) => item(name, value)));
     fc.assert(
       fc.property(list, list, (wanted, present) => {
         const { steps } = listDifference(wanted, present);

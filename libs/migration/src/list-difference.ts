@@ -30,7 +30,9 @@ export function listDifference(wanted: readonly Item[], present: readonly Item[]
   const extra = present.filter(({ item }) => !wantedByName.has(item)).map(({ item }) => item);
   const different = present.filter((item) => !hasSameContent(item, wantedByName.get(item.item) ?? item));
   const changed = different.map(({ item }) => item);
-  const redated = different.filter(({ item, value }) => Buffer.compare(value, wantedByName.get(item)!.value) === 0).map(({ item }) => item);
+  const redated = different
+    .filter(({ item, value }) => Buffer.compare(value, wantedByName.get(item)!.value) === 0)
+    .map(({ item }) => item);
   // Written anew, since an add leaves the value of an item that is there.
   const rewritten = new Set(changed);
   const steps: ListStep[] = [...extra, ...changed].map((item) => ({ kind: 'remove', item }));
@@ -53,7 +55,8 @@ export function listDifference(wanted: readonly Item[], present: readonly Item[]
   return { missing, extra, changed, redated, misplaced, steps };
 }
 
-export const hasSameContent = (a: Item, b: Item): boolean => a === b || (a.writtenAtMs === b.writtenAtMs && Buffer.compare(a.value, b.value) === 0);
+export const hasSameContent = (a: Item, b: Item): boolean =>
+  a === b || (a.writtenAtMs === b.writtenAtMs && Buffer.compare(a.value, b.value) === 0);
 
 /** The indexes of a longest rising subsequence. @param numbers all different */
 function longestRun(numbers: readonly number[]): Set<number> {

@@ -8,7 +8,12 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { type ListCopyPorts, mendList, readList } from './mend-list.js';
 
 const key = { table: 'favorites', row: 'ann' };
-const context = (): CallContext => ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } });
+const context = (): CallContext => ({
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'background',
+  principal: { kind: 'service', name: 'test' },
+});
 
 let clock: SimClock;
 let source: MemoryListStore;
@@ -29,7 +34,12 @@ const add = async (store: ListStore, names: string, placement?: Placement) => {
     await write(store, item, { kind: 'add', value: Buffer.from(item), ...(placement && { placement }) });
   }
 };
-const contents = async (store: ListStore) => (await lastValueFrom(readList(store, key, context))).map(({ item, value, writtenAtMs }: Item) => [item, String(Buffer.from(value)), writtenAtMs]);
+const contents = async (store: ListStore) =>
+  (await lastValueFrom(readList(store, key, context))).map(({ item, value, writtenAtMs }: Item) => [
+    item,
+    String(Buffer.from(value)),
+    writtenAtMs,
+  ]);
 const mend = () => lastValueFrom(mendList(ports, key));
 
 describe('mending a list', () => {
@@ -41,10 +51,11 @@ describe('mending a list', () => {
     const counted: ListCopyPorts['target'] = {
       list: (request, call) => target.list(request, call),
       write: () => expect.unreachable('the list is new'),
-      addAll: (request, call) => defer(() => {
-        calls++;
-        return target.addAll(request, call);
-      }),
+      addAll: (request, call) =>
+        defer(() => {
+          calls++;
+          return target.addAll(request, call);
+        }),
     };
     ports = { ...ports, target: counted };
     expect((await mend()).found.missing).toHaveLength(450);
@@ -96,16 +107,21 @@ describe('mending a list', () => {
         const disturb = async (): Promise<void> => {
           for (let turn = random.below(3); turn > 0 && changes > 0; turn--, changes--) {
             const item = random.pick('abcdxyz'.split(''));
-            const operation: Operation = random.below(2) === 0 ? { kind: 'remove' } : { kind: 'add', value: Buffer.from(item), placement: random.pick<Placement>(['first', 'last']) };
+            const operation: Operation =
+              random.below(2) === 0
+                ? { kind: 'remove' }
+                : { kind: 'add', value: Buffer.from(item), placement: random.pick<Placement>(['first', 'last']) };
             clock.advance(1);
             const { item: now } = await write(source, item, operation);
             toTarget.push(() => write(target, item, operation, now?.writtenAtMs));
           }
           while (toTarget.length > 0 && random.below(2) === 0) await toTarget.shift()!();
         };
-        const disturbed = (store: ListStore): ListStore => new Proxy(store, {
-          get: (_, name: 'list' | 'write' | 'addAll') => (request: never, call: CallContext) => defer(disturb).pipe(concatMap(() => store[name](request, call) as never)),
-        });
+        const disturbed = (store: ListStore): ListStore =>
+          new Proxy(store, {
+            get: (_, name: 'list' | 'write' | 'addAll') => (request: never, call: CallContext) =>
+              defer(disturb).pipe(concatMap(() => store[name](request, call) as never)),
+          });
         ports = { source: disturbed(source), target: disturbed(target), context };
         const { isEqual } = await mend();
         for (const late of toTarget) await late();

@@ -7,7 +7,21 @@
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { catchError, concatMap, defer, EMPTY, expand, from, ignoreElements, last, map, type Observable, of, reduce, throwError } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  from,
+  ignoreElements,
+  last,
+  map,
+  type Observable,
+  of,
+  reduce,
+  throwError,
+} from 'rxjs';
 import { type ListDifference, listDifference, type ListStep } from './list-difference.js';
 import { writeUntilCertain } from './write-until-certain.js';
 
@@ -51,7 +65,11 @@ export function mendList(ports: ListCopyPorts, key: RowKey): Observable<MendedLi
 /** How the target differs from the source now. Items that it may keep are no difference. */
 export function compareLists({ source, target, context, keepsExtra }: ListCopyPorts, key: RowKey): Observable<ListDifference> {
   return readList(source, key, context).pipe(
-    concatMap((wanted) => readList(target, key, context).pipe(map((present) => listDifference(wanted, keepsExtra ? commonItems(present, wanted) : present)))),
+    concatMap((wanted) =>
+      readList(target, key, context).pipe(
+        map((present) => listDifference(wanted, keepsExtra ? commonItems(present, wanted) : present)),
+      ),
+    ),
   );
 }
 
@@ -62,7 +80,11 @@ function commonItems(present: readonly Item[], wanted: readonly Item[]): Item[] 
 
 /** All items in order, at QUORUM. */
 export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: () => CallContext): Observable<Item[]> {
-  const page = (after?: Item) => store.list({ ...key, level: 'QUORUM', limit: PAGE, ...(after && { after: { position: after.position, item: after.item } }) }, context());
+  const page = (after?: Item) =>
+    store.list(
+      { ...key, level: 'QUORUM', limit: PAGE, ...(after && { after: { position: after.position, item: after.item } }) },
+      context(),
+    );
   return defer(() => page()).pipe(
     expand(({ items, more }) => (more && items.length > 0 ? page(items.at(-1)) : EMPTY)),
     reduce<{ readonly items: readonly Item[] }, Item[]>((all, { items }) => {
@@ -77,7 +99,9 @@ function carryOut(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference):
   const appended = lastAdds(steps);
   const writes = steps.slice(0, steps.length - appended.length).map((step) => () => carryOutStep(ports, key, step));
   for (let at = 0; at < appended.length; at += ITEMS_AT_ONCE_MAX) {
-    const items = appended.slice(at, at + ITEMS_AT_ONCE_MAX).map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
+    const items = appended
+      .slice(at, at + ITEMS_AT_ONCE_MAX)
+      .map(({ item, value, writtenAtMs }) => ({ item, value, writtenAtMs }));
     writes.push(() => ports.target.addAll({ ...key, level: 'QUORUM', items }, ports.context()));
   }
   return from(writes).pipe(
@@ -88,7 +112,8 @@ function carryOut(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference):
   );
 }
 
-const isOvertaken = (error: unknown): boolean => error instanceof TriptychError && (error.code === 'NEIGHBOUR_NOT_FOUND' || error.code === 'ITEM_NOT_FOUND');
+const isOvertaken = (error: unknown): boolean =>
+  error instanceof TriptychError && (error.code === 'NEIGHBOUR_NOT_FOUND' || error.code === 'ITEM_NOT_FOUND');
 
 /** New items at the end of the list, which can be added at once. `steps` are in the order of the list, so these follow each other. */
 function lastAdds(steps: readonly ListStep[]): Item[] {
@@ -104,7 +129,11 @@ function lastAdds(steps: readonly ListStep[]): Item[] {
 
 function carryOutStep({ target, context }: ListCopyPorts, key: RowKey, step: ListStep): Observable<unknown> {
   const write = (item: string, operation: Operation, writtenAtMs?: number): Observable<unknown> =>
-    writeUntilCertain(target, { ...key, item, operation, level: 'QUORUM', ...(writtenAtMs !== undefined && { writtenAtMs }) }, context);
+    writeUntilCertain(
+      target,
+      { ...key, item, operation, level: 'QUORUM', ...(writtenAtMs !== undefined && { writtenAtMs }) },
+      context,
+    );
   if (step.kind === 'remove') return write(step.item, { kind: 'remove' });
   const placement = step.after === null ? 'first' : { after: step.after };
   if (step.kind === 'move') return write(step.item, { kind: 'move', placement });

@@ -27,6 +27,10 @@ export function mendLists(ports: MendPorts, keys: readonly RowKey[], roundsLeft 
   return from(keys).pipe(
     mergeMap(leftOver, ports.atOnce),
     toArray(),
-    concatMap((left) => (left.length === 0 || roundsLeft === 1 ? of(left.length) : pause(ports.clock, PAUSE_MS).pipe(concatMap(() => mendLists(ports, left, roundsLeft - 1))))),
+    concatMap((left) =>
+      left.length === 0 || roundsLeft === 1
+        ? of(left.length)
+        : pause(ports.clock, PAUSE_MS).pipe(concatMap(() => mendLists(ports, left, roundsLeft - 1))),
+    ),
   );
 }

@@ -43,7 +43,13 @@ export class MigratingStore {
     const { sides, clock, gateway, settings } = ports;
     this.#isMember = ports.isReporting === false;
     this.#plan = new BehaviorSubject({ ...NOT_MIGRATING, holdsWrites: !this.#isMember });
-    const own = { sides, clock, plan: this.#plan, isIn: (share: number, user: string) => placeOf('migration', user) < share, beforeWrite: () => this.#checkMembership() };
+    const own = {
+      sides,
+      clock,
+      plan: this.#plan,
+      isIn: (share: number, user: string) => placeOf('migration', user) < share,
+      beforeWrite: () => this.#checkMembership(),
+    };
     this.shadow = new ShadowCalls(own);
     this.store = new TwoStores(own, this.shadow);
     this.#reporter = new GatewayReporter({
@@ -72,7 +78,10 @@ export class MigratingStore {
    * Only the store that serves has to hear of the end of the double writes: they are ended when the other one has failed.
    * @param copies of each row that the cluster keeps
    */
-  changePlan(change: Partial<MigrationPlan>, { by, reason, copies }: { readonly by: string; readonly reason?: string; readonly copies: number }): Observable<number> {
+  changePlan(
+    change: Partial<MigrationPlan>,
+    { by, reason, copies }: { readonly by: string; readonly reason?: string; readonly copies: number },
+  ): Observable<number> {
     return defer(() => {
       const { clock, random, sides } = this.ports;
       const store = change.writesBoth === false ? sides[this.plan.serving].store : this.unheld;
@@ -144,4 +153,5 @@ export class MigratingStore {
   }
 }
 
-const isSamePlan = (a: MigrationPlan, b: MigrationPlan): boolean => (Object.keys(a) as (keyof MigrationPlan)[]).every((name) => a[name] === b[name]);
+const isSamePlan = (a: MigrationPlan, b: MigrationPlan): boolean =>
+  (Object.keys(a) as (keyof MigrationPlan)[]).every((name) => a[name] === b[name]);

@@ -21,7 +21,13 @@ export interface MigrationPlan {
 }
 
 /** Only the old store is used, as before the migration. */
-export const NOT_MIGRATING: MigrationPlan = { serving: 'old', writesBoth: false, holdsWrites: false, shadowWrites: 0, shadowReads: 0 };
+export const NOT_MIGRATING: MigrationPlan = {
+  serving: 'old',
+  writesBoth: false,
+  holdsWrites: false,
+  shadowWrites: 0,
+  shadowReads: 0,
+};
 
 /** Both stores, and how to tell what comes from which: devices bring back what either has given them. */
 export interface MigrationSide {

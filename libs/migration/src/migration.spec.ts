@@ -9,38 +9,48 @@ import { type MigrationSide, otherSide, type Side } from './migration-plan.js';
 import { Devices, KEY } from './testing/devices.js';
 import { context, Migration } from './testing/migration.js';
 
-const filmsIn = (migration: Migration, { store }: Pick<MigrationSide, 'store'>): string[] => migration.run(readList(store, KEY, context))!.map(({ item }) => item);
+const filmsIn = (migration: Migration, { store }: Pick<MigrationSide, 'store'>): string[] =>
+  migration.run(readList(store, KEY, context))!.map(({ item }) => item);
 
 describe('a migration', () => {
-  it.each([1, 2, 3, 4, 5, 6])('goes there and back under load, without a failed request, a lost add or a removed film that returns (seed %d)', (seed) => {
-    const migration = new Migration(seed);
-    const { gateways, clock } = migration;
-    const devices = new Devices(clock, migration.random, gateways.map(({ migrating }) => migrating.store));
-    const steps = migration.steps();
-    const go = (serving: Side): void => {
-      const from = serving === 'new' ? 'old' : 'new';
-      migration.run(steps.follow({ shadowWrites: 1, shadowReads: 0.5 }));
-      migration.copy(from);
-      clock.advance(500);
-      migration.run(steps.follow({ writesBoth: true }));
-      while (!isComplete(migration.copy(from)));
-      migration.run(steps.ready());
-      const startMs = clock.monotonicMs();
-      migration.run(steps.serveFrom(serving));
-      expect(clock.monotonicMs() - startMs).toBeLessThan(1_000);
-      clock.advance(500);
-      migration.run(steps.follow({ writesBoth: false, shadowWrites: 0, shadowReads: 0 }));
-      clock.advance(500);
-      expect(gateways.map(({ migrating }) => migrating.plan)).toEqual(gateways.map(() => ({ serving, writesBoth: false, holdsWrites: false, shadowReads: 0, shadowWrites: 0 })));
-    };
-    go('new');
-    go('old');
-    devices.stop();
-    clock.advance(2_500);
-    expect(devices.history.length).toBeGreaterThan(300);
-    expect(devices.history.filter(({ outcome }) => outcome !== 'acknowledged')).toEqual([]);
-    expect(checkHistory(devices.history)).toEqual([]);
-  });
+  it.each([1, 2, 3, 4, 5, 6])(
+    'goes there and back under load, without a failed request, a lost add or a removed film that returns (seed %d)',
+    (seed) => {
+      const migration = new Migration(seed);
+      const { gateways, clock } = migration;
+      const devices = new Devices(
+        clock,
+        migration.random,
+        gateways.map(({ migrating }) => migrating.store),
+      );
+      const steps = migration.steps();
+      const go = (serving: Side): void => {
+        const from = serving === 'new' ? 'old' : 'new';
+        migration.run(steps.follow({ shadowWrites: 1, shadowReads: 0.5 }));
+        migration.copy(from);
+        clock.advance(500);
+        migration.run(steps.follow({ writesBoth: true }));
+        while (!isComplete(migration.copy(from)));
+        migration.run(steps.ready());
+        const startMs = clock.monotonicMs();
+        migration.run(steps.serveFrom(serving));
+        expect(clock.monotonicMs() - startMs).toBeLessThan(1_000);
+        clock.advance(500);
+        migration.run(steps.follow({ writesBoth: false, shadowWrites: 0, shadowReads: 0 }));
+        clock.advance(500);
+        expect(gateways.map(({ migrating }) => migrating.plan)).toEqual(
+          gateways.map(() => ({ serving, writesBoth: false, holdsWrites: false, shadowReads: 0, shadowWrites: 0 })),
+        );
+      };
+      go('new');
+      go('old');
+      devices.stop();
+      clock.advance(2_500);
+      expect(devices.history.length).toBeGreaterThan(300);
+      expect(devices.history.filter(({ outcome }) => outcome !== 'acknowledged')).toEqual([]);
+      expect(checkHistory(devices.history)).toEqual([]);
+    },
+  );
 
   it('goes on if the command dies while writes are held', () => {
     const migration = new Migration(7);
@@ -52,18 +62,28 @@ describe('a migration', () => {
     expect(gateways.map(({ migrating }) => migrating.plan.holdsWrites)).toEqual([false, false]);
   });
 
-  it.each<Side>(['old', 'new'])('lets devices write again once the double writes end, if the store beside the %s one has failed', (serving) => {
-    const migration = new Migration(10);
-    const { gateways, clock } = migration;
-    migration.run(migration.steps().follow({ writesBoth: true }));
-    if (serving === 'new') migration.serve('new');
-    migration.reach[otherSide(serving)].cut();
-    clock.advance(20_000);
-    migration.run(migration.steps().follow({ writesBoth: false }));
-    clock.advance(5_000);
-    const added = gateways.map(({ migrating }) => migration.run(migrating.store.write({ ...KEY, item: 'x', operation: { kind: 'add', value: Uint8Array.of(1) } }, { ...context(), deadlineMs: clock.monotonicMs() + 2_000 })));
-    expect(added).toMatchObject(gateways.map(() => ({ item: { item: 'x' } })));
-  });
+  it.each<Side>(['old', 'new'])(
+    'lets devices write again once the double writes end, if the store beside the %s one has failed',
+    (serving) => {
+      const migration = new Migration(10);
+      const { gateways, clock } = migration;
+      migration.run(migration.steps().follow({ writesBoth: true }));
+      if (serving === 'new') migration.serve('new');
+      migration.reach[otherSide(serving)].cut();
+      clock.advance(20_000);
+      migration.run(migration.steps().follow({ writesBoth: false }));
+      clock.advance(5_000);
+      const added = gateways.map(({ migrating }) =>
+        migration.run(
+          migrating.store.write(
+            { ...KEY, item: 'x', operation: { kind: 'add', value: Uint8Array.of(1) } },
+            { ...context(), deadlineMs: clock.monotonicMs() + 2_000 },
+          ),
+        ),
+      );
+      expect(added).toMatchObject(gateways.map(() => ({ item: { item: 'x' } })));
+    },
+  );
 
   it('goes back although a gateway was killed and replaced', () => {
     const migration = new Migration(8);
@@ -88,10 +108,18 @@ describe('a migration', () => {
 });
 
 describe('a gateway that was cut off', () => {
-  const device = (deadlineMs: number): CallContext => ({ deadlineMs, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'tv' } });
+  const device = (deadlineMs: number): CallContext => ({
+    deadlineMs,
+    traceId: 't',
+    priority: 'write',
+    principal: { kind: 'device', name: 'tv' },
+  });
 
   /** Devices go on adding through the gateway, which returns after `awayMs`, while the lists change stores without it. */
-  function switchWithout(seed: number, awayMs: number): { readonly acknowledged: readonly string[]; readonly present: ReadonlySet<string> } {
+  function switchWithout(
+    seed: number,
+    awayMs: number,
+  ): { readonly acknowledged: readonly string[]; readonly present: ReadonlySet<string> } {
     const migration = new Migration(seed);
     const { clock } = migration;
     const { migrating, reach } = migration.gateways[1]!;
@@ -105,7 +133,9 @@ describe('a gateway that was cut off', () => {
     const next = (): void => {
       if (isOver) return;
       const item = `film-${count++}`;
-      migrating.store.write({ ...KEY, item, operation: { kind: 'add', value: Uint8Array.of(1) } }, device(clock.monotonicMs() + 2_000)).subscribe({ next: () => acknowledged.push(item), error: () => {} });
+      migrating.store
+        .write({ ...KEY, item, operation: { kind: 'add', value: Uint8Array.of(1) } }, device(clock.monotonicMs() + 2_000))
+        .subscribe({ next: () => acknowledged.push(item), error: () => {} });
       clock.after(50, next);
     };
     next();
@@ -119,11 +149,14 @@ describe('a gateway that was cut off', () => {
     return { acknowledged, present: new Set(filmsIn(migration, migration.sides.new)) };
   }
 
-  it.each(Array.from({ length: 20 }, (_, at) => 1_000 + 100 * at))('writes nothing to the wrong store when it returns after %d ms', (awayMs) => {
-    const { acknowledged, present } = switchWithout(awayMs, awayMs);
-    expect(acknowledged.length).toBeGreaterThan(20);
-    expect(acknowledged.filter((film) => !present.has(film))).toEqual([]);
-  });
+  it.each(Array.from({ length: 20 }, (_, at) => 1_000 + 100 * at))(
+    'writes nothing to the wrong store when it returns after %d ms',
+    (awayMs) => {
+      const { acknowledged, present } = switchWithout(awayMs, awayMs);
+      expect(acknowledged.length).toBeGreaterThan(20);
+      expect(acknowledged.filter((film) => !present.has(film))).toEqual([]);
+    },
+  );
 });
 
 it('a command that starts follows the latest step, although the store that served at first never heard of it', () => {

@@ -8,4 +8,5 @@ export const STORE_ROW: RowKey = { table: 'catalog', row: 'store' };
 /** Holds each gateway's key ids, which gateways use to compare their secret files. */
 export const KEY_IDS_ROW: RowKey = { table: 'catalog', row: 'gateway-keys' };
 
-export const isCopied = ({ table, row }: RowKey): boolean => ![REPORTS, STORE_ROW, KEY_IDS_ROW].some((own) => own.table === table && own.row === row);
+export const isCopied = ({ table, row }: RowKey): boolean =>
+  ![REPORTS, STORE_ROW, KEY_IDS_ROW].some((own) => own.table === table && own.row === row);

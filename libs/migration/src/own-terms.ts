@@ -16,7 +16,10 @@ export function ownTerms<R extends ListStoreRequest>(side: MigrationSide, reques
  */
 export function ownWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
   if (request.pending !== undefined && !side.made(request.pending.delta)) {
-    throw new TriptychError('RETRY_TOKEN_INVALID', 'this write was started in another store: read the list to see whether it took effect');
+    throw new TriptychError(
+      'RETRY_TOKEN_INVALID',
+      'this write was started in another store: read the list to see whether it took effect',
+    );
   }
   return ownTerms(side, request);
 }

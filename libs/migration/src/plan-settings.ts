@@ -4,7 +4,10 @@ import type { MigrationPlan, MigrationPorts } from './migration-plan.js';
 
 type Sides = MigrationPorts['sides'];
 
-export const planFrom = ({ serving, ...plan }: MigrationSettings, sides: Sides): MigrationPlan => ({ ...plan, serving: serving === sides.new.engine ? 'new' : 'old' });
+export const planFrom = ({ serving, ...plan }: MigrationSettings, sides: Sides): MigrationPlan => ({
+  ...plan,
+  serving: serving === sides.new.engine ? 'new' : 'old',
+});
 
 /** What a change of the plan does to the settings. */
 export const planTexts = ({ serving, ...change }: Partial<MigrationPlan>, sides: Sides): ReturnType<typeof migrationTexts> =>

@@ -54,7 +54,14 @@ export class ShadowCalls {
 
   /** @param left the item as the write left it at the serving store */
   write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
-    const request = { table, row, item, operation, level: 'QUORUM', ...(left !== null && { writtenAtMs: left.writtenAtMs }) } as const;
+    const request = {
+      table,
+      row,
+      item,
+      operation,
+      level: 'QUORUM',
+      ...(left !== null && { writtenAtMs: left.writtenAtMs }),
+    } as const;
     this.#repeatWrite(request, (store) => writeUntilCertain(store, request, () => this.#context()));
   }
 
@@ -137,9 +144,15 @@ export class ShadowCalls {
   }
 
   #context(): CallContext {
-    return { deadlineMs: this.ports.clock.monotonicMs() + TIMEOUT_MS, traceId: 'migration', priority: 'background', principal: { kind: 'service', name: 'migration' } };
+    return {
+      deadlineMs: this.ports.clock.monotonicMs() + TIMEOUT_MS,
+      traceId: 'migration',
+      priority: 'background',
+      principal: { kind: 'service', name: 'migration' },
+    };
   }
 }
 
 const isSameList = (a: Pick<ListReply, 'items'>, b: Pick<ListReply, 'items'>): boolean =>
-  a.items.length === b.items.length && a.items.every((item, at) => item.item === b.items[at]!.item && Buffer.compare(item.value, b.items[at]!.value) === 0);
+  a.items.length === b.items.length &&
+  a.items.every((item, at) => item.item === b.items[at]!.item && Buffer.compare(item.value, b.items[at]!.value) === 0);

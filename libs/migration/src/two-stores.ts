@@ -3,8 +3,26 @@
  * to have. What a device brings back from the other store (what its session has seen, a place in a list) is translated or left out: an
  * answer at QUORUM has every acknowledged write, since both stores have it before the plan changes sides.
  */
-import { type AddAllRequest, type CallContext, type CountRequest, type GetRequest, type ListRequest, TriptychError, type WatchRequest } from '@app/contracts';
-import type { AddAllReply, GetReply, ItemCount, ListReply, ListStore, ListStoreRequest, RowEvent, WriteReply, WriteRequest } from '@app/list-store';
+import {
+  type AddAllRequest,
+  type CallContext,
+  type CountRequest,
+  type GetRequest,
+  type ListRequest,
+  TriptychError,
+  type WatchRequest,
+} from '@app/contracts';
+import type {
+  AddAllReply,
+  GetReply,
+  ItemCount,
+  ListReply,
+  ListStore,
+  ListStoreRequest,
+  RowEvent,
+  WriteReply,
+  WriteRequest,
+} from '@app/list-store';
 import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
@@ -59,7 +77,8 @@ export class TwoStores implements ListStore {
       const side = this.#serving;
       const asked = ownTerms(side, request);
       const { after } = asked;
-      const from$ = after === undefined || side.madePosition(after.position) ? of(asked) : this.#translated(side, asked, after.item, context);
+      const from$ =
+        after === undefined || side.madePosition(after.position) ? of(asked) : this.#translated(side, asked, after.item, context);
       return from$.pipe(
         concatMap((own) => side.store.list(own, context)),
         tap((reply) => this.shadow.read(request, reply)),
@@ -84,7 +103,10 @@ export class TwoStores implements ListStore {
       switchMap((side, turn) => {
         const { table, row, seen, atLeast } = request;
         const own = (bytes: Uint8Array | undefined): boolean => turn === 0 && bytes !== undefined && side.made(bytes);
-        return side.store.watch({ table, row, ...(own(seen) && { seen: seen! }), ...(own(atLeast) && { atLeast: atLeast! }) }, context);
+        return side.store.watch(
+          { table, row, ...(own(seen) && { seen: seen! }), ...(own(atLeast) && { atLeast: atLeast! }) },
+          context,
+        );
       }),
     );
   }
@@ -114,14 +136,21 @@ export class TwoStores implements ListStore {
     const { plan, clock } = this.ports;
     const late$ = new Observable<never>((subscriber) =>
       clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () =>
-        subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'writes wait while the lists change stores', { needed: 1, alive: 0 })),
+        subscriber.error(
+          new TriptychError('STORE_QUORUM_UNAVAILABLE', 'writes wait while the lists change stores', { needed: 1, alive: 0 }),
+        ),
       ),
     );
     return merge(plan.pipe(filter(({ holdsWrites }) => !holdsWrites)), late$).pipe(take(1));
   }
 
   /** The place behind the same item in this store. If the item is gone, the list starts again: rather an item twice than one not at all. */
-  #translated<R extends ListRequest & ListStoreRequest>(side: MigrationSide, request: R, item: string, context: CallContext): Observable<R> {
+  #translated<R extends ListRequest & ListStoreRequest>(
+    side: MigrationSide,
+    request: R,
+    item: string,
+    context: CallContext,
+  ): Observable<R> {
     const { table, row } = request;
     return side.store.get({ table, row, items: [item], level: 'QUORUM' }, context).pipe(
       map(({ items: [found] }) => {

@@ -25,18 +25,33 @@ function open(aheadMs = 0): void {
   stores = { old: new MemoryListStore(clock.at(() => aheadMs)), new: new MemoryListStore(clock) };
   stores.old.delayMs = stores.new.delayMs = 5;
   plan = new BehaviorSubject(NOT_MIGRATING);
-  const ports = { sides: { old: markedStore(stores.old, 'o'), new: markedStore(stores.new, 'n') }, plan, clock, isIn: (share: number) => share === 1 };
+  const ports = {
+    sides: { old: markedStore(stores.old, 'o'), new: markedStore(stores.new, 'n') },
+    plan,
+    clock,
+    isIn: (share: number) => share === 1,
+  };
   gateway = new TwoStores(ports, new ShadowCalls(ports));
 }
 beforeEach(() => open());
 
-const context = (): CallContext => ({ deadlineMs: clock.monotonicMs() + 2_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'tv' } });
+const context = (): CallContext => ({
+  deadlineMs: clock.monotonicMs() + 2_000,
+  traceId: 't',
+  priority: 'write',
+  principal: { kind: 'device', name: 'tv' },
+});
 const change = (to: Partial<MigrationPlan>): void => plan.next({ ...plan.value, ...to });
 
 /** The reply or the error, once there is one. */
-function write(operation: Operation, more: Partial<WriteRequest> = {}): { readonly reply?: WriteReply; readonly error?: UncertainWrite } {
+function write(
+  operation: Operation,
+  more: Partial<WriteRequest> = {},
+): { readonly reply?: WriteReply; readonly error?: UncertainWrite } {
   let ended: { reply?: WriteReply; error?: UncertainWrite } | undefined;
-  gateway.write({ ...KEY, item: 'x', operation, ...more }, context()).subscribe({ next: (reply) => (ended = { reply }), error: (error: UncertainWrite) => (ended = { error }) });
+  gateway
+    .write({ ...KEY, item: 'x', operation, ...more }, context())
+    .subscribe({ next: (reply) => (ended = { reply }), error: (error: UncertainWrite) => (ended = { error }) });
   clock.runUntil(() => ended !== undefined, 60_000);
   return ended!;
 }
@@ -96,8 +111,17 @@ it('a repeated write that is late delays the step to double writes, and cannot b
   clock.runUntil(() => gateway.isSettled, 10_000);
   write(REMOVE);
   const saved = new Map<number, Uint8Array>();
-  const progress = { load: ({ part }: { part: number }) => saved.get(part) ?? null, save: ({ part }: { part: number }, bytes: Uint8Array) => void saved.set(part, bytes) };
-  const copied = lastValueFrom(copyRound({ source: stores.old, target: stores.new, context, clock, progress, turn: () => of(null), atOnce: 4 }, partsOf(['favorites'], 1), 1));
+  const progress = {
+    load: ({ part }: { part: number }) => saved.get(part) ?? null,
+    save: ({ part }: { part: number }, bytes: Uint8Array) => void saved.set(part, bytes),
+  };
+  const copied = lastValueFrom(
+    copyRound(
+      { source: stores.old, target: stores.new, context, clock, progress, turn: () => of(null), atOnce: 4 },
+      partsOf(['favorites'], 1),
+      1,
+    ),
+  );
   clock.advance(5_000);
   await copied;
   expect(await films()).toEqual([[], []]);

@@ -19,7 +19,12 @@ type Sides = Readonly<Record<Side, MigrationSide>>;
 type ItemKey = RowKey & { readonly item: string };
 
 /** Errors: those of a write. STORE_WRITE_UNCERTAIN with `pending` also if only the other store fails; what is continued goes on there. */
-export function writeBoth(sides: Sides, plan: MigrationPlan, request: WriteRequest, context: CallContext): Observable<WriteReply> {
+export function writeBoth(
+  sides: Sides,
+  plan: MigrationPlan,
+  request: WriteRequest,
+  context: CallContext,
+): Observable<WriteReply> {
   const { table, row, item, operation, pending } = request;
   const key = { table, row, item };
   const [first, second] = [sides[plan.serving], sides[otherSide(plan.serving)]];
@@ -36,15 +41,28 @@ export function writeBoth(sides: Sides, plan: MigrationPlan, request: WriteReque
   }
   return writeOne(first, request, context).pipe(
     concatMap((reply) => {
-      const copy = { ...key, operation, level: 'QUORUM', ...(reply.item !== null && { writtenAtMs: reply.item.writtenAtMs }) } as const;
-      const copied$ = pending === undefined ? second.store.write(copy, context) : readItem(first, key, context).pipe(concatMap((now) => replace(second, key, now, false, context)));
+      const copy = {
+        ...key,
+        operation,
+        level: 'QUORUM',
+        ...(reply.item !== null && { writtenAtMs: reply.item.writtenAtMs }),
+      } as const;
+      const copied$ =
+        pending === undefined
+          ? second.store.write(copy, context)
+          : readItem(first, key, context).pipe(concatMap((now) => replace(second, key, now, false, context)));
       return copied$.pipe(
         catchError(ignoreRefusal),
         concatMap(() => makeEqual(first, second, key, context)),
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
-          return throwError(() => new UncertainWrite('STORE_WRITE_UNCERTAIN', 'one of two stores has the write', {}, left, reply.seen, { cause: error }));
+          return throwError(
+            () =>
+              new UncertainWrite('STORE_WRITE_UNCERTAIN', 'one of two stores has the write', {}, left, reply.seen, {
+                cause: error,
+              }),
+          );
         }),
       );
     }),
@@ -58,12 +76,20 @@ function ignoreRefusal(error: unknown): Observable<null> {
 }
 
 /** @param rewrites so far. An add is enough where it replaces the value; if it does not, the item has to be written anew */
-function makeEqual(source: MigrationSide, target: MigrationSide, key: ItemKey, context: CallContext, rewrites = 0): Observable<null> {
+function makeEqual(
+  source: MigrationSide,
+  target: MigrationSide,
+  key: ItemKey,
+  context: CallContext,
+  rewrites = 0,
+): Observable<null> {
   return forkJoin([readItem(source, key, context), readItem(target, key, context)]).pipe(
     concatMap(([wanted, found]) => {
       // A store corrects dates that are far ahead of its own clock.
       if (isSame(wanted, found, rewrites > 1)) return of(null);
-      return replace(target, key, wanted, rewrites === 0, context).pipe(concatMap(() => makeEqual(source, target, key, context, rewrites + 1)));
+      return replace(target, key, wanted, rewrites === 0, context).pipe(
+        concatMap(() => makeEqual(source, target, key, context, rewrites + 1)),
+      );
     }),
   );
 }
@@ -71,7 +97,13 @@ function makeEqual(source: MigrationSide, target: MigrationSide, key: ItemKey, c
 const readItem = ({ store }: MigrationSide, { table, row, item }: ItemKey, context: CallContext): Observable<Item | null> =>
   store.get({ table, row, items: [item], level: 'QUORUM' }, context).pipe(map(({ items }) => items[0] ?? null));
 
-function replace({ store }: MigrationSide, key: ItemKey, wanted: Item | null, inPlace: boolean, context: CallContext): Observable<unknown> {
+function replace(
+  { store }: MigrationSide,
+  key: ItemKey,
+  wanted: Item | null,
+  inPlace: boolean,
+  context: CallContext,
+): Observable<unknown> {
   const removed$ = store.write({ ...key, operation: { kind: 'remove' }, level: 'QUORUM' }, context);
   if (wanted === null) return removed$;
   const { value, writtenAtMs } = wanted;

@@ -6,7 +6,11 @@ import { catchError, type Observable, throwError } from 'rxjs';
 const REPEATS_MAX = 10;
 
 /** An outcome that stays unknown could surface later and undo what a user has done since. So the same operation is sent until it is known. */
-export function writeUntilCertain(store: Pick<ListStore, 'write'>, request: WriteRequest, context: () => CallContext): Observable<WriteReply> {
+export function writeUntilCertain(
+  store: Pick<ListStore, 'write'>,
+  request: WriteRequest,
+  context: () => CallContext,
+): Observable<WriteReply> {
   const attempt = (number: number, pending?: PendingWrite): Observable<WriteReply> =>
     store.write({ ...request, ...(pending && { pending }) }, context()).pipe(
       catchError((error: unknown) => {

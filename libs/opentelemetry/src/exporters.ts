@@ -10,7 +10,10 @@ import type { TracingLogs, TracingSettings } from '@app/tracing';
 const EXPORTED = { code: 0 };
 
 /** Logs failures with their cause, and hides them from the SDK, which would log them again with a stack trace. */
-export function otlpExporter({ url, protocol }: NonNullable<TracingSettings['otlp']>, log: TracingLogs['problems']): SpanExporter {
+export function otlpExporter(
+  { url, protocol }: NonNullable<TracingSettings['otlp']>,
+  log: TracingLogs['problems'],
+): SpanExporter {
   const exporter = protocol === 'http/json' ? new OTLPTraceExporter({ url }) : protobufExporter(url);
   // Without credentials and query.
   const endpoint = new URL(url).origin + new URL(url).pathname;
@@ -21,7 +24,11 @@ export function otlpExporter({ url, protocol }: NonNullable<TracingSettings['otl
           const { code } = error as { readonly code?: unknown };
           const reason = typeof code === 'number' ? `HTTP ${code} ${error.message}` : error.message || String(code);
           const fields = { endpoint, protocol, reason };
-          log.record(`export ${String(code)}`, { level: 'warn', message: 'spans could not be exported and were dropped', fields }, spans.length);
+          log.record(
+            `export ${String(code)}`,
+            { level: 'warn', message: 'spans could not be exported and were dropped', fields },
+            spans.length,
+          );
         }
         done(EXPORTED);
       }),
@@ -33,7 +40,9 @@ export function otlpExporter({ url, protocol }: NonNullable<TracingSettings['otl
 function protobufExporter(url: string): SpanExporter {
   const options = convertLegacyHttpOptions({ url }, 'TRACES', 'v1/traces', { 'Content-Type': 'application/x-protobuf' });
   const component = 'otlp_http_span_exporter';
-  return new OTLPExporterBase(createOtlpHttpExportDelegate(options, ProtobufTraceSerializer, component, TraceExporterMetricsHelper, undefined));
+  return new OTLPExporterBase(
+    createOtlpHttpExportDelegate(options, ProtobufTraceSerializer, component, TraceExporterMetricsHelper, undefined),
+  );
 }
 
 /** The SDK's console exporter would break the log's format of one JSON object a line. */
@@ -41,7 +50,12 @@ export function logExporter(log: TracingLogs['log']): SpanExporter {
   return {
     export(spans, done) {
       for (const span of spans) {
-        const { name, attributes, parentSpanContext, duration: [seconds, nanoseconds] } = span;
+        const {
+          name,
+          attributes,
+          parentSpanContext,
+          duration: [seconds, nanoseconds],
+        } = span;
         const { traceId, spanId } = span.spanContext();
         const durationMs = seconds * 1_000 + nanoseconds / 1e6;
         log.info({ traceId, spanId, parentSpanId: parentSpanContext?.spanId, span: name, durationMs, attributes }, 'span');

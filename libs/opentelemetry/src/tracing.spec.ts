@@ -23,7 +23,9 @@ afterEach(() => {
 
 /** @param variables without the prefix OTEL_ */
 function start(variables: Record<string, string> = {}): Tracing | null {
-  const all = Object.entries({ EXPORTER_OTLP_ENDPOINT: collector.url, ...variables }).map(([name, value]) => [`OTEL_${name}`, value] as const);
+  const all = Object.entries({ EXPORTER_OTLP_ENDPOINT: collector.url, ...variables }).map(
+    ([name, value]) => [`OTEL_${name}`, value] as const,
+  );
   for (const [name, value] of all) vi.stubEnv(name, value);
   const { log } = ({ lines } = recordedLog());
   const settings = tracingSettingsOf(Object.fromEntries(all), (message) => log.warn(message));
@@ -57,7 +59,10 @@ it.each<[Record<string, string>, warning?: RegExp]>([
   [{ EXPORTER_OTLP_ENDPOINT: '' }],
   [{ TRACES_EXPORTER: 'zipkin' }, /"zipkin" is not supported/],
   [{ EXPORTER_OTLP_PROTOCOL: 'grpc' }, /^OTEL_EXPORTER_OTLP_PROTOCOL is "grpc", which is not supported/],
-  [{ EXPORTER_OTLP_PROTOCOL: 'http/json', EXPORTER_OTLP_TRACES_PROTOCOL: 'grpc' }, /^OTEL_EXPORTER_OTLP_TRACES_PROTOCOL is "grpc"/],
+  [
+    { EXPORTER_OTLP_PROTOCOL: 'http/json', EXPORTER_OTLP_TRACES_PROTOCOL: 'grpc' },
+    /^OTEL_EXPORTER_OTLP_TRACES_PROTOCOL is "grpc"/,
+  ],
   [{ EXPORTER_OTLP_ENDPOINT: 'collector:4318' }, /not an http or https URL/],
 ])('is off with %j', (variables, warning?) => {
   expect(start(variables)).toBeNull();
@@ -84,7 +89,11 @@ it.each([
 });
 
 describe('the sampler', () => {
-  const PARENTS: TraceParent[] = [{ traceId: TRACE }, { traceId: TRACE, span: CALLER }, { traceId: TRACE, span: CALLER, isSampled: false }];
+  const PARENTS: TraceParent[] = [
+    { traceId: TRACE },
+    { traceId: TRACE, span: CALLER },
+    { traceId: TRACE, span: CALLER, isSampled: false },
+  ];
 
   it.each([
     ['', '', [true, true, false]],
@@ -117,7 +126,10 @@ it('takes the resource from the variables, the service name first', async () => 
   await exportOne({ RESOURCE_ATTRIBUTES: attributes });
   await exportOne({ RESOURCE_ATTRIBUTES: attributes, SERVICE_NAME: 'lists' });
   const rest = { team: 'films, tv', 'cloud.availability_zone': 'eu-1a', 'service.instance.id': 'a1' };
-  expect(collector.spans.map(({ resource }) => resource)).toMatchObject([{ ...rest, 'service.name': 'other' }, { ...rest, 'service.name': 'lists' }]);
+  expect(collector.spans.map(({ resource }) => resource)).toMatchObject([
+    { ...rest, 'service.name': 'other' },
+    { ...rest, 'service.name': 'lists' },
+  ]);
 });
 
 it('sends protobuf, and prefers the variables for traces', async () => {
@@ -128,7 +140,9 @@ it('sends protobuf, and prefers the variables for traces', async () => {
     EXPORTER_OTLP_HEADERS: 'api-key=general',
     EXPORTER_OTLP_TRACES_HEADERS: 'api-key=traces',
   });
-  expect(collector.requests).toMatchObject([{ url: '/own', headers: { 'content-type': 'application/x-protobuf', 'api-key': 'traces' } }]);
+  expect(collector.requests).toMatchObject([
+    { url: '/own', headers: { 'content-type': 'application/x-protobuf', 'api-key': 'traces' } },
+  ]);
   expect([collector.requests[0]!.body.includes(Buffer.from(TRACE, 'hex')), lines]).toEqual([true, []]);
 });
 
@@ -140,7 +154,10 @@ it('logs the status of a collector that rejects spans, summarized and without cr
   await vi.waitFor(() => expect(collector.requests).toHaveLength(5), 10_000);
   await stop();
   const line = { level: 'warn', reason: 'HTTP 401 Unauthorized', endpoint: `${collector.url}/otlp/v1/traces` };
-  expect(lines).toMatchObject([{ ...line, count: 1 }, { ...line, count: 4 }]);
+  expect(lines).toMatchObject([
+    { ...line, count: 1 },
+    { ...line, count: 4 },
+  ]);
   expect(JSON.stringify(lines)).not.toContain('hush');
 });
 

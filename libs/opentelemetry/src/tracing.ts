@@ -1,5 +1,15 @@
 /** OpenTelemetry tracing. A process loads this file only if tracing is enabled, so disabled tracing costs no time or memory. */
-import { type Context, createTraceState, diag, DiagLogLevel, ROOT_CONTEXT, SpanKind, SpanStatusCode, trace, TraceFlags } from '@opentelemetry/api';
+import {
+  type Context,
+  createTraceState,
+  diag,
+  DiagLogLevel,
+  ROOT_CONTEXT,
+  SpanKind,
+  SpanStatusCode,
+  trace,
+  TraceFlags,
+} from '@opentelemetry/api';
 import { resourceFromAttributes } from '@opentelemetry/resources';
 import {
   BatchSpanProcessor,
@@ -55,7 +65,13 @@ export const startTracing: StartTracing = ({ role, node, zone, release }, settin
   };
   const stop = async (): Promise<void> => {
     const timeout = new Promise<false>((resolve) => setTimeout(resolve, STOP_TIMEOUT_MS, false).unref());
-    const isExported = await Promise.race([provider.shutdown().then(() => true, () => false), timeout]);
+    const isExported = await Promise.race([
+      provider.shutdown().then(
+        () => true,
+        () => false,
+      ),
+      timeout,
+    ]);
     if (!isExported) log.warn({ timeoutMs: STOP_TIMEOUT_MS }, 'the last spans could not be exported before shutdown');
     problems.flush();
   };

@@ -19,4 +19,12 @@ export {
 } from '@app/services';
 export { processIdentity } from '@app/store';
 export { type Clock, systemClock } from '@app/time';
-export { tcpNetwork, tlsNetwork, type TlsNetworkOptions, WireClient, type WireClientOptions, WireServer, type WireServerOptions } from '@app/wire';
+export {
+  tcpNetwork,
+  tlsNetwork,
+  type TlsNetworkOptions,
+  WireClient,
+  type WireClientOptions,
+  WireServer,
+  type WireServerOptions,
+} from '@app/wire';

@@ -3,6 +3,12 @@ export { type CallContext, type ConsistencyLevel, type NodeId, nodeId, TriptychE
 export type { ListStore, RowReply, WriteRequest } from '@app/list-store';
 export type { StoreNode, StoreNodeStats, Survival, TableSchema } from '@app/store';
 export { type ClusterMember, type RunningNode, startNode, type StartNodeOptions } from '@app/store/server';
-export { connectListStore, type ListStoreConnection, type ListStoreConnectionOptions, type ListStoreState, whenReady } from '@app/store-client';
+export {
+  connectListStore,
+  type ListStoreConnection,
+  type ListStoreConnectionOptions,
+  type ListStoreState,
+  whenReady,
+} from '@app/store-client';
 export { type Clock, systemClock } from '@app/time';
 export { tlsNetwork, type TlsNetwork, type TlsNetworkOptions } from '@app/wire';

@@ -5,9 +5,19 @@ const ENDS_AFTER_MS = 20_000;
 
 /** Runs a process that used much memory and is idle now, with V8's delays shortened, until it prints `word`. @returns its output */
 async function saidUntil(word: RegExp, beginning: string): Promise<string> {
-  const held = 'let held = Array.from({ length: 400_000 }, (_, index) => ({ index })); held = null; setInterval(() => {}, 1_000);';
-  const flags = ['--expose-gc', '--trace-memory-reducer', '--memory-reducer-delay-ms=50', '--gc-memory-reducer-start-delay-ms=50'];
-  const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', `${beginning}; ${held}`], { stdio: ['ignore', 'pipe', 'inherit'], timeout: ENDS_AFTER_MS, killSignal: 'SIGKILL' });
+  const held =
+    'let held = Array.from({ length: 400_000 }, (_, index) => ({ index })); held = null; setInterval(() => {}, 1_000);';
+  const flags = [
+    '--expose-gc',
+    '--trace-memory-reducer',
+    '--memory-reducer-delay-ms=50',
+    '--gc-memory-reducer-start-delay-ms=50',
+  ];
+  const child = spawn(process.execPath, [...flags, '--input-type=module', '-e', `${beginning}; ${held}`], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: ENDS_AFTER_MS,
+    killSignal: 'SIGKILL',
+  });
   let said = '';
   try {
     for await (const chunk of child.stdout) {
@@ -34,17 +44,23 @@ it('a busy process does not, even if it was idle before', async () => {
 
 it.runIf(process.platform === 'linux')('an idle process also returns memory that malloc had kept', async () => {
   const megabytes = 'const megabytes = () => process.memoryUsage().rss / 1e6';
-  const buffers = 'let buffers = Array.from({ length: 50_000 }, () => Buffer.allocUnsafeSlow(2_000).fill(1)); globalThis.last = buffers.at(-1); buffers = null';
+  const buffers =
+    'let buffers = Array.from({ length: 50_000 }, () => Buffer.allocUnsafeSlow(2_000).fill(1)); globalThis.last = buffers.at(-1); buffers = null';
   const says = 'const most = megabytes(); setInterval(() => { if (megabytes() < most - 80) console.log("given back"); }, 50)';
   await expect(saidUntil(/given back/, `${beginning} ${megabytes}; ${buffers}; ${says}`)).resolves.toContain('given back');
 });
 
-it.runIf(process.platform === 'linux')('malloc is trimmed without waiting for V8, which may take longer than this test has', async () => {
-  const slowly = beginning.replace('Idle(10)', 'Idle(400)');
-  const buffers = 'globalThis.buffers = Array.from({ length: 50_000 }, () => Buffer.allocUnsafeSlow(2_000).fill(1)); globalThis.last = buffers.at(-1)';
-  const says = 'const most = process.memoryUsage.rss(); setInterval(() => { if (process.memoryUsage.rss() < most - 80e6) console.log("given back"); }, 50)';
-  await expect(saidUntil(/given back/, `${slowly} ${buffers}; ${says}; buffers = null; gc()`)).resolves.toContain('given back');
-});
+it.runIf(process.platform === 'linux')(
+  'malloc is trimmed without waiting for V8, which may take longer than this test has',
+  async () => {
+    const slowly = beginning.replace('Idle(10)', 'Idle(400)');
+    const buffers =
+      'globalThis.buffers = Array.from({ length: 50_000 }, () => Buffer.allocUnsafeSlow(2_000).fill(1)); globalThis.last = buffers.at(-1)';
+    const says =
+      'const most = process.memoryUsage.rss(); setInterval(() => { if (process.memoryUsage.rss() < most - 80e6) console.log("given back"); }, 50)';
+    await expect(saidUntil(/given back/, `${slowly} ${buffers}; ${says}; buffers = null; gc()`)).resolves.toContain('given back');
+  },
+);
 
 it('V8 does not detect idle Node processes by itself; once a release does, idle-memory.ts can be deleted', async () => {
   expect(await saidUntil(/(high alloc[^]*){12}|low alloc/, '')).not.toContain('low alloc');

@@ -44,7 +44,10 @@ export function saveMemoryWhenIdle(lookEveryMs = LOOK_EVERY_MS): void {
 
 /** The part of `node:ffi` that is used here; @types/node does not have it yet. */
 interface Ffi {
-  dlopen(library: string, functions: Record<string, { arguments: string[]; return: string }>): { functions: Record<string, (padding: bigint) => number> };
+  dlopen(
+    library: string,
+    functions: Record<string, { arguments: string[]; return: string }>,
+  ): { functions: Record<string, (padding: bigint) => number> };
 }
 
 /** Does nothing without glibc or `node:ffi`. */

@@ -5,7 +5,9 @@ import { expect, it } from 'vitest';
 const TUNED = `(await import(${JSON.stringify(new URL('./v8-tuning.ts', import.meta.url))})).tuneV8()`;
 
 function outputOf(program: string, flags: readonly string[]): string {
-  const { stdout, stderr } = spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], { encoding: 'utf8' });
+  const { stdout, stderr } = spawnSync(process.execPath, [...flags, '--no-warnings', '--input-type=module', '-e', program], {
+    encoding: 'utf8',
+  });
   expect(stderr).toBe('');
   return stdout;
 }
@@ -16,7 +18,10 @@ it('a function of medium size is not compiled into its caller', () => {
     function caller(x) { return callee(x) + 1; }
     %PrepareFunctionForOptimization(callee); %PrepareFunctionForOptimization(caller);
     caller(1); caller(2); %OptimizeFunctionOnNextCall(caller); caller(3);`;
-  const isInlined = (beginning: string) => /^Inlining .*callee.* into /m.test(outputOf(`${beginning}; ${program}`, ['--allow-natives-syntax', '--trace-turbo-inlining']));
+  const isInlined = (beginning: string) =>
+    /^Inlining .*callee.* into /m.test(
+      outputOf(`${beginning}; ${program}`, ['--allow-natives-syntax', '--trace-turbo-inlining']),
+    );
   expect([isInlined(''), isInlined(TUNED)]).toEqual([true, false]);
 });
 

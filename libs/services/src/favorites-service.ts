@@ -73,4 +73,3 @@ export interface FavoritesService {
   /** Changes to the list, from whichever gateway they come. Runs until unsubscribed. See `ListStore.watch`. */
   readonly watch: ServiceCall<FavoritesWatch, FavoritesEvent>;
 }
-

@@ -1,9 +1,40 @@
-export type { AddFavorite, Favorite, FavoriteChange, FavoriteReply, FavoritesEvent, FavoritesLookup, FavoritesPageRequest, FavoritesService, FavoritesWatch, FavoriteWrite, PlacedFavorite } from './favorites-service.js';
-export type { Bookmark, BookmarksService, FilmMarks, MarkPath, MarksLookup, MarksPageRequest, MarkWrite, Rating, RatingsService } from './film-marks.js';
+export type {
+  AddFavorite,
+  Favorite,
+  FavoriteChange,
+  FavoriteReply,
+  FavoritesEvent,
+  FavoritesLookup,
+  FavoritesPageRequest,
+  FavoritesService,
+  FavoritesWatch,
+  FavoriteWrite,
+  PlacedFavorite,
+} from './favorites-service.js';
+export type {
+  Bookmark,
+  BookmarksService,
+  FilmMarks,
+  MarkPath,
+  MarksLookup,
+  MarksPageRequest,
+  MarkWrite,
+  Rating,
+  RatingsService,
+} from './film-marks.js';
 export type { FilmsLookup, FilmsPageRequest, FilmsService } from './films-service.js';
 export { readInPages } from './read-in-pages.js';
 export type { FilmRow, RowFilmsRequest, RowsRequest, RowsService } from './rows-service.js';
-export { type ConsistencyOptions, LOOKUP_MAX, type LookupReply, type PageEnd, type PageReply, type PageRequest, type ReplyMetadata, type ServiceCall } from './service.js';
+export {
+  type ConsistencyOptions,
+  LOOKUP_MAX,
+  type LookupReply,
+  type PageEnd,
+  type PageReply,
+  type PageRequest,
+  type ReplyMetadata,
+  type ServiceCall,
+} from './service.js';
 // Former names, kept for code written against them.
 export type { ConsistencyOptions as Terms, ReplyMetadata as Rest } from './service.js';
 export type { Services } from './services.js';
@@ -11,7 +42,16 @@ export { type GenreLookup, type GenreOf, genreLookup } from './stored/genre-look
 export { encodeAddedFrom } from './stored/favorite-value.js';
 export { favoritesRow, storedFavorites, type StoredFavoritesOptions } from './stored/stored-favorites.js';
 export { storedFilms } from './stored/stored-films.js';
-export { BOOKMARKS, encodeMark, type MarkKind, marksRow, RATINGS, storedBookmarks, storedMarks, storedRatings } from './stored/stored-marks.js';
+export {
+  BOOKMARKS,
+  encodeMark,
+  type MarkKind,
+  marksRow,
+  RATINGS,
+  storedBookmarks,
+  storedMarks,
+  storedRatings,
+} from './stored/stored-marks.js';
 export { BECAUSE_ROWS_MAX, FAVORITES_LOOKED_AT, storedRows, type StoredRowsOptions } from './stored/stored-rows.js';
 export { remoteService } from './remote/remote-service.js';
 export { type HandlerHost, serveService } from './remote/serve-service.js';

@@ -8,7 +8,11 @@ const PAGE_MAX = 500;
  * The first `limit` items; Infinity reads all. Cold; unsubscribing drops the page being read. Errors: those of `page`.
  * @param page reads one page
  */
-export function readInPages<T>(limit: number, page: (request: Pick<PageRequest, 'limit' | 'after'>) => Observable<PageReply<T>>, after?: PageRequest['after']): Observable<readonly T[]> {
+export function readInPages<T>(
+  limit: number,
+  page: (request: Pick<PageRequest, 'limit' | 'after'>) => Observable<PageReply<T>>,
+  after?: PageRequest['after'],
+): Observable<readonly T[]> {
   return page({ limit: Math.min(limit, PAGE_MAX), ...(after && { after }) }).pipe(
     mergeMap(({ items, next }) => {
       const left = limit - items.length;

@@ -1,7 +1,16 @@
 /** docs/SERVICES.md: its code is quoted from this file and from examples/rows-service.ts, which an end-to-end test runs. */
 import { readFileSync } from 'node:fs';
 import {
-  defineService, genreLookup, remoteService, serveService, type ServiceCall, serviceDeclarations, storedFavorites, storedFilms, storedRatings, storedRows,
+  defineService,
+  genreLookup,
+  remoteService,
+  serveService,
+  type ServiceCall,
+  serviceDeclarations,
+  storedFavorites,
+  storedFilms,
+  storedRatings,
+  storedRows,
 } from '@app/services';
 import { aFilm, FakeServices, loadFilms } from '@app/services/testing';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -17,7 +26,12 @@ const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8
 const guide = textOf('docs/SERVICES.md');
 
 const contextOf = (clock: SimClock): CallContext => {
-  return { deadlineMs: clock.monotonicMs() + 300, traceId: 'guide', priority: 'read', principal: { kind: 'service', name: 'guide' } };
+  return {
+    deadlineMs: clock.monotonicMs() + 300,
+    traceId: 'guide',
+    priority: 'read',
+    principal: { kind: 'service', name: 'guide' },
+  };
 };
 
 interface TrailersService {
@@ -51,8 +65,12 @@ describe('docs/SERVICES.md', () => {
 
     const titles: string[] = [];
     favorites.add({ user: 'ann', film: 'heat-1995' }, contextOf(clock)).subscribe();
-    ratings.set({ user: 'ann', film: 'heat-1995', value: 5 }, contextOf(clock)).subscribe(({ mark }) => titles.push(`${mark.stars} stars`));
-    rows.rows({ user: 'ann', limit: 2 }, contextOf(clock)).subscribe((reply) => titles.push(...reply.rows.map(({ title }) => title)));
+    ratings
+      .set({ user: 'ann', film: 'heat-1995', value: 5 }, contextOf(clock))
+      .subscribe(({ mark }) => titles.push(`${mark.stars} stars`));
+    rows
+      .rows({ user: 'ann', limit: 2 }, contextOf(clock))
+      .subscribe((reply) => titles.push(...reply.rows.map(({ title }) => title)));
     expect(titles).toEqual(['5 stars', 'Top rated', 'Because you added Heat']);
   });
 
@@ -86,23 +104,35 @@ describe('docs/SERVICES.md', () => {
   });
 
   it('quotes code that is tested', () => {
-    const blocks = [...guide.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```$/gms)].map(([, path, code]) => ({ path: path!, code: code! }));
+    const blocks = [...guide.matchAll(/^```ts\n\/\/ (\S+)\n(.*?)^```$/gms)].map(([, path, code]) => ({
+      path: path!,
+      code: code!,
+    }));
     expect(blocks).toHaveLength([...guide.matchAll(/^```ts$/gm)].length);
     for (const { path, code } of blocks) {
       const indented = (by: number): string => code.replace(/^(?=.)/gm, ' '.repeat(by));
-      expect([0, 4].some((by) => textOf(path).includes(indented(by))), code).toBe(true);
+      expect(
+        [0, 4].some((by) => textOf(path).includes(indented(by))),
+        code,
+      ).toBe(true);
     }
   });
 
   it('shows the commands of the example', () => {
     const [, commands = ''] = /^```sh\n(.*?)^```$/ms.exec(guide) ?? [];
-    const lines = commands.trimEnd().split('\n').map((line) => line.split('  #', 1)[0]!.trimEnd());
+    const lines = commands
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.split('  #', 1)[0]!.trimEnd());
     expect(lines).toHaveLength(3);
     for (const line of lines) expect(textOf('examples/rows-service.ts')).toContain(` *     ${line}`);
   });
 
   it('lists every service with its methods', () => {
-    const rows = [...guide.matchAll(/^\| `(\w+)` \| (`\w+`(?:, `\w+`)*) \|/gm)].map(([, name, methods]) => [name, methods!.replaceAll('`', '').split(', ').toSorted()]);
+    const rows = [...guide.matchAll(/^\| `(\w+)` \| (`\w+`(?:, `\w+`)*) \|/gm)].map(([, name, methods]) => [
+      name,
+      methods!.replaceAll('`', '').split(', ').toSorted(),
+    ]);
     const declared = Object.values(serviceDeclarations).map(({ name, methods }) => [name, Object.keys(methods).toSorted()]);
     expect(rows).toHaveLength(declared.length);
     expect(Object.fromEntries(rows)).toEqual(Object.fromEntries(declared));

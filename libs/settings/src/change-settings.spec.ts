@@ -23,8 +23,13 @@ beforeEach(() => {
   settings = new LiveSettings();
 });
 
-const change = (set: SettingTexts, reason?: string, copies = 3) => lastValueFrom(changeSettings({ set, by: 'ann', reason }, { store, clock, random, copies }));
-const refusalOf = (set: SettingTexts, copies?: number) => change(set, undefined, copies).then(() => 'accepted', (error: Error) => error.message);
+const change = (set: SettingTexts, reason?: string, copies = 3) =>
+  lastValueFrom(changeSettings({ set, by: 'ann', reason }, { store, clock, random, copies }));
+const refusalOf = (set: SettingTexts, copies?: number) =>
+  change(set, undefined, copies).then(
+    () => 'accepted',
+    (error: Error) => error.message,
+  );
 const follow = () => followSettings(settings, { store, clock }).subscribe();
 
 describe('a process that follows the settings', () => {
@@ -35,10 +40,19 @@ describe('a process that follows the settings', () => {
     const following = follow();
     expect([settings.version, settings.current.userLimit]).toEqual([1, 7]);
     const before = settings.current;
-    await change({ 'request-timeout': '1500ms', 'experiment.new-rows': '5%', 'read-level': 'session', 'read-level.ratings': 'one, all' });
+    await change({
+      'request-timeout': '1500ms',
+      'experiment.new-rows': '5%',
+      'read-level': 'session',
+      'read-level.ratings': 'one, all',
+    });
     expect(settings.version).toBe(2);
     expect(settings.current).toMatchObject({ requestTimeoutMs: 1_500, userLimit: 7, experiments: { 'new-rows': 0.05 } });
-    expect(settings.current.readLevels).toEqual({ favorites: { level: 'SESSION' }, bookmarks: { level: 'SESSION' }, ratings: { level: 'ONE', fallback: 'ALL' } });
+    expect(settings.current.readLevels).toEqual({
+      favorites: { level: 'SESSION' },
+      bookmarks: { level: 'SESSION' },
+      ratings: { level: 'ONE', fallback: 'ALL' },
+    });
     expect([before.requestTimeoutMs, Object.isFrozen(settings.current)]).toEqual([2_000, true]);
     await change({ 'user-limit': null });
     expect(settings.current.userLimit).toBe(50);
@@ -58,7 +72,14 @@ describe('a process that follows the settings', () => {
   });
 
   it('ignores values that its release cannot read', async () => {
-    const value = Buffer.from(JSON.stringify({ after: 0, atMs: 5, by: 'later', set: { 'user-limit': 'adaptive', 'cache-size': '5GB', 'request-timeout': '3s' } }));
+    const value = Buffer.from(
+      JSON.stringify({
+        after: 0,
+        atMs: 5,
+        by: 'later',
+        set: { 'user-limit': 'adaptive', 'cache-size': '5GB', 'request-timeout': '3s' },
+      }),
+    );
     await lastValueFrom(store.write({ ...SETTINGS_ROW, item: '000000001-00000000', operation: { kind: 'add', value } }, CONTEXT));
     follow().unsubscribe();
     expect([settings.version, settings.current.userLimit, settings.current.requestTimeoutMs]).toEqual([1, Infinity, 3_000]);
@@ -70,33 +91,67 @@ describe('a process that follows the settings', () => {
 
 describe('a change', () => {
   it('says what it changed, and only that is recorded', async () => {
-    expect(await change({ 'request-timeout': '2000ms', 'user-limit': '5' })).toEqual({ version: 1, changed: [{ name: 'request-timeout', from: null, to: '2s' }, { name: 'user-limit', from: null, to: '5' }] });
+    expect(await change({ 'request-timeout': '2000ms', 'user-limit': '5' })).toEqual({
+      version: 1,
+      changed: [
+        { name: 'request-timeout', from: null, to: '2s' },
+        { name: 'user-limit', from: null, to: '5' },
+      ],
+    });
     expect(await change({ 'request-timeout': '2s' })).toEqual({ version: 1, changed: [] });
     clock.advance(60_000);
-    expect(await change({ 'request-timeout': '2s', 'user-limit': null }, 'a quiet night')).toEqual({ version: 2, changed: [{ name: 'user-limit', from: '5', to: null }] });
+    expect(await change({ 'request-timeout': '2s', 'user-limit': null }, 'a quiet night')).toEqual({
+      version: 2,
+      changed: [{ name: 'user-limit', from: '5', to: null }],
+    });
     follow().unsubscribe();
     const at = (ms: number): string => new Date(clock.wallMs() - ms).toISOString();
     expect(describeHistory(settings.changes)).toEqual([
-      { version: 1, at: at(60_000), by: 'ann', settings: [{ name: 'request-timeout', from: null, to: '2s' }, { name: 'user-limit', from: null, to: '5' }] },
+      {
+        version: 1,
+        at: at(60_000),
+        by: 'ann',
+        settings: [
+          { name: 'request-timeout', from: null, to: '2s' },
+          { name: 'user-limit', from: null, to: '5' },
+        ],
+      },
       { version: 2, at: at(0), by: 'ann', reason: 'a quiet night', settings: [{ name: 'user-limit', from: '5', to: null }] },
     ]);
     const then = describeSettings(settings.changes, settings.own, new Set(), clock.wallMs() - 1);
-    expect(then.find(({ name }) => name === 'user-limit')).toMatchObject({ value: '5', from: 'changed', changed: { version: 1, by: 'ann', at: at(60_000) } });
+    expect(then.find(({ name }) => name === 'user-limit')).toMatchObject({
+      value: '5',
+      from: 'changed',
+      changed: { version: 1, by: 'ann', at: at(60_000) },
+    });
   });
 
   it('that would do harm is refused as a whole, with what is allowed', async () => {
     expect(await refusalOf({})).toBe('expected 1 to 50 settings');
-    expect(await refusalOf({ 'read-level': 'linearizable' })).toBe('read-level is "linearizable": expected one, two, session, quorum or all, and after a comma another one to fall back to, if wanted');
-    expect(await refusalOf({ 'write-level': 'any', 'user-limit': '0' })).toMatch(/^write-level is "any": expected one, .*; user-limit is "0": expected a whole number/);
-    expect(await refusalOf({ 'read-levle': 'one' })).toMatch(/^there is no setting "read-levle": choose one of read-level, .*, experiment\.NAME with/);
-    for (const name of ['experiment.', 'experiment.A', 'experiment.a b', 'constructor', '__proto__x']) expect(await refusalOf({ [name]: '5%' })).toContain('there is no setting');
-    expect([await refusalOf({ 'read-level': 'one, two' }, 1), await refusalOf({ 'read-level': 'one, two' }, 2)]).toEqual(['read-level is "one, two": this cluster keeps only one copy of each list', 'accepted']);
+    expect(await refusalOf({ 'read-level': 'linearizable' })).toBe(
+      'read-level is "linearizable": expected one, two, session, quorum or all, and after a comma another one to fall back to, if wanted',
+    );
+    expect(await refusalOf({ 'write-level': 'any', 'user-limit': '0' })).toMatch(
+      /^write-level is "any": expected one, .*; user-limit is "0": expected a whole number/,
+    );
+    expect(await refusalOf({ 'read-levle': 'one' })).toMatch(
+      /^there is no setting "read-levle": choose one of read-level, .*, experiment\.NAME with/,
+    );
+    for (const name of ['experiment.', 'experiment.A', 'experiment.a b', 'constructor', '__proto__x'])
+      expect(await refusalOf({ [name]: '5%' })).toContain('there is no setting');
+    expect([await refusalOf({ 'read-level': 'one, two' }, 1), await refusalOf({ 'read-level': 'one, two' }, 2)]).toEqual([
+      'read-level is "one, two": this cluster keeps only one copy of each list',
+      'accepted',
+    ]);
   });
 
   it('made at the same moment as another one counts beside it', () => {
     store.delayMs = 5;
     const made: number[] = [];
-    const both: SettingTexts[] = [{ 'user-limit': '5', 'read-level': 'one' }, { 'user-limit': '6', 'write-level': 'all' }];
+    const both: SettingTexts[] = [
+      { 'user-limit': '5', 'read-level': 'one' },
+      { 'user-limit': '6', 'write-level': 'all' },
+    ];
     for (const set of both) {
       changeSettings({ set, by: 'ann' }, { store, clock, random, copies: 3 }).subscribe(({ version }) => made.push(version));
     }
@@ -105,7 +160,10 @@ describe('a change', () => {
     for (const each of others) followSettings(each, { store, clock }).subscribe();
     clock.advance(100);
     expect(made).toEqual([1, 1]);
-    expect(others[0]!.current).toMatchObject({ readLevels: { favorites: { level: 'ONE' } }, writeLevels: { favorites: { level: 'ALL' } } });
+    expect(others[0]!.current).toMatchObject({
+      readLevels: { favorites: { level: 'ONE' } },
+      writeLevels: { favorites: { level: 'ALL' } },
+    });
     expect([5, 6]).toContain(others[0]!.current.userLimit);
     expect(others[1]!.current).toEqual(others[0]!.current);
   });
@@ -116,7 +174,10 @@ describe('a change', () => {
       await change({ 'user-limit': applied ? '5' : '6' });
     }
     follow().unsubscribe();
-    expect(settings.changes.map(({ version, set }) => [version, set['user-limit']])).toEqual([[1, '5'], [2, '6']]);
+    expect(settings.changes.map(({ version, set }) => [version, set['user-limit']])).toEqual([
+      [1, '5'],
+      [2, '6'],
+    ]);
   });
 });
 
@@ -132,7 +193,10 @@ it('a change that failed and comes to light later never wins against one that wa
   };
   const anHourAhead = new SkewedClock(clock);
   anHourAhead.wallSkewMs = 3_600_000;
-  const failing$ = changeSettings({ set: { 'user-limit': '5' }, by: 'ann' }, { store: cutOff, clock: anHourAhead, random, copies: 3 });
+  const failing$ = changeSettings(
+    { set: { 'user-limit': '5' }, by: 'ann' },
+    { store: cutOff, clock: anHourAhead, random, copies: 3 },
+  );
   await expect(lastValueFrom(failing$)).rejects.toThrow('only one replica has it');
   await change({ 'user-limit': '6' });
   for (const request of late) await lastValueFrom(store.write(request, CONTEXT));
@@ -144,9 +208,13 @@ it('thousands of changes leave a row of bounded size', async () => {
   await change({ 'read-level': 'all' });
   const items = Array.from({ length: 1_100 }, (_, at) => {
     const version = 2 + at;
-    return { item: itemFor(version, 0), value: encodeChange({ version, after: version - 1, atMs: 0, by: 'ann', set: { 'user-limit': String(version) } }) };
+    return {
+      item: itemFor(version, 0),
+      value: encodeChange({ version, after: version - 1, atMs: 0, by: 'ann', set: { 'user-limit': String(version) } }),
+    };
   });
-  for (let from = 0; from < items.length; from += 100) await lastValueFrom(store.addAll({ ...SETTINGS_ROW, items: items.slice(from, from + 100) }, CONTEXT));
+  for (let from = 0; from < items.length; from += 100)
+    await lastValueFrom(store.addAll({ ...SETTINGS_ROW, items: items.slice(from, from + 100) }, CONTEXT));
   for (let number = 1; number <= 20; number++) await change({ 'user-limit': String(number) });
   const row = await firstValueFrom(store.watch(SETTINGS_ROW, CONTEXT));
   expect(row.kind === 'full' && row.items.length).toBeLessThanOrEqual(1_002);

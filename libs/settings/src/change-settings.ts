@@ -1,11 +1,34 @@
 /** Changes the settings of the whole cluster: reads all changes from a quorum, claims the next version, and adds a change. */
-import { catchError, concat, concatMap, defer, EMPTY, expand, ignoreElements, merge, type Observable, of, reduce, throwError } from 'rxjs';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  ignoreElements,
+  merge,
+  type Observable,
+  of,
+  reduce,
+  throwError,
+} from 'rxjs';
 import { type CallContext, type Item, TriptychError } from '@app/contracts';
 import type { ListReply, ListStore, WriteFailure, WriteRequest } from '@app/list-store';
 import type { Clock, Random } from '@app/time';
 import { checkSettings, levelsIn, type SettingTexts } from './check-settings.js';
 import { SETTINGS_ROW } from './follow-settings.js';
-import { claimOf, decodeChange, encodeChange, forgettable, inForce, inOrder, itemFor, type StoredChange, versionIn } from './settings-history.js';
+import {
+  claimOf,
+  decodeChange,
+  encodeChange,
+  forgettable,
+  inForce,
+  inOrder,
+  itemFor,
+  type StoredChange,
+  versionIn,
+} from './settings-history.js';
 
 export interface ChangeSettingsPorts {
   readonly store: Pick<ListStore, 'list' | 'write'>;
@@ -43,7 +66,10 @@ const CALL = { traceId: 'settings', priority: 'write', principal: { kind: 'admin
  * Cold. Errors: REQUEST_INVALID (checkSettings), and those of a read and a write of the store. After STORE_WRITE_UNCERTAIN the change may
  * be in force, or still come.
  */
-export function changeSettings({ set, by, reason, isMigration }: ChangeRequest, ports: ChangeSettingsPorts): Observable<ChangedSettings> {
+export function changeSettings(
+  { set, by, reason, isMigration }: ChangeRequest,
+  ports: ChangeSettingsPorts,
+): Observable<ChangedSettings> {
   const { store, clock, random, copies } = ports;
   return defer(() => {
     const wanted = checkSettings(set, copies, isMigration);
@@ -59,7 +85,14 @@ export function changeSettings({ set, by, reason, isMigration }: ChangeRequest, 
         if (changed.length === 0) return of({ version: after, changed });
         const version = 1 + Math.max(0, ...row.map(({ item }) => versionIn(item)));
         const item = itemFor(version, random.fraction());
-        const added = { version, after, atMs: clock.wallMs(), by, ...(reason && { reason }), set: Object.fromEntries(changed.map(({ name, to }) => [name, to])) };
+        const added = {
+          version,
+          after,
+          atMs: clock.wallMs(),
+          by,
+          ...(reason && { reason }),
+          set: Object.fromEntries(changed.map(({ name, to }) => [name, to])),
+        };
         // A later claim may belong to a change that is being made.
         const claims = row.flatMap(({ item: claim, change: made }) => (made === null && versionIn(claim) <= after ? claim : []));
         const outdated = [claimOf(item), ...claims, ...forgettable(known).map((old) => old.item)];
@@ -82,11 +115,15 @@ function requireLevels(wanted: SettingTexts, { store, clock }: ChangeSettingsPor
   const context: CallContext = { ...CALL, deadlineMs: clock.monotonicMs() + LEVEL_TIMEOUT_MS };
   const checks = Object.entries(wanted).flatMap(([name, text]) =>
     levelsIn(name, text).map((level) =>
-      store.list({ ...SETTINGS_ROW, limit: 1, level }, context).pipe(
-        catchError((error: TriptychError) =>
-          error.code === 'LEVEL_NOT_ALLOWED' ? throwError(() => new TriptychError('REQUEST_INVALID', `${name} is ${JSON.stringify(text)}: ${error.message}`)) : EMPTY,
+      store
+        .list({ ...SETTINGS_ROW, limit: 1, level }, context)
+        .pipe(
+          catchError((error: TriptychError) =>
+            error.code === 'LEVEL_NOT_ALLOWED'
+              ? throwError(() => new TriptychError('REQUEST_INVALID', `${name} is ${JSON.stringify(text)}: ${error.message}`))
+              : EMPTY,
+          ),
         ),
-      ),
     ),
   );
   return merge(...checks).pipe(ignoreElements());
@@ -101,10 +138,16 @@ interface ReadItem {
 /** The whole row. Values are decoded page by page, because the store may use their memory again. */
 function readRow(store: Pick<ListStore, 'list'>, context: CallContext): Observable<ReadItem[]> {
   const page = (last?: Item): Observable<ListReply> =>
-    store.list({ ...SETTINGS_ROW, limit: PAGE, level: 'QUORUM', ...(last && { after: { position: last.position, item: last.item } }) }, context);
+    store.list(
+      { ...SETTINGS_ROW, limit: PAGE, level: 'QUORUM', ...(last && { after: { position: last.position, item: last.item } }) },
+      context,
+    );
   return page().pipe(
     expand(({ more, items }) => (more ? page(items.at(-1)) : EMPTY)),
-    reduce((all: ReadItem[], { items }) => [...all, ...items.map((item) => ({ item: item.item, change: decodeChange(item) }))], []),
+    reduce(
+      (all: ReadItem[], { items }) => [...all, ...items.map((item) => ({ item: item.item, change: decodeChange(item) }))],
+      [],
+    ),
   );
 }
 
@@ -112,13 +155,20 @@ function readRow(store: Pick<ListStore, 'list'>, context: CallContext): Observab
 function add(store: Pick<ListStore, 'write'>, item: string, value: Uint8Array, context: CallContext): Observable<never> {
   const request: WriteRequest = { ...SETTINGS_ROW, item, operation: { kind: 'add', value }, level: 'QUORUM' };
   return store.write(request, context).pipe(
-    catchError((error: WriteFailure) => (error.pending === undefined ? throwError(() => error) : store.write({ ...request, pending: error.pending }, context))),
+    catchError((error: WriteFailure) =>
+      error.pending === undefined ? throwError(() => error) : store.write({ ...request, pending: error.pending }, context),
+    ),
     ignoreElements(),
   );
 }
 
 /** What cannot be removed now is removed with a later change. */
 function remove(store: Pick<ListStore, 'write'>, items: readonly string[], context: CallContext): Observable<never> {
-  const removals = items.map((item) => store.write({ ...SETTINGS_ROW, item, operation: { kind: 'remove' }, level: 'QUORUM' }, context));
-  return concat(...removals).pipe(ignoreElements(), catchError(() => EMPTY));
+  const removals = items.map((item) =>
+    store.write({ ...SETTINGS_ROW, item, operation: { kind: 'remove' }, level: 'QUORUM' }, context),
+  );
+  return concat(...removals).pipe(
+    ignoreElements(),
+    catchError(() => EMPTY),
+  );
 }

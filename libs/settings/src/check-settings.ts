@@ -15,20 +15,25 @@ const AT_ONCE_MAX = 50;
  */
 export function checkSettings(set: SettingTexts, copies: number, isMigration = false): SettingTexts {
   const names = Object.keys(set);
-  if (names.length === 0 || names.length > AT_ONCE_MAX) throw new TriptychError('REQUEST_INVALID', `expected 1 to ${AT_ONCE_MAX} settings`);
+  if (names.length === 0 || names.length > AT_ONCE_MAX)
+    throw new TriptychError('REQUEST_INVALID', `expected 1 to ${AT_ONCE_MAX} settings`);
   const faults: string[] = [];
   const checked = Object.entries(set).map(([name, text]): [string, string | null] => {
     const definition = definitionOf(name);
     if (definition === undefined) {
-      faults.push(`there is no setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${EXPERIMENT_EXPECTED}`);
+      faults.push(
+        `there is no setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${EXPERIMENT_EXPECTED}`,
+      );
       return [name, null];
     }
-    if (Object.hasOwn(MIGRATION_DEFINITIONS, name) && !isMigration) faults.push(`${name} is changed by \`migrate\` alone, when it is safe`);
+    if (Object.hasOwn(MIGRATION_DEFINITIONS, name) && !isMigration)
+      faults.push(`${name} is changed by \`migrate\` alone, when it is safe`);
     if (text === null) return [name, null];
     const { kind } = definition;
     const value = kind.read(text.trim());
     if (value === undefined) faults.push(`${name} is ${JSON.stringify(text.slice(0, 80))}: expected ${kind.expected}`);
-    else if (copies < 2 && levelsIn(name, text).includes('TWO')) faults.push(`${name} is ${JSON.stringify(text)}: this cluster keeps only one copy of each list`);
+    else if (copies < 2 && levelsIn(name, text).includes('TWO'))
+      faults.push(`${name} is ${JSON.stringify(text)}: this cluster keeps only one copy of each list`);
     return [name, value === undefined ? null : kind.write(value)];
   });
   if (faults.length > 0) throw new TriptychError('REQUEST_INVALID', faults.join('; '));

@@ -44,7 +44,11 @@ interface Definition<T> {
   readonly variable?: string;
 }
 
-const define = <T>(kind: ValueKind<T>, about: string, variable?: string): Definition<T> => ({ kind, about, ...(variable !== undefined && { variable }) });
+const define = <T>(kind: ValueKind<T>, about: string, variable?: string): Definition<T> => ({
+  kind,
+  about,
+  ...(variable !== undefined && { variable }),
+});
 
 /** LINEARIZABLE can only read a first page, and ANY reads nothing. */
 const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL');
@@ -93,7 +97,11 @@ export function definitionOf(name: string): Definition<unknown> | undefined {
   return Object.hasOwn(all, name) ? all[name] : undefined;
 }
 
-export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), { requestTimeoutMs: 2_000, userLimit: Infinity, addressLimit: Infinity });
+export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
+  requestTimeoutMs: 2_000,
+  userLimit: Infinity,
+  addressLimit: Infinity,
+});
 
 /** What a process uses where nothing was changed: its environment, or the defaults. */
 export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'>;
@@ -105,11 +113,15 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
     return text === undefined ? undefined : kind.read(text);
   };
   const byTable = (name: 'read-level' | 'write-level'): Settings['readLevels'] => {
-    const levelsOf = (table: ListTable): Levels => valueOf(`${name}.${table}`, DEFINITIONS[name].kind) ?? valueOf(name, DEFINITIONS[name].kind) ?? {};
+    const levelsOf = (table: ListTable): Levels =>
+      valueOf(`${name}.${table}`, DEFINITIONS[name].kind) ?? valueOf(name, DEFINITIONS[name].kind) ?? {};
     return Object.freeze({ favorites: levelsOf('favorites'), bookmarks: levelsOf('bookmarks'), ratings: levelsOf('ratings') });
   };
   const experiments = Object.fromEntries(
-    [...texts.keys()].filter((name) => EXPERIMENT_NAME.test(name)).sort().map((name) => [name.slice(EXPERIMENT.length), valueOf(name, experiment.kind) ?? 0]),
+    [...texts.keys()]
+      .filter((name) => EXPERIMENT_NAME.test(name))
+      .sort()
+      .map((name) => [name.slice(EXPERIMENT.length), valueOf(name, experiment.kind) ?? 0]),
   );
   return Object.freeze({
     requestTimeoutMs: valueOf('request-timeout', DEFINITIONS['request-timeout'].kind) ?? own.requestTimeoutMs,
@@ -134,8 +146,12 @@ export const migrationTexts = (change: Partial<MigrationSettings>): Readonly<Rec
   ...(change.serving !== undefined && { 'migration.serving': change.serving }),
   ...(change.writesBoth !== undefined && { 'migration.writes-both': change.writesBoth ? 'on' : null }),
   ...(change.holdsWrites !== undefined && { 'migration.holds-writes': change.holdsWrites ? 'on' : null }),
-  ...(change.shadowWrites !== undefined && { 'migration.shadow-writes': change.shadowWrites === 0 ? null : share.write(change.shadowWrites) }),
-  ...(change.shadowReads !== undefined && { 'migration.shadow-reads': change.shadowReads === 0 ? null : share.write(change.shadowReads) }),
+  ...(change.shadowWrites !== undefined && {
+    'migration.shadow-writes': change.shadowWrites === 0 ? null : share.write(change.shadowWrites),
+  }),
+  ...(change.shadowReads !== undefined && {
+    'migration.shadow-reads': change.shadowReads === 0 ? null : share.write(change.shadowReads),
+  }),
 });
 
 /** The value of a setting that has one without any change, as text. Null for one that follows another, such as `read-level.ratings`. */

@@ -15,7 +15,12 @@ export interface DescribedSetting {
 }
 
 /** @param ordered all changes   @param variables that this process was given   @param untilMs leaves out later changes */
-export function describeSettings(ordered: readonly SettingsChange[], own: OwnSettings, variables: ReadonlySet<string>, untilMs = Infinity): DescribedSetting[] {
+export function describeSettings(
+  ordered: readonly SettingsChange[],
+  own: OwnSettings,
+  variables: ReadonlySet<string>,
+  untilMs = Infinity,
+): DescribedSetting[] {
   const changed = inForce(ordered, untilMs);
   const names = new Set([...Object.keys(DEFINITIONS), ...[...changed.keys()].sort()]);
   return [...names].flatMap((name): DescribedSetting[] => {
@@ -26,10 +31,23 @@ export function describeSettings(ordered: readonly SettingsChange[], own: OwnSet
     const { kind, about, variable } = definition;
     const described = { name, about, expected: kind.expected };
     if (found === undefined || kind.read(found.text) === undefined) {
-      return [{ ...described, value: ownTextOf(name, own), from: variable !== undefined && variables.has(variable) ? 'environment' : 'default' }];
+      return [
+        {
+          ...described,
+          value: ownTextOf(name, own),
+          from: variable !== undefined && variables.has(variable) ? 'environment' : 'default',
+        },
+      ];
     }
     const { version, atMs, by, reason } = found.change;
-    return [{ ...described, value: found.text, from: 'changed', changed: { version, at: new Date(atMs).toISOString(), by, ...(reason !== undefined && { reason }) } }];
+    return [
+      {
+        ...described,
+        value: found.text,
+        from: 'changed',
+        changed: { version, at: new Date(atMs).toISOString(), by, ...(reason !== undefined && { reason }) },
+      },
+    ];
   });
 }
 

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import { isInExperiment, placeOf } from './experiment.js';
 
 const USERS = Array.from({ length: 20_000 }, (_, number) => `user-${number}`);
-const partOf = (name: string, share: number): Set<string> => new Set(USERS.filter((user) => isInExperiment({ [name]: share }, name, user)));
+const partOf = (name: string, share: number): Set<string> =>
+  new Set(USERS.filter((user) => isInExperiment({ [name]: share }, name, user)));
 
 it.each([0.001, 0.05, 0.5, 0.999])('a share of %d is that share of the users', (share) => {
   const expected = share * USERS.length;
@@ -32,5 +33,10 @@ it('nobody takes part in an experiment that is not named', () => {
 });
 
 it('the places never change, or the users of running experiments would', () => {
-  expect(['ann', 'bob', 'user-1', 'user-2'].map((user) => placeOf('new-rows', user).toFixed(6))).toEqual(['0.712864', '0.122961', '0.086487', '0.363090']);
+  expect(['ann', 'bob', 'user-1', 'user-2'].map((user) => placeOf('new-rows', user).toFixed(6))).toEqual([
+    '0.712864',
+    '0.122961',
+    '0.086487',
+    '0.363090',
+  ]);
 });

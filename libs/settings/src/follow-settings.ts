@@ -41,9 +41,15 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
 }
 
 /** Takes all changes from a quorum. Completes when those that were acknowledged before are known here. Errors: those of a read. */
-export function readSettings(settings: Pick<LiveSettings, 'take'>, { store, clock }: { readonly store: Pick<ListStore, 'list'>; readonly clock: Clock }): Observable<never> {
+export function readSettings(
+  settings: Pick<LiveSettings, 'take'>,
+  { store, clock }: { readonly store: Pick<ListStore, 'list'>; readonly clock: Clock },
+): Observable<never> {
   const page = (last?: Item): Observable<ListReply> =>
-    store.list({ ...SETTINGS_ROW, limit: PAGE, level: 'QUORUM', ...(last && { after: { position: last.position, item: last.item } }) }, { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS });
+    store.list(
+      { ...SETTINGS_ROW, limit: PAGE, level: 'QUORUM', ...(last && { after: { position: last.position, item: last.item } }) },
+      { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS },
+    );
   return defer(() => page()).pipe(
     expand(({ more, items }) => (more ? page(items.at(-1)) : EMPTY)),
     tap(({ items, seen }) => settings.take({ kind: 'full', items, seen })),
@@ -55,11 +61,21 @@ export function readSettings(settings: Pick<LiveSettings, 'take'>, { store, cloc
  * Repeats `readSettings` until it finds nothing new. During a migration, only one of the two stores may have the latest changes. If the first
  * read is from the other one, the settings there say where to read next.
  */
-export function readLatestSettings(settings: Pick<LiveSettings, 'take' | 'version'>, ports: Parameters<typeof readSettings>[1]): Observable<never> {
+export function readLatestSettings(
+  settings: Pick<LiveSettings, 'take' | 'version'>,
+  ports: Parameters<typeof readSettings>[1],
+): Observable<never> {
   return defer(() => {
     const { version } = settings;
-    return concat(readSettings(settings, ports), defer(() => (settings.version === version ? EMPTY : readLatestSettings(settings, ports))));
+    return concat(
+      readSettings(settings, ports),
+      defer(() => (settings.version === version ? EMPTY : readLatestSettings(settings, ports))),
+    );
   });
 }
 
-const BACKGROUND_CALL = { traceId: 'settings', priority: 'background', principal: { kind: 'service', name: 'settings' } } as const;
+const BACKGROUND_CALL = {
+  traceId: 'settings',
+  priority: 'background',
+  principal: { kind: 'service', name: 'settings' },
+} as const;

@@ -1,6 +1,13 @@
 /** Settings that change at run time, for all processes of a cluster at once. docs/OPERATIONS.md lists them. */
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
-export { DEFAULT_SETTINGS, type ListTable, type MigrationSettings, migrationTexts, type OwnSettings, type Settings } from './definitions.js';
+export {
+  DEFAULT_SETTINGS,
+  type ListTable,
+  type MigrationSettings,
+  migrationTexts,
+  type OwnSettings,
+  type Settings,
+} from './definitions.js';
 export { type DescribedChange, type DescribedSetting, describeHistory, describeSettings } from './describe-settings.js';
 export { experimentsOf, isInExperiment, placeOf } from './experiment.js';
 export { followSettings, type FollowSettingsPorts, readLatestSettings, readSettings } from './follow-settings.js';

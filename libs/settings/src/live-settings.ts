@@ -33,7 +33,8 @@ export class LiveSettings {
    */
   take(event: RowEvent): void {
     const known = new Map(this.#changes.map((change) => [change.item, change]));
-    const items = event.kind === 'full' ? event.items : event.changes.flatMap((change) => (change.kind === 'removed' ? [] : [change.now]));
+    const items =
+      event.kind === 'full' ? event.items : event.changes.flatMap((change) => (change.kind === 'removed' ? [] : [change.now]));
     for (const change of items.map(decodeChange)) if (change !== null) known.set(change.item, change);
     const ordered = inOrder(known.values());
     const old = new Set(forgettable(ordered));

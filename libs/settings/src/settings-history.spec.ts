@@ -1,13 +1,34 @@
 import type { Item } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { describe, expect, it } from 'vitest';
-import { claimOf, completeVersion, decodeChange, encodeChange, forgettable, inForce, inOrder, itemFor, type StoredChange } from './settings-history.js';
+import {
+  claimOf,
+  completeVersion,
+  decodeChange,
+  encodeChange,
+  forgettable,
+  inForce,
+  inOrder,
+  itemFor,
+  type StoredChange,
+} from './settings-history.js';
 
-const change = (version: number, set: StoredChange['set'], atMs = 1_000 * version, item = itemFor(version, 0.5)): StoredChange => ({ item, version, after: version - 1, atMs, by: 'ann', set });
-const texts = (changes: readonly StoredChange[], untilMs?: number) => Object.fromEntries([...inForce(inOrder(changes), untilMs)].map(([name, { text }]) => [name, text]));
+const change = (
+  version: number,
+  set: StoredChange['set'],
+  atMs = 1_000 * version,
+  item = itemFor(version, 0.5),
+): StoredChange => ({ item, version, after: version - 1, atMs, by: 'ann', set });
+const texts = (changes: readonly StoredChange[], untilMs?: number) =>
+  Object.fromEntries([...inForce(inOrder(changes), untilMs)].map(([name, { text }]) => [name, text]));
 
 describe('a change', () => {
-  const stored = (made: StoredChange, value = encodeChange(made)): Item => ({ item: made.item, value, position: 'a', writtenAtMs: 77 });
+  const stored = (made: StoredChange, value = encodeChange(made)): Item => ({
+    item: made.item,
+    value,
+    position: 'a',
+    writtenAtMs: 77,
+  });
 
   it('is read as it was written, whatever was typed', () => {
     const made = { ...change(7, { 'read-level': 'one', 'user-limit': null }), by: 'Zoë "root" \u{1f600}', reason: 'a\\b\nc' };
@@ -16,7 +37,14 @@ describe('a change', () => {
 
   it('of a later release counts as one that says nothing; anything else in the row is no change', () => {
     const made = change(7, {});
-    for (const text of ['', '{}', '[1]', 'null', '{"after":6,"atMs":1e99,"by":"ann","set":{}}', '{"after":6,"atMs":1,"by":"ann","set":{"a":1}}']) {
+    for (const text of [
+      '',
+      '{}',
+      '[1]',
+      'null',
+      '{"after":6,"atMs":1e99,"by":"ann","set":{}}',
+      '{"after":6,"atMs":1,"by":"ann","set":{"a":1}}',
+    ]) {
       expect(decodeChange(stored(made, Buffer.from(text)))).toMatchObject({ version: 7, atMs: 77, set: {} });
     }
     expect(['heat-1995', claimOf(made.item)].map((item) => decodeChange({ ...stored(made), item }))).toEqual([null, null]);
@@ -32,11 +60,19 @@ describe('what is in force', () => {
 
   it('at an earlier time leaves out later changes', () => {
     const changes = [change(1, { 'user-limit': '5' }), change(2, { 'user-limit': '6' }), change(3, { 'user-limit': null })];
-    expect([999, 1_000, 2_500, 3_000].map((atMs) => texts(changes, atMs)['user-limit'])).toEqual([undefined, '5', '6', undefined]);
+    expect([999, 1_000, 2_500, 3_000].map((atMs) => texts(changes, atMs)['user-limit'])).toEqual([
+      undefined,
+      '5',
+      '6',
+      undefined,
+    ]);
   });
 
   it('is the same wherever two changes of the same moment are read', () => {
-    const [one, other] = [change(4, { 'user-limit': '5' }, 9, itemFor(4, 0.1)), change(4, { 'user-limit': '6', 'read-level': 'one' }, 9, itemFor(4, 0.9))];
+    const [one, other] = [
+      change(4, { 'user-limit': '5' }, 9, itemFor(4, 0.1)),
+      change(4, { 'user-limit': '6', 'read-level': 'one' }, 9, itemFor(4, 0.9)),
+    ];
     expect(texts([one, other])).toEqual({ 'user-limit': '6', 'read-level': 'one' });
     expect(texts([other, one])).toEqual(texts([one, other]));
   });
@@ -60,7 +96,11 @@ it('forgetting old changes never alters what is in force, even if it stops half-
   for (let round = 0; round < 100; round++) {
     let changes: StoredChange[] = [];
     for (let step = 0; step < 40; step++) {
-      const set = Object.fromEntries(names.filter(() => random.fraction() < 0.4).map((name) => [name, random.fraction() < 0.4 ? null : String(random.below(9))]));
+      const set = Object.fromEntries(
+        names
+          .filter(() => random.fraction() < 0.4)
+          .map((name) => [name, random.fraction() < 0.4 ? null : String(random.below(9))]),
+      );
       changes = inOrder([...changes, change((changes.at(-1)?.version ?? 0) + 1, set)]);
       const before = texts(changes);
       const old = forgettable(changes, 5);

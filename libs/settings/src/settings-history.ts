@@ -38,7 +38,9 @@ const ITEM = /^(\d{9})-[0-9a-f]{8}(-claim)?$/;
 
 /** @param chance 0 <= chance < 1; keeps apart changes that get the same version */
 export const itemFor = (version: number, chance: number): string =>
-  `${String(version).padStart(VERSION_DIGITS, '0')}-${Math.floor(chance * 2 ** 32).toString(16).padStart(8, '0')}`;
+  `${String(version).padStart(VERSION_DIGITS, '0')}-${Math.floor(chance * 2 ** 32)
+    .toString(16)
+    .padStart(8, '0')}`;
 
 /** The item that claims the version for a change. */
 export const claimOf = (item: string): string => `${item}-claim`;
@@ -46,7 +48,8 @@ export const claimOf = (item: string): string => `${item}-claim`;
 /** The version that an item has or claims; 0 for any other item. */
 export const versionIn = (item: string): number => Number(ITEM.exec(item)?.[1] ?? 0);
 
-export const encodeChange = ({ after, atMs, by, reason, set }: SettingsChange): Uint8Array => Buffer.from(JSON.stringify({ after, atMs, by, reason, set }));
+export const encodeChange = ({ after, atMs, by, reason, set }: SettingsChange): Uint8Array =>
+  Buffer.from(JSON.stringify({ after, atMs, by, reason, set }));
 
 /** A change that this release cannot read counts as one that says nothing. Null if the item is no change. */
 export function decodeChange({ item, value, writtenAtMs }: Item): StoredChange | null {
@@ -86,7 +89,10 @@ export function completeVersion(ordered: readonly SettingsChange[]): number {
 }
 
 /** The last change of each setting that is not back to the process's own value. @param ordered as `inOrder` returns them */
-export function inForce<C extends SettingsChange>(ordered: Iterable<C>, untilMs = Infinity): Map<string, { readonly text: string; readonly change: C }> {
+export function inForce<C extends SettingsChange>(
+  ordered: Iterable<C>,
+  untilMs = Infinity,
+): Map<string, { readonly text: string; readonly change: C }> {
   const found = new Map<string, { readonly text: string; readonly change: C }>();
   for (const change of ordered) {
     if (change.atMs > untilMs) continue;
@@ -106,8 +112,12 @@ export function forgettable<C extends StoredChange>(ordered: readonly C[], kept 
   const old = ordered.slice(0, Math.max(0, ordered.length - kept));
   if (old.length === 0) return [];
   const lastAbout = new Map(ordered.flatMap((change) => Object.keys(change.set).map((name) => [name, change] as const)));
-  const firstAbout = new Map(ordered.toReversed().flatMap((change) => Object.keys(change.set).map((name) => [name, change] as const)));
+  const firstAbout = new Map(
+    ordered.toReversed().flatMap((change) => Object.keys(change.set).map((name) => [name, change] as const)),
+  );
   return old.filter((change) =>
-    Object.entries(change.set).every(([name, text]) => lastAbout.get(name) !== change || (text === null && firstAbout.get(name) === change)),
+    Object.entries(change.set).every(
+      ([name, text]) => lastAbout.get(name) !== change || (text === null && firstAbout.get(name) === change),
+    ),
   );
 }

@@ -17,7 +17,10 @@ it('a gateway over Cassandra follows the settings within a second, and takes no 
   const following = followSettings(settings, { store, clock }).subscribe();
   const change = (set: SettingTexts): string => {
     let outcome = '';
-    changeSettings({ set, by: 'ann' }, { store, clock, random, copies: 3 }).subscribe({ next: ({ version }) => (outcome = `version ${version}`), error: (error: Error) => (outcome = error.message) });
+    changeSettings({ set, by: 'ann' }, { store, clock, random, copies: 3 }).subscribe({
+      next: ({ version }) => (outcome = `version ${version}`),
+      error: (error: Error) => (outcome = error.message),
+    });
     clock.advance(1_000);
     return outcome;
   };
@@ -25,7 +28,9 @@ it('a gateway over Cassandra follows the settings within a second, and takes no 
     expect(change({ 'user-limit': String(limit) })).toBe(`version ${limit - 4}`);
     expect([settings.version, settings.current.userLimit]).toEqual([limit - 4, limit]);
   }
-  expect(change({ 'write-level': 'linearizable' })).toMatch(/^write-level is "linearizable": Cassandra does not offer LINEARIZABLE/);
+  expect(change({ 'write-level': 'linearizable' })).toMatch(
+    /^write-level is "linearizable": Cassandra does not offer LINEARIZABLE/,
+  );
   expect(change({ 'write-level': 'all' })).toBe('version 4');
   following.unsubscribe();
 });
@@ -36,7 +41,8 @@ it('a gateway hears of a change in time for a migration, however many lists its 
   const store = new CassandraListStore({ cells: new MemoryCells(), clock, random });
   const device = { deadlineMs: Infinity, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'tv' } } as const;
   const watching = new Subscription();
-  for (let user = 0; user < 2_000; user++) watching.add(store.watch({ table: 'favorites', row: `user-${user}` }, device).subscribe());
+  for (let user = 0; user < 2_000; user++)
+    watching.add(store.watch({ table: 'favorites', row: `user-${user}` }, device).subscribe());
   const settings = new LiveSettings();
   watching.add(followSettings(settings, { store, clock }).subscribe());
   for (const version of [1, 2, 3]) {
@@ -53,9 +59,15 @@ it('the looks at lists stay limited, also when a service watches them for its us
   const cells = new MemoryCells();
   const looks = vi.spyOn(cells, 'readItems');
   const store = new CassandraListStore({ cells, clock, random: new SeededRandom(1) });
-  const service = { deadlineMs: Infinity, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'recommender' } } as const;
+  const service = {
+    deadlineMs: Infinity,
+    traceId: 't',
+    priority: 'read',
+    principal: { kind: 'service', name: 'recommender' },
+  } as const;
   const watching = new Subscription();
-  for (let user = 0; user < 2_000; user++) watching.add(store.watch({ table: 'favorites', row: `user-${user}` }, service).subscribe());
+  for (let user = 0; user < 2_000; user++)
+    watching.add(store.watch({ table: 'favorites', row: `user-${user}` }, service).subscribe());
   clock.advance(10_000);
   expect(looks.mock.calls.length).toBeLessThan(10_000);
   watching.unsubscribe();

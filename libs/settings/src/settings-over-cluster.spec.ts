@@ -86,7 +86,10 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
   }
   mend?.();
   cluster.advance(30_000);
-  const values = ({ settings: { current } }: (typeof gateways)[number]) => ({ 'user-limit': current.userLimit, 'address-limit': current.addressLimit });
+  const values = ({ settings: { current } }: (typeof gateways)[number]) => ({
+    'user-limit': current.userLimit,
+    'address-limit': current.addressLimit,
+  });
   for (const gateway of gateways) {
     expect(values(gateway), `seed ${seed}`).toEqual(values(gateways[0]!));
     expect(values(gateway), `seed ${seed}`).toMatchObject(Object.fromEntries(expected));
@@ -94,7 +97,8 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
   }
   change();
   cluster.advance(1_000);
-  for (const gateway of gateways) expect(values(gateway), `seed ${seed}, a second after the last change`).toMatchObject(Object.fromEntries(expected));
+  for (const gateway of gateways)
+    expect(values(gateway), `seed ${seed}, a second after the last change`).toMatchObject(Object.fromEntries(expected));
   for (const { following } of gateways) following?.unsubscribe();
 }
 

@@ -73,7 +73,9 @@ export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Level
   return {
     expected: `${names.slice(0, -1).join(', ')} or ${names.at(-1)}, and after a comma another one to fall back to, if wanted`,
     read(text) {
-      const [level, fallback, ...more] = text.split(',').map((name) => allowed.find((each) => each === name.trim().toUpperCase()) ?? null);
+      const [level, fallback, ...more] = text
+        .split(',')
+        .map((name) => allowed.find((each) => each === name.trim().toUpperCase()) ?? null);
       if (!level || fallback === null || more.length > 0) return undefined;
       return fallback === undefined ? { level } : { level, fallback };
     },

@@ -36,7 +36,9 @@ export function uncertainFailure(failed: AttemptsFailed, pending?: PendingWrite,
   const message = isLate ? 'the deadline passed before the write was acknowledged' : 'no replica acknowledged the write';
   const details = { attempts: attemptsText(failed) };
   const options = { cause: failed.attempts.findLast(({ failure }) => failure !== undefined)?.failure?.error };
-  return pending === undefined ? new TriptychError(code, message, details, options) : new UncertainWrite(code, message, details, pending, seen, options);
+  return pending === undefined
+    ? new TriptychError(code, message, details, options)
+    : new UncertainWrite(code, message, details, pending, seen, options);
 }
 
 /** "b1 WIRE_UNREACHABLE", in the order of the attempts. */

@@ -3,7 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { assert, type ErrorCode, ERRORS, nodeId, TriptychError } from '@app/contracts';
 import { type Attempt, type AttemptPlan, firstLookAfterMs, mayBeApplied, nextStep } from './attempt-plan.js';
 
-const [A, B, C] = ['a1', 'b1', 'c1'].map(nodeId) as [ReturnType<typeof nodeId>, ReturnType<typeof nodeId>, ReturnType<typeof nodeId>];
+const [A, B, C] = ['a1', 'b1', 'c1'].map(nodeId) as [
+  ReturnType<typeof nodeId>,
+  ReturnType<typeof nodeId>,
+  ReturnType<typeof nodeId>,
+];
 const policy = { hedgeAfterMs: 60, doubtAfterMs: 60, attemptsPerReplica: 3, retryPauseMs: 100 };
 
 const pending = (node: Attempt['node'], startedAtMs: number): Attempt => ({ node, startedAtMs });
@@ -38,29 +42,104 @@ describe('the plan of attempts', () => {
     ['asks another beside one that is late', [pending(A, 0)], { nowMs: 60 }, 'try b1 (hedge)'],
     ['waits for the second before it asks a third', [pending(A, 0), pending(B, 60)], { nowMs: 60 }, 'wait until 120'],
     ['asks a third when two are late', [pending(A, 0), pending(B, 60)], { nowMs: 120 }, 'try c1 (hedge)'],
-    ['looks again at all three when nobody is left', [pending(A, 0), pending(B, 60), pending(C, 120)], { nowMs: 500 }, 'wait until 560'],
+    [
+      'looks again at all three when nobody is left',
+      [pending(A, 0), pending(B, 60), pending(C, 120)],
+      { nowMs: 500 },
+      'wait until 560',
+    ],
     ['asks nobody beside a late one without a budget', [pending(A, 0)], { nowMs: 60, mayHedge: false }, 'wait until 120'],
     ['turns to the next at once when one failed', [failed(A, 'WIRE_UNREACHABLE')], {}, 'try b1 (failover)'],
     ['needs no budget for that', [failed(A, 'CIRCUIT_OPEN')], { mayHedge: false }, 'try b1 (failover)'],
-    ['lets no error beat an attempt that may succeed', [pending(A, 0), failed(B, 'STORE_FAILED', 61)], { nowMs: 61 }, 'try c1 (hedge)'],
-    ['not even when nobody is left', [pending(A, 0), failed(B, 'STORE_FAILED'), failed(C, 'STORE_FAILED')], { nowMs: 70 }, 'wait until 130'],
-    ['has asked everybody once', [failed(A, 'WIRE_UNREACHABLE'), failed(B, 'STORE_DRAINING'), failed(C, 'STORE_NOT_REPLICA')], {}, 'give up: exhausted'],
+    [
+      'lets no error beat an attempt that may succeed',
+      [pending(A, 0), failed(B, 'STORE_FAILED', 61)],
+      { nowMs: 61 },
+      'try c1 (hedge)',
+    ],
+    [
+      'not even when nobody is left',
+      [pending(A, 0), failed(B, 'STORE_FAILED'), failed(C, 'STORE_FAILED')],
+      { nowMs: 70 },
+      'wait until 130',
+    ],
+    [
+      'has asked everybody once',
+      [failed(A, 'WIRE_UNREACHABLE'), failed(B, 'STORE_DRAINING'), failed(C, 'STORE_NOT_REPLICA')],
+      {},
+      'give up: exhausted',
+    ],
     ['follows a candidate list that changed', [failed(A, 'STORE_NOT_REPLICA')], { candidates: [A, C] }, 'try c1 (failover)'],
     ['ends at a refusal of the request', [failed(A, 'ITEM_NOT_FOUND')], {}, 'give up: refused'],
     ['at once, even beside a pending attempt', [pending(A, 0), failed(B, 'LIST_FULL')], { nowMs: 61 }, 'give up: refused'],
-    ['but waits where a write may still be acknowledged', [pending(A, 0), failed(B, 'REQUEST_INVALID')], { uncertain: true, nowMs: 61 }, 'wait until 1000'],
+    [
+      'but waits where a write may still be acknowledged',
+      [pending(A, 0), failed(B, 'REQUEST_INVALID')],
+      { uncertain: true, nowMs: 61 },
+      'wait until 1000',
+    ],
     ['asks a second coordinator about a quorum', [failed(A, 'STORE_QUORUM_UNAVAILABLE')], {}, 'try b1 (failover)'],
-    ['and a third beside it, at once and without a budget', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0)], { mayHedge: false }, 'try c1 (failover)'],
-    ['waits for what those say', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)], { nowMs: 60 }, 'wait until 120'],
-    ['believes one when the others are out of reach', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)], { nowMs: 60, outOfReachFromMs: () => 50 }, 'give up: exhausted'],
-    ['not before they had time to answer', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 30)], { nowMs: 60, outOfReachFromMs: () => -Infinity }, 'wait until 90'],
-    ['nor while one of them is in reach', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)], { nowMs: 80, outOfReachFromMs: (node) => (node === B ? 70 : 100) }, 'wait until 100'],
-    ['turns from one that is silent without a budget, and before it would hedge', [pending(A, 0)], { nowMs: 60, mayHedge: false, outOfReachFromMs: () => 60 }, 'try b1 (failover)'],
-    ['waits for all who are silent, since nobody told it anything', [pending(A, 0), pending(B, 60), pending(C, 120)], { nowMs: 500, outOfReachFromMs: () => 60 }, 'wait until 1000'],
+    [
+      'and a third beside it, at once and without a budget',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0)],
+      { mayHedge: false },
+      'try c1 (failover)',
+    ],
+    [
+      'waits for what those say',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)],
+      { nowMs: 60 },
+      'wait until 120',
+    ],
+    [
+      'believes one when the others are out of reach',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)],
+      { nowMs: 60, outOfReachFromMs: () => 50 },
+      'give up: exhausted',
+    ],
+    [
+      'not before they had time to answer',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 30)],
+      { nowMs: 60, outOfReachFromMs: () => -Infinity },
+      'wait until 90',
+    ],
+    [
+      'nor while one of them is in reach',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), pending(B, 0), pending(C, 0)],
+      { nowMs: 80, outOfReachFromMs: (node) => (node === B ? 70 : 100) },
+      'wait until 100',
+    ],
+    [
+      'turns from one that is silent without a budget, and before it would hedge',
+      [pending(A, 0)],
+      { nowMs: 60, mayHedge: false, outOfReachFromMs: () => 60 },
+      'try b1 (failover)',
+    ],
+    [
+      'waits for all who are silent, since nobody told it anything',
+      [pending(A, 0), pending(B, 60), pending(C, 120)],
+      { nowMs: 500, outOfReachFromMs: () => 60 },
+      'wait until 1000',
+    ],
     ['believes two', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'STORE_QUORUM_UNAVAILABLE')], {}, 'give up: exhausted'],
-    ['believes one and asks on past a dead one', [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'WIRE_UNREACHABLE')], {}, 'try c1 (failover)'],
-    ['still waits for a third that was asked', [pending(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')], { nowMs: 70 }, 'wait until 130'],
-    ['unless that one is silent', [pending(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')], { nowMs: 70, outOfReachFromMs: () => 70 }, 'give up: exhausted'],
+    [
+      'believes one and asks on past a dead one',
+      [failed(A, 'STORE_QUORUM_UNAVAILABLE'), failed(B, 'WIRE_UNREACHABLE')],
+      {},
+      'try c1 (failover)',
+    ],
+    [
+      'still waits for a third that was asked',
+      [pending(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')],
+      { nowMs: 70 },
+      'wait until 130',
+    ],
+    [
+      'unless that one is silent',
+      [pending(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')],
+      { nowMs: 70, outOfReachFromMs: () => 70 },
+      'give up: exhausted',
+    ],
     ['ends at the deadline', [pending(A, 0)], { nowMs: 1_000 }, 'give up: deadline'],
     ['starts nothing at the deadline', [], { nowMs: 1_000 }, 'give up: deadline'],
   ];
@@ -74,10 +153,30 @@ describe('the plan of attempts', () => {
     ['pauses before a second round', [lost(A, 0), lost(B, 1), lost(C, 2)], 2, 'wait until 100'],
     ['asks the best again', [lost(A, 0), lost(B, 1), lost(C, 2)], 100, 'try a1 (failover)'],
     ['each after its own pause', [lost(A, 0), lost(B, 1), lost(C, 2), lost(A, 100)], 100, 'wait until 101'],
-    ['pauses twice as long before a third', [0, 100].flatMap((ms) => [lost(A, ms), lost(B, ms), lost(C, ms)]), 100, 'wait until 300'],
-    ['asks on although two see no quorum', [lost(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')], 100, 'try a1 (failover)'],
-    ['ends after as many attempts as the policy says', [0, 100, 300].flatMap((ms) => [lost(A, ms), lost(B, ms), lost(C, ms)]), 300, 'give up: exhausted'],
-    ['asks all the others of one that got no acknowledgements', [failed(A, 'STORE_WRITE_UNCERTAIN'), pending(B, 0)], 0, 'try c1 (failover)'],
+    [
+      'pauses twice as long before a third',
+      [0, 100].flatMap((ms) => [lost(A, ms), lost(B, ms), lost(C, ms)]),
+      100,
+      'wait until 300',
+    ],
+    [
+      'asks on although two see no quorum',
+      [lost(A, 0), failed(B, 'STORE_QUORUM_UNAVAILABLE'), failed(C, 'STORE_QUORUM_UNAVAILABLE')],
+      100,
+      'try a1 (failover)',
+    ],
+    [
+      'ends after as many attempts as the policy says',
+      [0, 100, 300].flatMap((ms) => [lost(A, ms), lost(B, ms), lost(C, ms)]),
+      300,
+      'give up: exhausted',
+    ],
+    [
+      'asks all the others of one that got no acknowledgements',
+      [failed(A, 'STORE_WRITE_UNCERTAIN'), pending(B, 0)],
+      0,
+      'try c1 (failover)',
+    ],
     ['asks on while another is in reach', [failed(A, 'STORE_WRITE_UNCERTAIN'), lost(B, 0), lost(C, 0)], 100, 'try a1 (failover)'],
     ['asks again beside a late one', [pending(A, 0), lost(B, 60), lost(C, 60)], 160, 'try b1 (hedge)'],
   ];
@@ -95,27 +194,43 @@ describe('the plan of attempts', () => {
     const codes = Object.keys(ERRORS) as ErrorCode[];
     const move = fc.record({ code: fc.constantFrom(...codes), which: fc.nat(), passMs: fc.integer({ min: 1, max: 300 }) });
     fc.assert(
-      fc.property(fc.array(move, { maxLength: 60 }), fc.boolean(), fc.boolean(), fc.array(fc.constantFrom(-Infinity, 100, 500, Infinity), { minLength: 3, maxLength: 3 }), (moves, mayHedge, isUncertain, reach) => {
-        const attempts: Attempt[] = [];
-        let nowMs = 0;
-        for (const { code, which, passMs } of moves) {
-          const step = nextStep({ candidates: [A, B, C], attempts, uncertain: isUncertain, mayHedge, outOfReachFromMs: (node) => reach[[A, B, C].indexOf(node)]!, nowMs, deadlineMs: 2_000, policy });
-          const open = attempts.filter(({ failure }) => failure === undefined);
-          if (step.kind === 'give-up') return;
-          if (step.kind === 'try') {
-            assert(!open.some(({ node }) => node === step.node), 'two attempts at one replica');
-            assert(step.why !== 'hedge' || open.length > 0, 'a hedge is what is tried beside a pending attempt');
-            assert(step.why !== 'hedge' || mayHedge, 'a hedge without a budget');
-            attempts.push(pending(step.node, nowMs));
-            assert(attempts.filter(({ node }) => node === step.node).length <= (isUncertain ? 3 : 1), 'too many attempts');
-          } else {
-            assert(step.untilMs > nowMs && step.untilMs <= 2_000, 'a wait ends, at the deadline at the latest');
-            nowMs += Math.min(passMs, step.untilMs - nowMs);
-            const ending = open[which % Math.max(1, open.length)];
-            if (ending !== undefined && which % 3 !== 0) attempts[attempts.indexOf(ending)] = { ...failed(ending.node, code, nowMs), startedAtMs: ending.startedAtMs };
+      fc.property(
+        fc.array(move, { maxLength: 60 }),
+        fc.boolean(),
+        fc.boolean(),
+        fc.array(fc.constantFrom(-Infinity, 100, 500, Infinity), { minLength: 3, maxLength: 3 }),
+        (moves, mayHedge, isUncertain, reach) => {
+          const attempts: Attempt[] = [];
+          let nowMs = 0;
+          for (const { code, which, passMs } of moves) {
+            const step = nextStep({
+              candidates: [A, B, C],
+              attempts,
+              uncertain: isUncertain,
+              mayHedge,
+              outOfReachFromMs: (node) => reach[[A, B, C].indexOf(node)]!,
+              nowMs,
+              deadlineMs: 2_000,
+              policy,
+            });
+            const open = attempts.filter(({ failure }) => failure === undefined);
+            if (step.kind === 'give-up') return;
+            if (step.kind === 'try') {
+              assert(!open.some(({ node }) => node === step.node), 'two attempts at one replica');
+              assert(step.why !== 'hedge' || open.length > 0, 'a hedge is what is tried beside a pending attempt');
+              assert(step.why !== 'hedge' || mayHedge, 'a hedge without a budget');
+              attempts.push(pending(step.node, nowMs));
+              assert(attempts.filter(({ node }) => node === step.node).length <= (isUncertain ? 3 : 1), 'too many attempts');
+            } else {
+              assert(step.untilMs > nowMs && step.untilMs <= 2_000, 'a wait ends, at the deadline at the latest');
+              nowMs += Math.min(passMs, step.untilMs - nowMs);
+              const ending = open[which % Math.max(1, open.length)];
+              if (ending !== undefined && which % 3 !== 0)
+                attempts[attempts.indexOf(ending)] = { ...failed(ending.node, code, nowMs), startedAtMs: ending.startedAtMs };
+            }
           }
-        }
-      }),
+        },
+      ),
     );
   });
 
@@ -127,7 +242,12 @@ describe('the plan of attempts', () => {
       mayHedge: fc.boolean(),
       outOfReachFromMs: fc.constantFrom(-Infinity, 100, Infinity).map((fromMs) => () => fromMs),
       deadlineMs: fc.integer({ min: 201, max: 500 }),
-      policy: fc.record({ hedgeAfterMs: span, doubtAfterMs: span, attemptsPerReplica: fc.integer({ min: 1, max: 4 }), retryPauseMs: fc.nat(100) }),
+      policy: fc.record({
+        hedgeAfterMs: span,
+        doubtAfterMs: span,
+        attemptsPerReplica: fc.integer({ min: 1, max: 4 }),
+        retryPauseMs: fc.nat(100),
+      }),
     });
     fc.assert(
       fc.property(plan, fc.nat(199), (any, passedMs) => {

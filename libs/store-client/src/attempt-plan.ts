@@ -81,7 +81,9 @@ export function nextStep(plan: AttemptPlan): NextStep {
   const noQuorum = afterNoQuorum(plan, pending);
   if (noQuorum !== null) return noQuorum;
 
-  const waitedFor = pending.filter(({ node, startedAtMs }) => startedAtMs + policy.doubtAfterMs > nowMs || outOfReachFromMs(node) > nowMs);
+  const waitedFor = pending.filter(
+    ({ node, startedAtMs }) => startedAtMs + policy.doubtAfterMs > nowMs || outOfReachFromMs(node) > nowMs,
+  );
   const lookAtMs = Math.min(...waitedFor.map((attempt) => nextLookMs(attempt, plan)));
   const waitUntil = (atMs: number): NextStep => ({ kind: 'wait', untilMs: Math.min(atMs, lookAtMs, deadlineMs) });
   const lateAtMs = Math.max(...waitedFor.map(({ startedAtMs }) => startedAtMs + policy.hedgeAfterMs));
@@ -101,16 +103,22 @@ function nextLookMs({ node, startedAtMs }: Attempt, { outOfReachFromMs, nowMs, p
 }
 
 /** What follows when coordinators have said that too few replicas can be reached; null where nothing does so far. */
-function afterNoQuorum({ candidates, attempts, uncertain, outOfReachFromMs, nowMs, policy }: AttemptPlan, pending: readonly Attempt[]): NextStep | null {
+function afterNoQuorum(
+  { candidates, attempts, uncertain, outOfReachFromMs, nowMs, policy }: AttemptPlan,
+  pending: readonly Attempt[],
+): NextStep | null {
   const told = attempts.filter(({ failure }) => failure !== undefined && failure.error.about === 'quorum');
   if (told.length === 0) return null;
   const others = candidates.filter((node) => !told.some((attempt) => attempt.node === node));
   const unasked = others.find((node) => !attempts.some((attempt) => attempt.node === node));
-  if (unasked !== undefined && (uncertain || told.length < QUORUM_REFUSALS)) return { kind: 'try', node: unasked, why: 'failover' };
+  if (unasked !== undefined && (uncertain || told.length < QUORUM_REFUSALS))
+    return { kind: 'try', node: unasked, why: 'failover' };
   // A read has nothing to hope for from one that failed; a write may ask it again.
   const hopes = uncertain ? others : others.filter((node) => pending.some((attempt) => attempt.node === node));
   if (hopes.length === 0) return null;
-  const isHopeless = hopes.every((node) => outOfReachFromMs(node) <= nowMs) && pending.every(({ startedAtMs }) => startedAtMs + policy.doubtAfterMs <= nowMs);
+  const isHopeless =
+    hopes.every((node) => outOfReachFromMs(node) <= nowMs) &&
+    pending.every(({ startedAtMs }) => startedAtMs + policy.doubtAfterMs <= nowMs);
   return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;
 }
 
@@ -128,7 +136,11 @@ function nextCandidate(
     const earlier = attempts.filter((attempt) => attempt.node === node);
     const tries = earlier.length;
     if (tries >= limit || (best !== undefined && best.tries <= tries)) continue;
-    best = { node, tries, readyAtMs: tries === 0 ? -Infinity : earlier[tries - 1]!.failure!.atMs + backoffMs(tries, policy.retryPauseMs, Infinity, 1) };
+    best = {
+      node,
+      tries,
+      readyAtMs: tries === 0 ? -Infinity : earlier[tries - 1]!.failure!.atMs + backoffMs(tries, policy.retryPauseMs, Infinity, 1),
+    };
   }
   return best;
 }
@@ -138,5 +150,7 @@ function nextCandidate(
  * Damage does not say so: a coordinator may have found it when the write was already on its way to the others.
  */
 export function mayBeApplied(attempts: readonly Attempt[]): boolean {
-  return attempts.some(({ failure }) => failure === undefined || failure.error.applied === 'unknown' || failure.error.about === 'copy');
+  return attempts.some(
+    ({ failure }) => failure === undefined || failure.error.applied === 'unknown' || failure.error.about === 'copy',
+  );
 }

@@ -148,7 +148,8 @@ class AttemptRunner<T, R> implements TimedCall {
     const nowMs = surroundings.clock.monotonicMs();
     const { reach } = surroundings;
     const candidates = (this.#candidates ??= run.candidates());
-    if (attempts.some((attempt) => isDoubtful(attempt, nowMs - run.policy.doubtAfterMs))) candidates.forEach((node) => reach.doubted(node));
+    if (attempts.some((attempt) => isDoubtful(attempt, nowMs - run.policy.doubtAfterMs)))
+      candidates.forEach((node) => reach.doubted(node));
     const next = nextStep({
       candidates,
       attempts,
@@ -225,7 +226,9 @@ class AttemptRunner<T, R> implements TimedCall {
     const attempt = this.#attempts[index]!;
     const { node } = attempt;
     const error =
-      thrown instanceof TriptychError ? thrown : new TriptychError('INTERNAL', `the call to ${node} failed`, { node }, { cause: thrown });
+      thrown instanceof TriptychError
+        ? thrown
+        : new TriptychError('INTERNAL', `the call to ${node} failed`, { node }, { cause: thrown });
     this.#attempts[index] = { ...attempt, failure: { error, atMs: this.surroundings.clock.monotonicMs() } };
     this.surroundings.listener.failed(node, error);
     this.#candidates = null;

@@ -8,13 +8,22 @@ import { causalSessionMemory } from './causal-session-memory.js';
 const NEW: SealSecret = { id: 'k2', key: Buffer.from('a newer key of 24 bytes.') };
 const EMPTY = SessionToken.begin(causalSessionMemory);
 const row = (user: string) => ({ table: 'favorites', row: user });
-const dot = (actor: number, counter = 1) => ({ actor: actorIdFrom(Buffer.from([actor >> 8, actor & 255, 0, 0, 0, 0, 0, 0])), counter });
+const dot = (actor: number, counter = 1) => ({
+  actor: actorIdFrom(Buffer.from([actor >> 8, actor & 255, 0, 0, 0, 0, 0, 0])),
+  counter,
+});
 
 /** Of a row that so many actors wrote to. */
 const seen = (actors: number, over: Partial<SeenRow> = {}): Uint8Array =>
-  encodeSeen({ ...NOTHING_SEEN, hlc: 435_200_000_000_000, context: CausalContext.of(Array.from({ length: actors }, (_, i) => dot(i, 7))), ...over });
+  encodeSeen({
+    ...NOTHING_SEEN,
+    hlc: 435_200_000_000_000,
+    context: CausalContext.of(Array.from({ length: actors }, (_, i) => dot(i, 7))),
+    ...over,
+  });
 
-const roundTrip = (token: SessionToken): SessionToken => SessionToken.open(token.seal('ann', [NEW]), 'ann', [NEW], causalSessionMemory);
+const roundTrip = (token: SessionToken): SessionToken =>
+  SessionToken.open(token.seal('ann', [NEW]), 'ann', [NEW], causalSessionMemory);
 const plain = (bytes: Uint8Array | undefined): Uint8Array | undefined => bytes && Uint8Array.from(bytes);
 
 describe('the session token of the replicated store', () => {
@@ -40,7 +49,13 @@ describe('the session token of the replicated store', () => {
       user: fc.integer({ min: 0, max: 40 }).map((n) => `user-${n}`),
       actors: fc.oneof(fc.integer({ min: 1, max: 4 }), fc.integer({ min: 1, max: 90 })),
       isOnQuorum: fc.boolean(),
-      pending: fc.array(fc.record({ item: fc.string({ unit: fc.constantFrom('a', 'b'), minLength: 1, maxLength: 128 }), dot: fc.nat(300).map((n) => dot(n)) }), { maxLength: 9 }),
+      pending: fc.array(
+        fc.record({
+          item: fc.string({ unit: fc.constantFrom('a', 'b'), minLength: 1, maxLength: 128 }),
+          dot: fc.nat(300).map((n) => dot(n)),
+        }),
+        { maxLength: 9 },
+      ),
     });
     fc.assert(
       fc.property(fc.array(what, { maxLength: 60 }), (replies) => {
@@ -81,7 +96,12 @@ describe('the session token of the replicated store', () => {
   });
 
   it('never has to ask all replicas, whatever lists it visits and however often their nodes were restarted', () => {
-    for (const [lists, actors] of [[3, 20], [5, 17], [2, 60], [15, 6]] as const) {
+    for (const [lists, actors] of [
+      [3, 20],
+      [5, 17],
+      [2, 60],
+      [15, 6],
+    ] as const) {
       let token = EMPTY;
       const votes = Array.from({ length: 20 * lists }, (_, turn) => {
         const list = row(`user-${turn % lists}`);
@@ -107,9 +127,16 @@ describe('the session token of the replicated store', () => {
 
   it('is exactly these characters, because devices keep tokens across releases', () => {
     const pending = [{ item: 'film', dot: dot(500) }];
-    const token = EMPTY.after(row('bob'), seen(1)).after(row('ann'), seen(2, { isOnQuorum: false, forgotten: 'on-quorum', pending }));
+    const token = EMPTY.after(row('bob'), seen(1)).after(
+      row('ann'),
+      seen(2, { isOnQuorum: false, forgotten: 'on-quorum', pending }),
+    );
     const golden = readFileSync(new URL('../../../test/golden/client/session-token-v1.txt', import.meta.url), 'utf8').trim();
     expect(token.seal('ann', [NEW])).toBe(golden);
-    expect(decodeSeen(SessionToken.open(golden, 'ann', [NEW], causalSessionMemory).seenOf(row('ann'))!)).toMatchObject({ isOnQuorum: false, forgotten: 'on-quorum', pending });
+    expect(decodeSeen(SessionToken.open(golden, 'ann', [NEW], causalSessionMemory).seenOf(row('ann'))!)).toMatchObject({
+      isOnQuorum: false,
+      forgotten: 'on-quorum',
+      pending,
+    });
   });
 });

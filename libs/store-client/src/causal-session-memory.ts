@@ -40,7 +40,8 @@ function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   const all = rows.map((row) => ({ ...row, known: decodeSeen(row.seen) }));
   const settled = all.slice(1).filter(({ known }) => known.pending.length === 0);
   const withContext = all.findLast(({ known }) => !known.context.isEmpty);
-  const dropped = settled.findLast(({ known }) => lostWith(known) !== 'anywhere') ?? (withContext === undefined ? settled.at(-1) : undefined);
+  const dropped =
+    settled.findLast(({ known }) => lostWith(known) !== 'anywhere') ?? (withContext === undefined ? settled.at(-1) : undefined);
   if (dropped !== undefined) {
     const lost = most(FORGOTTEN[forgotten]!, lostWith(dropped.known));
     return { rows: rows.filter(({ id }) => id !== dropped.id), forgotten: FORGOTTEN.indexOf(lost) };

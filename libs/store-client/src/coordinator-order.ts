@@ -24,7 +24,10 @@ export function nearestFirst(members: readonly RingMember[], client: Place): rea
 }
 
 /** @param nearest replicas of the row, in preference order, then nearest first */
-export function coordinatorOrder(nearest: readonly RingMember[], standingOf: (member: RingMember) => Standing): readonly RingMember[] {
+export function coordinatorOrder(
+  nearest: readonly RingMember[],
+  standingOf: (member: RingMember) => Standing,
+): readonly RingMember[] {
   for (const member of nearest) if (standingOf(member) !== 'good') return ranked(nearest, standingOf);
   return nearest;
 }

@@ -6,11 +6,22 @@ import { SimClock } from '@app/time';
 import type { ItemCount } from '@app/list-store';
 import { gatherCount } from './count-gather.js';
 
-const member = (node: string): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'r', host: node, port: 1, weight: 1 });
+const member = (node: string): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'r',
+  host: node,
+  port: 1,
+  weight: 1,
+});
 const cutOf = (...nodes: string[]): ReplicaSets => replicaSets(new TokenRing(nodes.map(member), 3));
 const SIX = cutOf('a1', 'a2', 'b1', 'b2', 'c1', 'c2');
 const FIVE = cutOf('a1', 'b1', 'b2', 'c1', 'c2');
-const ZONES = [['a1', 'a2'], ['b1', 'b2'], ['c1', 'c2']].map((zone) => zone.map(member));
+const ZONES = [
+  ['a1', 'a2'],
+  ['b1', 'b2'],
+  ['c1', 'c2'],
+].map((zone) => zone.map(member));
 
 /** A node that counts one row for each slot. */
 const told = (cut: ReplicaSets, node: NodeId): CountReply => ({
@@ -30,11 +41,17 @@ class Gathered {
       this.asked.push(node);
       return replies(node, this.clock);
     };
-    const context: CallContext = { deadlineMs: this.clock.monotonicMs() + timeoutMs, traceId: 't', priority: 'read', principal: { kind: 'service', name: 't' } };
-    const gathering = gatherCount({ zones: ZONES, ring: SIX, call, clock: this.clock, nextZoneAfterMs: 50 }, { table: 'favorites', item: 'x' }, context).subscribe({
-      next: (answer) => (this.answer = answer),
-      error: (error: unknown) => (this.error = error),
-    });
+    const context: CallContext = {
+      deadlineMs: this.clock.monotonicMs() + timeoutMs,
+      traceId: 't',
+      priority: 'read',
+      principal: { kind: 'service', name: 't' },
+    };
+    const gathering = gatherCount(
+      { zones: ZONES, ring: SIX, call, clock: this.clock, nextZoneAfterMs: 50 },
+      { table: 'favorites', item: 'x' },
+      context,
+    ).subscribe({ next: (answer) => (this.answer = answer), error: (error: unknown) => (this.error = error) });
     this.leave = () => gathering.unsubscribe();
   }
 }
@@ -50,7 +67,11 @@ describe('[N2] counts of an item', () => {
   });
 
   it('over rings that are divided differently are not added up: the division that covers most is the answer', () => {
-    const { answer } = new Gathered((node) => (node === 'a2' ? throwError(() => new TriptychError('WIRE_UNREACHABLE', 'gone')) : of(told(node === 'b2' ? SIX : FIVE, node))));
+    const { answer } = new Gathered((node) =>
+      node === 'a2'
+        ? throwError(() => new TriptychError('WIRE_UNREACHABLE', 'gone'))
+        : of(told(node === 'b2' ? SIX : FIVE, node)),
+    );
     expect(answer).toEqual({ count: 4096, coverage: 1, missing: [] });
   });
 
@@ -81,7 +102,9 @@ describe('[N2] counts of an item', () => {
   });
 
   it('fail when no node answers, but a bug is reported as such', () => {
-    expect(new Gathered(() => throwError(() => new TriptychError('CIRCUIT_OPEN', 'given up'))).error).toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE' });
+    expect(new Gathered(() => throwError(() => new TriptychError('CIRCUIT_OPEN', 'given up'))).error).toMatchObject({
+      code: 'STORE_QUORUM_UNAVAILABLE',
+    });
     expect(new Gathered(() => throwError(() => new TypeError('a bug'))).error).toBeInstanceOf(TypeError);
   });
 

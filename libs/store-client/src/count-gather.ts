@@ -7,7 +7,15 @@
  * the sum and named. While the ring changes, nodes may divide it differently. Such counts are not added up; the division that covers most
  * is the answer.
  */
-import { type CallContext, type CountReply, type CountRequest, type NodeId, type RingMember, type SetCount, TriptychError } from '@app/contracts';
+import {
+  type CallContext,
+  type CountReply,
+  type CountRequest,
+  type NodeId,
+  type RingMember,
+  type SetCount,
+  TriptychError,
+} from '@app/contracts';
 import type { ItemCount } from '@app/list-store';
 import type { ReplicaSets } from '@app/store';
 import type { Cancel, Clock } from '@app/time';
@@ -51,7 +59,9 @@ class Gathering {
 
   start(): void {
     const { clock } = this.ports;
-    this.#cancelEnd = clock.after(Math.max(0, this.context.deadlineMs - ANSWER_BEFORE_DEADLINE_MS - clock.monotonicMs()), () => this.#end());
+    this.#cancelEnd = clock.after(Math.max(0, this.context.deadlineMs - ANSWER_BEFORE_DEADLINE_MS - clock.monotonicMs()), () =>
+      this.#end(),
+    );
     this.#askZone();
   }
 
@@ -122,7 +132,9 @@ class Gathering {
     this.stop();
     const best = this.#best();
     if (best.size === 0) {
-      return this.subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no node returned its counts', { needed: 1, alive: 0 }));
+      return this.subscriber.error(
+        new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no node returned its counts', { needed: 1, alive: 0 }),
+      );
     }
     const { sets, setOfSlot } = this.ports.ring;
     const slots = slotsIn(best);

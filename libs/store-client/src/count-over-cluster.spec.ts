@@ -15,9 +15,20 @@ class Counting {
 
   constructor() {
     const { clock } = this.cluster;
-    const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
+    const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+      ownCircuit(name, policy, clock),
+    );
     const seeds = this.cluster.ring.members;
-    this.store = new ReplicatedListStore({ seeds, nodeName: 'gateway', zone: zoneId('zone-a'), transport: this.transport, circuits, clock, random: new SeededRandom(3), policy: defaultListStorePolicy });
+    this.store = new ReplicatedListStore({
+      seeds,
+      nodeName: 'gateway',
+      zone: zoneId('zone-a'),
+      transport: this.transport,
+      circuits,
+      clock,
+      random: new SeededRandom(3),
+      policy: defaultListStorePolicy,
+    });
     this.store.start();
     this.cluster.advance(1_000);
     this.store.stop();
@@ -68,7 +79,9 @@ describe('[N2] the count of an item', () => {
     const found = counting.count('x', 1_000);
     expect(found.missing.map(({ nodes }) => nodes.join())).toEqual(['a1,b1,c1']);
     expect(found.coverage).toBeCloseTo(1 - found.missing[0]!.slots / 4096);
-    const lost = Array.from({ length: 60 }, (_, user) => counting.cluster.replicasOf(`user-${user}`)).filter((nodes) => [...nodes].sort().join() === 'a1,b1,c1');
+    const lost = Array.from({ length: 60 }, (_, user) => counting.cluster.replicasOf(`user-${user}`)).filter(
+      (nodes) => [...nodes].sort().join() === 'a1,b1,c1',
+    );
     expect(lost.length).toBeGreaterThan(0);
     expect(found.count).toBe(60 - lost.length);
   });
@@ -86,7 +99,9 @@ describe('[N2] the count of an item', () => {
   it('is correct after restarts, and after a node was away', () => {
     const counting = new Counting();
     counting.cluster.crash('a1');
-    const user = Array.from({ length: 200 }, (_, number) => `late-${number}`).find((name) => counting.cluster.replicasOf(name).includes('a1'))!;
+    const user = Array.from({ length: 200 }, (_, number) => `late-${number}`).find((name) =>
+      counting.cluster.replicasOf(name).includes('a1'),
+    )!;
     counting.cluster.add(user, 'x', { via: counting.cluster.replicasOf(user).find((node) => node !== 'a1')! });
     counting.cluster.start('a1');
     counting.cluster.restart('a2');

@@ -34,21 +34,34 @@ class Zone extends ZoneA {
   list = (level: ConsistencyLevel = 'QUORUM', fallback?: ConsistencyLevel): Observable<ListReply> =>
     this.store.list({ ...favorites('ann'), level, limit: 100, ...(fallback && { fallback }) }, this.contextOf());
 
-  write = (item = `film-${this.#films++}`, operation = ADD, fallback?: ConsistencyLevel, pending?: PendingWrite): Observable<unknown> =>
-    this.store.write({ ...favorites('ann'), level: 'QUORUM', item, operation, ...(fallback && { fallback }), ...(pending && { pending }) }, this.contextOf());
+  write = (
+    item = `film-${this.#films++}`,
+    operation = ADD,
+    fallback?: ConsistencyLevel,
+    pending?: PendingWrite,
+  ): Observable<unknown> =>
+    this.store.write(
+      { ...favorites('ann'), level: 'QUORUM', item, operation, ...(fallback && { fallback }), ...(pending && { pending }) },
+      this.contextOf(),
+    );
 
   /** Starts a request whose outcome is read later. */
   begin(call$: Observable<unknown>): { outcome: Outcome | null } {
     const { clock } = this.cluster;
     const startMs = clock.monotonicMs();
     const begun: { outcome: Outcome | null } = { outcome: null };
-    const end = (said: string, pending?: PendingWrite): void => void (begun.outcome = { said, tookMs: clock.monotonicMs() - startMs, ...(pending && { pending }) });
+    const end = (said: string, pending?: PendingWrite): void =>
+      void (begun.outcome = { said, tookMs: clock.monotonicMs() - startMs, ...(pending && { pending }) });
     call$.subscribe({
       next: (reply) => {
         const { level, fallback } = (reply as ListReply).achieved;
         end(fallback ? `${level} instead` : level);
       },
-      error: (error: unknown) => end(error instanceof TriptychError ? error.code : String(error), error instanceof UncertainWrite ? error.pending : undefined),
+      error: (error: unknown) =>
+        end(
+          error instanceof TriptychError ? error.code : String(error),
+          error instanceof UncertainWrite ? error.pending : undefined,
+        ),
     });
     return begun;
   }
@@ -72,7 +85,9 @@ const REQUESTS: Record<string, (zone: Zone) => Observable<unknown>> = {
 describe('a zone that is cut off', () => {
   describe.each(Object.keys(REQUESTS))('%s', (name) => {
     const request = REQUESTS[name]!;
-    const allowed = name.includes('one replica') ? ['ONE instead'] : ['STORE_QUORUM_UNAVAILABLE', ...(name === 'an add' ? ['STORE_WRITE_UNCERTAIN'] : [])];
+    const allowed = name.includes('one replica')
+      ? ['ONE instead']
+      : ['STORE_QUORUM_UNAVAILABLE', ...(name === 'an add' ? ['STORE_WRITE_UNCERTAIN'] : [])];
 
     it('is answered in time when it is the first of all', () => {
       const zone = new Zone();
@@ -92,7 +107,9 @@ describe('a zone that is cut off', () => {
           zone.cluster.advance(gapMs);
         }
         zone.cluster.advance(2_500);
-        expect(new Set(begun.map(({ outcome }) => outcome?.said).filter((said) => said === undefined || !allowed.includes(said)))).toEqual(new Set());
+        expect(
+          new Set(begun.map(({ outcome }) => outcome?.said).filter((said) => said === undefined || !allowed.includes(said))),
+        ).toEqual(new Set());
         expect(Math.max(...begun.map(({ outcome }) => outcome!.tookMs))).toBeLessThan(WITHIN_MS);
       }
     });
@@ -141,10 +158,17 @@ describe('a zone that is cut off', () => {
 describe('a watcher of a list in a zone', () => {
   function listening(zone: Zone): { readonly heard: string[]; readonly leave: () => void } {
     const heard: string[] = [];
-    const subscription = zone.store.watch(favorites('ann'), zone.contextOf(Infinity)).subscribe({
-      next: (event) => heard.push(event.kind === 'full' ? `${event.items.length} films` : event.changes.map(({ kind, item }) => `${kind} ${item}`).join(' + ')),
-      error: ({ code }: TriptychError) => heard.push(code),
-    });
+    const subscription = zone.store
+      .watch(favorites('ann'), zone.contextOf(Infinity))
+      .subscribe({
+        next: (event) =>
+          heard.push(
+            event.kind === 'full'
+              ? `${event.items.length} films`
+              : event.changes.map(({ kind, item }) => `${kind} ${item}`).join(' + '),
+          ),
+        error: ({ code }: TriptychError) => heard.push(code),
+      });
     zone.cluster.advance(100);
     return { heard, leave: () => subscription.unsubscribe() };
   }
@@ -211,29 +235,32 @@ describe('a zone that is only slow is not taken for cut off', () => {
     expect(begun.map(({ outcome }) => outcome?.said)).toEqual(['QUORUM', 'QUORUM', 'QUORUM']);
   });
 
-  it.each([5, 100, 1_000, 20_000])('the one zone that is left is blocked for a moment, with the third dead for %i ms', (deadForMs) => {
-    for (const stallMs of [200, 600, 1_200]) {
-      const zone = new Zone();
-      const begun: { outcome: Outcome | null }[] = [];
-      const keepAsking = (forMs: number): void => {
-        for (let passedMs = 0; passedMs < forMs; passedMs += 25) {
-          for (const request of [zone.list(), zone.write(), zone.list('LINEARIZABLE')]) begun.push(zone.begin(request));
-          zone.cluster.advance(25);
-        }
-      };
-      keepAsking(200);
-      zone.transport.crash('b1');
-      keepAsking(deadForMs);
-      zone.cluster.network.stop('c1');
-      zone.transport.stop('c1');
-      keepAsking(stallMs);
-      zone.cluster.network.goOn('c1');
-      zone.transport.goOn('c1');
-      keepAsking(500);
-      zone.cluster.advance(3_000);
-      expect(new Set(begun.map(({ outcome }) => outcome?.said))).toEqual(new Set(['QUORUM', 'LINEARIZABLE']));
-    }
-  });
+  it.each([5, 100, 1_000, 20_000])(
+    'the one zone that is left is blocked for a moment, with the third dead for %i ms',
+    (deadForMs) => {
+      for (const stallMs of [200, 600, 1_200]) {
+        const zone = new Zone();
+        const begun: { outcome: Outcome | null }[] = [];
+        const keepAsking = (forMs: number): void => {
+          for (let passedMs = 0; passedMs < forMs; passedMs += 25) {
+            for (const request of [zone.list(), zone.write(), zone.list('LINEARIZABLE')]) begun.push(zone.begin(request));
+            zone.cluster.advance(25);
+          }
+        };
+        keepAsking(200);
+        zone.transport.crash('b1');
+        keepAsking(deadForMs);
+        zone.cluster.network.stop('c1');
+        zone.transport.stop('c1');
+        keepAsking(stallMs);
+        zone.cluster.network.goOn('c1');
+        zone.transport.goOn('c1');
+        keepAsking(500);
+        zone.cluster.advance(3_000);
+        expect(new Set(begun.map(({ outcome }) => outcome?.said))).toEqual(new Set(['QUORUM', 'LINEARIZABLE']));
+      }
+    },
+  );
 
   it('a link that loses packets gets the time that this usually takes', () => {
     const zone = new Zone();

@@ -18,7 +18,9 @@ class Device extends ZoneA {
   tookMs = 0;
 
   list(level: ConsistencyLevel, fallback?: ConsistencyLevel, timeoutMs?: number): string[] {
-    const reply = this.#run<ListReply>(this.store.list({ ...this.#request(level, fallback), limit: 500 }, this.contextOf(timeoutMs)));
+    const reply = this.#run<ListReply>(
+      this.store.list({ ...this.#request(level, fallback), limit: 500 }, this.contextOf(timeoutMs)),
+    );
     return reply.items.map(({ item }) => item);
   }
 
@@ -43,7 +45,10 @@ class Device extends ZoneA {
     clock.runUntil(() => begun.state !== 'waiting', 5_000);
     this.tookMs = clock.monotonicMs() - startMs;
     const seen = begun.error === null ? begun.result.seen : (begun.error as WriteFailure).seen;
-    if (seen !== undefined) this.token = SessionToken.open(this.token, 'ann', SECRETS, causalSessionMemory).after(favorites('ann'), seen).seal('ann', SECRETS);
+    if (seen !== undefined)
+      this.token = SessionToken.open(this.token, 'ann', SECRETS, causalSessionMemory)
+        .after(favorites('ann'), seen)
+        .seal('ann', SECRETS);
     this.last = begun.result;
     return begun.result;
   }
@@ -69,7 +74,11 @@ describe('[L8] a request with a fallback', () => {
       expect(device.tookMs).toBeLessThan(250);
       expect(device.last!.achieved).toMatchObject({ level: 'ONE', fallback: true, replicas: ['a1'], zones: ['zone-a'] });
     }
-    for (const [film, operation] of [['y', ADD], ['x', REMOVE], ['z', { kind: 'move', placement: 'first' }]] as const) {
+    for (const [film, operation] of [
+      ['y', ADD],
+      ['x', REMOVE],
+      ['z', { kind: 'move', placement: 'first' }],
+    ] as const) {
       device.write(film, operation, 'QUORUM', 'ONE');
       expect([film, device.tookMs < 250, device.last!.achieved.fallback]).toEqual([film, true, true]);
     }
@@ -115,7 +124,9 @@ describe('[L8] a request with a fallback', () => {
 
   it('does not fall back on a refusal', () => {
     const device = new Device();
-    expect(() => device.write('x', { kind: 'move', placement: 'first' }, 'QUORUM', 'ONE')).toThrow(expect.objectContaining({ code: 'ITEM_NOT_FOUND' }));
+    expect(() => device.write('x', { kind: 'move', placement: 'first' }, 'QUORUM', 'ONE')).toThrow(
+      expect.objectContaining({ code: 'ITEM_NOT_FOUND' }),
+    );
     expect(() => device.list('ANY', 'ONE')).toThrow(expect.objectContaining({ code: 'LEVEL_NOT_ALLOWED' }));
   });
 });
@@ -134,7 +145,8 @@ describe('[L3] a session', () => {
     device.transport.crash('a1');
     device.cluster.heal();
     for (const node of ['b1', 'c1']) device.transport.goOn(node);
-    for (const level of ['SESSION', 'ONE', 'QUORUM'] as const) expect(() => device.list(level)).toThrow(expect.objectContaining({ code: 'STORE_SESSION_AHEAD' }));
+    for (const level of ['SESSION', 'ONE', 'QUORUM'] as const)
+      expect(() => device.list(level)).toThrow(expect.objectContaining({ code: 'STORE_SESSION_AHEAD' }));
     device.transport.start('a1');
     device.cluster.advance(10_000);
     expect(device.list('SESSION')).toEqual(['x', 'y']);
@@ -170,7 +182,9 @@ describe('[L3] a session', () => {
       }
       return kind === 'apply';
     };
-    expect(() => device.list('LINEARIZABLE', undefined, 100)).toThrow(expect.objectContaining({ code: 'STORE_LINEARIZE_TIMEOUT' }));
+    expect(() => device.list('LINEARIZABLE', undefined, 100)).toThrow(
+      expect.objectContaining({ code: 'STORE_LINEARIZE_TIMEOUT' }),
+    );
     cluster.network.hold = null;
     expect(device.list('LINEARIZABLE').length).toBeGreaterThan(5);
   });

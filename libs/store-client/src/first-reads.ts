@@ -49,7 +49,11 @@ export class FirstReads {
   obstacle(): TriptychError | null {
     if (this.#waiting.size === 0) return null;
     const percent = Math.floor((100 * (PARTS - this.#waiting.size)) / PARTS);
-    return new TriptychError('STORE_NOT_SYNCED', `${percent}% of all lists can be read so far: store nodes still compare their rows`, { percent });
+    return new TriptychError(
+      'STORE_NOT_SYNCED',
+      `${percent}% of all lists can be read so far: store nodes still compare their rows`,
+      { percent },
+    );
   }
 
   #readSome(): void {
@@ -71,7 +75,12 @@ export class FirstReads {
   #canRead(row: RowKey): Observable<boolean> {
     const { clock, store } = this.ports;
     const principal = { kind: 'service', name: 'first-reads' } as const;
-    const context: CallContext = { deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS, traceId: 'first-reads', priority: 'background', principal };
+    const context: CallContext = {
+      deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS,
+      traceId: 'first-reads',
+      priority: 'background',
+      principal,
+    };
     return store.list({ ...row, limit: 1, level: 'QUORUM' }, context).pipe(
       map(() => true),
       catchError(() => of(false)),

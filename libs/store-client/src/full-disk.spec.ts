@@ -25,7 +25,10 @@ class Zone extends ZoneA {
 
   /** Who answered the device and with which films, or the code of the error. */
   list(): string {
-    const list$ = this.store.list({ ...favorites('ann'), level: 'SESSION', limit: 10, ...(this.#seen && { seen: this.#seen }) }, this.contextOf());
+    const list$ = this.store.list(
+      { ...favorites('ann'), level: 'SESSION', limit: 10, ...(this.#seen && { seen: this.#seen }) },
+      this.contextOf(),
+    );
     return this.#outcomeOf(list$, ({ achieved, items, seen }: ListReply) => {
       this.#seen = seen;
       return `${achieved.node}: ${items.map(({ item }) => item).join()}`;

@@ -1,5 +1,10 @@
 /** The ListStore over the replicated store: which replica to ask, retries, hedges, and what sessions remember. */
-export type { ListStoreConnection, ListStoreConnectionOptions, ListStoreState, NodeState } from './adapters/connect-list-store.js';
+export type {
+  ListStoreConnection,
+  ListStoreConnectionOptions,
+  ListStoreState,
+  NodeState,
+} from './adapters/connect-list-store.js';
 export { connectListStore } from './adapters/connect-list-store.js';
 export { whenReady } from './adapters/when-ready.js';
 export type { AttemptPolicy } from './attempt-plan.js';

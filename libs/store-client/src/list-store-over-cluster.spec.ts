@@ -76,7 +76,12 @@ class Session {
   }
 
   #context(): CallContext {
-    return { deadlineMs: this.cluster.clock.monotonicMs() + 2_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: this.#user } };
+    return {
+      deadlineMs: this.cluster.clock.monotonicMs() + 2_000,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: this.#user },
+    };
   }
 }
 
@@ -93,7 +98,9 @@ describe('over production nodes', () => {
   it('a client finds the rows of stores that were put back to an earlier epoch', { timeout: 30_000 }, () => {
     const cluster = new TestCluster({ seed: 7, nodesPerZone: 2 });
     const { store } = clientOf(cluster);
-    const row = Array.from({ length: 100 }, (_, i) => `user-${i}`).find((user) => cluster.replicasOf(user).every((node) => node.endsWith('1')))!;
+    const row = Array.from({ length: 100 }, (_, i) => `user-${i}`).find((user) =>
+      cluster.replicasOf(user).every((node) => node.endsWith('1')),
+    )!;
     const list = () => cluster.begin(store.list({ ...favorites(row), limit: 10, level: 'QUORUM' }, cluster.context()));
     cluster.add(row, 'heat');
     cluster.advance(5_000);
@@ -167,10 +174,18 @@ describe('over production nodes', () => {
     const cluster = new TestCluster({ seed: 11 });
     const zones = ['zone-a', 'zone-b', 'zone-c'].map((zone) => clientOf(cluster, zone).store);
     const row = { table: 'bookmarks', row: 'user-7' };
-    const context = (): CallContext => ({ deadlineMs: cluster.clock.monotonicMs() + 2_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'user-7' } });
+    const context = (): CallContext => ({
+      deadlineMs: cluster.clock.monotonicMs() + 2_000,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'user-7' },
+    });
     const begin = (zone: number, value: number) =>
-      cluster.begin(zones[zone]!.write({ ...row, item: 'film-1', operation: { kind: 'add', value: Uint8Array.of(value) } }, context()));
-    const valueIn = (zone: number): number => cluster.run(zones[zone]!.get({ ...row, items: ['film-1'] }, context())).items[0]!.value[0]!;
+      cluster.begin(
+        zones[zone]!.write({ ...row, item: 'film-1', operation: { kind: 'add', value: Uint8Array.of(value) } }, context()),
+      );
+    const valueIn = (zone: number): number =>
+      cluster.run(zones[zone]!.get({ ...row, items: ['film-1'] }, context())).items[0]!.value[0]!;
     cluster.skew('b1', 3_600_000);
     for (let value = 0; value < 30; value++) {
       const write = begin(value % 3, value);
@@ -191,7 +206,12 @@ describe('over production nodes', () => {
     const { store } = clientOf(cluster);
     cluster.advance(5_000);
     cluster.network.hold = ({ kind, isReply }) => kind === 'digest' && isReply;
-    const context: CallContext = { deadlineMs: cluster.clock.monotonicMs() + 2_000, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'user-7' } };
+    const context: CallContext = {
+      deadlineMs: cluster.clock.monotonicMs() + 2_000,
+      traceId: 't',
+      priority: 'read',
+      principal: { kind: 'device', name: 'user-7' },
+    };
     const calls = cluster.network.openCalls;
     const read = cluster.begin(store.get({ ...favorites('user-7'), items: ['film-1'], level: 'ALL' }, context));
     cluster.advance(3);
@@ -224,7 +244,11 @@ function troubledSession(seed: number, told: { acknowledged: number; uncertain: 
   const check = (when: string): void => {
     const list = session.list();
     told.reads++;
-    for (const [film, expected] of isIn) assert(list.includes(film) === expected, `seed ${seed}, ${when}: ${film} was ${expected ? 'added' : 'removed'}, and the list is ${list.join()}`);
+    for (const [film, expected] of isIn)
+      assert(
+        list.includes(film) === expected,
+        `seed ${seed}, ${when}: ${film} was ${expected ? 'added' : 'removed'}, and the list is ${list.join()}`,
+      );
   };
   /** Makes one node fail, or the gateway's own network, and answers how to end that. */
   const trouble = (node: string): (() => void) => {

@@ -89,7 +89,9 @@ export class NodeStandings implements Reach {
     silence.probed(nowMs);
     const context = backgroundCall(clock, SIGN_OF_LIFE, SIGN_OF_LIFE_TIMEOUT_MS);
     // The cheapest request there is: a node has its ring in memory.
-    transport.call(member, PATTERNS.ring, {}, context).subscribe({ next: () => this.heard(node), error: (error: TriptychError) => this.failed(node, error) });
+    transport
+      .call(member, PATTERNS.ring, {}, context)
+      .subscribe({ next: () => this.heard(node), error: (error: TriptychError) => this.failed(node, error) });
   }
 
   stoodStill(lateMs: number): void {

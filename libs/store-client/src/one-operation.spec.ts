@@ -21,7 +21,8 @@ const CHANGES: readonly { item: string; operation: Operation; list: string[] }[]
 ];
 const CODES = Object.keys(ERRORS) as ErrorCode[];
 /** Errors that may come after a coordinator has sent a write on. */
-const mayTakeEffect = (code: ErrorCode): boolean => ERRORS[code].applied === 'unknown' || code === 'STORE_ROW_DAMAGED' || code === 'STORE_RECORD_CORRUPT';
+const mayTakeEffect = (code: ErrorCode): boolean =>
+  ERRORS[code].applied === 'unknown' || code === 'STORE_ROW_DAMAGED' || code === 'STORE_RECORD_CORRUPT';
 
 function randomBehaviour(random: SeededRandom, { pattern }: SentCall, trouble: number): Behaviour {
   const afterMs = random.pick([0, 1, 20, 70, 250, 900]);
@@ -29,7 +30,8 @@ function randomBehaviour(random: SeededRandom, { pattern }: SentCall, trouble: n
   const takesEffectAfterMs = random.pick([0, 30, 400, 2_000, 'never'] as const);
   if (random.fraction() < 0.3) return { hangs: true, takesEffectAfterMs };
   // Codes that end everything at once are drawn seldom, or nothing else would ever be seen.
-  const code = random.fraction() < 0.8 ? random.pick(CODES.filter((name) => /^(WIRE|CIRCUIT|STORE)/.test(name))) : random.pick(CODES);
+  const code =
+    random.fraction() < 0.8 ? random.pick(CODES.filter((name) => /^(WIRE|CIRCUIT|STORE)/.test(name))) : random.pick(CODES);
   const effect = pattern === 'store.commit' && mayTakeEffect(code) ? takesEffectAfterMs : 'never';
   return { afterMs, error: new TriptychError(code, code), takesEffectAfterMs: effect };
 }
@@ -47,7 +49,8 @@ function runOne(seed: number, outcomes: Outcomes): void {
   const random = new SeededRandom(seed);
   const scene = new ClientScene({ seed });
   const { clock, transport, store } = scene;
-  for (const item of ['a', 'b', 'c']) scene.hear(store.write({ ...ROW, item, level: 'QUORUM', operation: { kind: 'add', value } }, scene.context()));
+  for (const item of ['a', 'b', 'c'])
+    scene.hear(store.write({ ...ROW, item, level: 'QUORUM', operation: { kind: 'add', value } }, scene.context()));
   transport.log.length = 0;
   const trouble = random.pick([0.3, 0.6, 0.9, 1]);
   transport.script = (call) => randomBehaviour(random, call, trouble);
@@ -69,12 +72,18 @@ function runOne(seed: number, outcomes: Outcomes): void {
   assert(bytes.size <= 1, 'one delta');
   const firstCommit = transport.log.findIndex(({ pattern }) => pattern === 'store.commit');
   const afterCommit = firstCommit < 0 ? [] : transport.log.slice(firstCommit);
-  assert(afterCommit.every(({ pattern }) => pattern === 'store.commit'), 'nothing but COMMIT is sent after a COMMIT');
+  assert(
+    afterCommit.every(({ pattern }) => pattern === 'store.commit'),
+    'nothing but COMMIT is sent after a COMMIT',
+  );
   assert(prepares.length <= 3, 'at most one PREPARE at each replica');
   assert(commits.length <= 3 * scene.policy.commit.attemptsPerReplica, 'as many COMMITs as the policy allows');
   for (const [at, call] of transport.log.entries()) {
     const earlier = transport.log.slice(0, at).filter(({ node, pattern }) => node === call.node && pattern === call.pattern);
-    assert(earlier.every(({ endedAtMs: endMs }) => endMs! <= call.atMs), 'one attempt at a replica at a time');
+    assert(
+      earlier.every(({ endedAtMs: endMs }) => endMs! <= call.atMs),
+      'one attempt at a replica at a time',
+    );
   }
   assert(timers === 0 && open === 0, `${timers} timers and ${open} calls are left behind`);
   assert(endedAtMs <= deadlineMs, 'over by the deadline');
@@ -85,7 +94,10 @@ function runOne(seed: number, outcomes: Outcomes): void {
   const { error } = heard;
   if (heard.value !== undefined) {
     outcomes.success++;
-    assert(commits.some(({ end }) => end === 'answered'), 'a success was acknowledged by somebody');
+    assert(
+      commits.some(({ end }) => end === 'answered'),
+      'a success was acknowledged by somebody',
+    );
     assert(list === changed, `acknowledged, and the list is ${list}`);
   } else if (error === undefined) {
     outcomes.left++;
@@ -102,17 +114,24 @@ function runOne(seed: number, outcomes: Outcomes): void {
     transport.log.length = 0;
     const again = scene.hear(store.write({ ...request, pending }, scene.context()));
     assert(again.value?.item === pending.result, 'carried on with, it has the result it was to have');
-    assert(transport.log.map(({ pattern }) => pattern).join() === 'store.get,store.commit', 'carried on with, it is committed if its basis is still there');
+    assert(
+      transport.log.map(({ pattern }) => pattern).join() === 'store.get,store.commit',
+      'carried on with, it is committed if its basis is still there',
+    );
     assert(itemsOf(transport, ROW).join() === changed, 'carried on with, it is in effect');
   }
 }
 
-it('one operation has one delta, however it is tried; a plain failure means nothing happened; nothing is left behind', { timeout: 600_000 }, () => {
-  const outcomes: Outcomes = { success: 0, plain: 0, uncertain: 0, left: 0 };
-  fc.assert(
-    fc.property(fc.integer(), (seed) => runOne(seed, outcomes)),
-    { numRuns: 1_000 },
-  );
-  // The search would prove nothing if it did not meet all of them.
-  for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(50);
-});
+it(
+  'one operation has one delta, however it is tried; a plain failure means nothing happened; nothing is left behind',
+  { timeout: 600_000 },
+  () => {
+    const outcomes: Outcomes = { success: 0, plain: 0, uncertain: 0, left: 0 };
+    fc.assert(
+      fc.property(fc.integer(), (seed) => runOne(seed, outcomes)),
+      { numRuns: 1_000 },
+    );
+    // The search would prove nothing if it did not meet all of them.
+    for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(50);
+  },
+);

@@ -2,7 +2,16 @@
  * The ring as the nodes describe it, and which of them hold a row. Placement is the store's own code: a client with other rules would ask
  * the wrong nodes.
  */
-import { assert, type ConsistencyLevel, InvariantViolation, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
+import {
+  assert,
+  type ConsistencyLevel,
+  InvariantViolation,
+  type NodeId,
+  type RingMember,
+  type RingReply,
+  type RowKey,
+  type ZoneId,
+} from '@app/contracts';
 import { namesOf, replicaSets, type ReplicaSets, replicasRequired, ringOf, type TokenRing } from '@app/store';
 
 export class PlacedRing {

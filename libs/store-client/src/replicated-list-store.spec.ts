@@ -27,10 +27,16 @@ for (const afterMs of [0, 15]) {
       const first = !losing.has(key);
       const applied = first && lost.shift()!;
       losing.add(key);
-      if (scene.transport.sent('store.commit').filter((call) => JSON.stringify(call.payload) === key).length > 12) return { afterMs };
+      if (scene.transport.sent('store.commit').filter((call) => JSON.stringify(call.payload) === key).length > 12)
+        return { afterMs };
       return { ...failing('WIRE_CONNECTION_LOST', afterMs), takesEffectAfterMs: applied ? 0 : 'never' };
     };
-    return { store: scene.store, clock: scene.clock, loseNextReply: (applied) => lost.push(applied), forgetSteps: () => scene.transport.rows.forgetSteps() };
+    return {
+      store: scene.store,
+      clock: scene.clock,
+      loseNextReply: (applied) => lost.push(applied),
+      forgetSteps: () => scene.transport.rows.forgetSteps(),
+    };
   });
 }
 
@@ -38,20 +44,35 @@ describe('reads', () => {
   it('[C37] turn to another zone within the same request when a replica is dead', () => {
     const scene = new ClientScene();
     scene.transport.script = scripted({ a1: failing('WIRE_UNREACHABLE') });
-    expect(scene.hear(scene.store.get({ ...ROW, items: ['x'], level: 'QUORUM' }, scene.context())).what).toEqual(['value at 0', 'complete at 0']);
+    expect(scene.hear(scene.store.get({ ...ROW, items: ['x'], level: 'QUORUM' }, scene.context())).what).toEqual([
+      'value at 0',
+      'complete at 0',
+    ]);
     expect(scene.sent).toEqual(['a1 get failed', 'b1 get answered']);
-    expect(scene.store.stats()).toEqual({ requests: 1, attempts: 2, failovers: 1, hedges: 0, overtaken: 0, uncertainWrites: 0, begunAnew: 0 });
+    expect(scene.store.stats()).toEqual({
+      requests: 1,
+      attempts: 2,
+      failovers: 1,
+      hedges: 0,
+      overtaken: 0,
+      uncertainWrites: 0,
+      begunAnew: 0,
+    });
   });
 
-  it.each<ErrorCode>(['STORE_NOT_REPLICA', 'STORE_DRAINING', 'STORE_ROW_DAMAGED', 'WIRE_CONNECTION_LOST', 'INTERNAL', 'CIRCUIT_SATURATED'])(
-    'and when it answers %s',
-    (code) => {
-      const scene = new ClientScene();
-      scene.transport.script = scripted({ a1: failing(code), b1: failing(code) });
-      expect(scene.hear(scene.store.list(PAGE, scene.context())).value).toBeDefined();
-      expect(scene.sent).toEqual(['a1 list failed', 'b1 list failed', 'c1 list answered']);
-    },
-  );
+  it.each<ErrorCode>([
+    'STORE_NOT_REPLICA',
+    'STORE_DRAINING',
+    'STORE_ROW_DAMAGED',
+    'WIRE_CONNECTION_LOST',
+    'INTERNAL',
+    'CIRCUIT_SATURATED',
+  ])('and when it answers %s', (code) => {
+    const scene = new ClientScene();
+    scene.transport.script = scripted({ a1: failing(code), b1: failing(code) });
+    expect(scene.hear(scene.store.list(PAGE, scene.context())).value).toBeDefined();
+    expect(scene.sent).toEqual(['a1 list failed', 'b1 list failed', 'c1 list answered']);
+  });
 
   it('ask a second replica when the first is late, take the first success, and cancel the other call', () => {
     const scene = new ClientScene();
@@ -76,7 +97,11 @@ describe('reads', () => {
 
   it('[C34] never let an error of the second beat the success of the first', () => {
     const scene = new ClientScene();
-    scene.transport.script = scripted({ a1: { afterMs: 400 }, b1: failing('STORE_FAILED', 5), c1: failing('WIRE_CONNECTION_LOST', 5) });
+    scene.transport.script = scripted({
+      a1: { afterMs: 400 },
+      b1: failing('STORE_FAILED', 5),
+      c1: failing('WIRE_CONNECTION_LOST', 5),
+    });
     const heard = scene.hear(scene.store.list(PAGE, scene.context()));
     scene.clock.advance(2_000);
     expect(heard.what).toEqual(['value at 400', 'complete at 400']);
@@ -201,7 +226,10 @@ describe('writes', () => {
 
   it('COMMIT the same bytes elsewhere when a coordinator dies under them', () => {
     const scene = new ClientScene();
-    scene.transport.script = scripted({ 'a1 commit': failing('WIRE_CONNECTION_LOST', 10), 'b1 commit': failing('STORE_WRITE_TIMEOUT', 10) });
+    scene.transport.script = scripted({
+      'a1 commit': failing('WIRE_CONNECTION_LOST', 10),
+      'b1 commit': failing('STORE_WRITE_TIMEOUT', 10),
+    });
     const heard = scene.hear(scene.store.write(ADD, scene.context()));
     scene.clock.advance(1_000);
     expect(heard.what).toEqual(['value at 20', 'complete at 20']);
@@ -223,7 +251,8 @@ describe('writes', () => {
   it('retry round after round once a COMMIT may have been applied', () => {
     const scene = new ClientScene();
     let commits = 0;
-    scene.transport.script = ({ pattern }) => (pattern === 'store.commit' && ++commits <= 5 ? failing('WIRE_CONNECTION_LOST') : {});
+    scene.transport.script = ({ pattern }) =>
+      pattern === 'store.commit' && ++commits <= 5 ? failing('WIRE_CONNECTION_LOST') : {};
     const heard = scene.hear(scene.store.write(ADD, scene.context()));
     scene.clock.advance(1_000);
     expect(heard.what).toEqual(['value at 100', 'complete at 100']);
@@ -233,7 +262,11 @@ describe('writes', () => {
 
   it('that no replica acknowledges fail as uncertain, with all that is needed to continue them', () => {
     const scene = new ClientScene();
-    scene.transport.script = scripted({ 'a1 commit': failing('WIRE_CONNECTION_LOST'), 'b1 commit': failing('WIRE_UNREACHABLE'), 'c1 commit': failing('WIRE_UNREACHABLE') });
+    scene.transport.script = scripted({
+      'a1 commit': failing('WIRE_CONNECTION_LOST'),
+      'b1 commit': failing('WIRE_UNREACHABLE'),
+      'c1 commit': failing('WIRE_UNREACHABLE'),
+    });
     const heard = scene.hear(scene.store.write(ADD, scene.context()));
     scene.clock.advance(2_000);
     expect(heard.error).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', applied: 'unknown' });
@@ -275,12 +308,15 @@ describe('writes', () => {
     expect(heard.error.pending).toBeUndefined();
   });
 
-  it.each<ErrorCode>(['LIST_FULL', 'NEIGHBOUR_NOT_FOUND', 'ITEM_NOT_FOUND', 'POSITION_EXHAUSTED', 'ACCESS_DENIED'])('pass %s on at once', (code) => {
-    const scene = new ClientScene();
-    scene.transport.script = () => failing(code);
-    expect(scene.hear(scene.store.write(ADD, scene.context())).what).toEqual([`${code} at 0`]);
-    expect(scene.sent).toEqual(['a1 prepare failed']);
-  });
+  it.each<ErrorCode>(['LIST_FULL', 'NEIGHBOUR_NOT_FOUND', 'ITEM_NOT_FOUND', 'POSITION_EXHAUSTED', 'ACCESS_DENIED'])(
+    'pass %s on at once',
+    (code) => {
+      const scene = new ClientScene();
+      scene.transport.script = () => failing(code);
+      expect(scene.hear(scene.store.write(ADD, scene.context())).what).toEqual([`${code} at 0`]);
+      expect(scene.sent).toEqual(['a1 prepare failed']);
+    },
+  );
 
   it('do nothing before someone subscribes, and are one operation for each subscriber', () => {
     const scene = new ClientScene();
@@ -294,7 +330,8 @@ describe('writes', () => {
 
   it('are no longer waited for when the caller unsubscribes: every attempt is cancelled, and no timer is left', () => {
     const scene = new ClientScene();
-    scene.transport.script = ({ pattern }) => (pattern === 'store.commit' ? { hangs: true, takesEffectAfterMs: 1 } : { afterMs: 10 });
+    scene.transport.script = ({ pattern }) =>
+      pattern === 'store.commit' ? { hangs: true, takesEffectAfterMs: 1 } : { afterMs: 10 };
     const heard = scene.hear(scene.store.write(ADD, scene.context()));
     scene.clock.advance(250);
     heard.subscription.unsubscribe();
@@ -319,16 +356,19 @@ describe('a pending write', () => {
     return heard.error.pending;
   }
 
-  it.each([true, false])('is committed when sent again, with the same bytes, if its basis is still there (applied before: %s)', (applied) => {
-    const scene = new ClientScene();
-    const pending = leftPending(scene, ADD, applied);
-    const heard = scene.hear(scene.store.write({ ...ADD, pending }, scene.context()));
-    expect(heard.value!.item).toEqual(pending.result);
-    expect(scene.sent).toEqual(['a1 get answered', 'a1 commit answered']);
-    expect((scene.transport.log[0]!.payload as GetRequest).seen).toBe(pending.basis);
-    expect((scene.transport.log[1]!.payload as CommitRequest).delta).toBe(pending.delta);
-    expect(itemsOf(scene.transport, ROW)).toEqual(['film-1']);
-  });
+  it.each([true, false])(
+    'is committed when sent again, with the same bytes, if its basis is still there (applied before: %s)',
+    (applied) => {
+      const scene = new ClientScene();
+      const pending = leftPending(scene, ADD, applied);
+      const heard = scene.hear(scene.store.write({ ...ADD, pending }, scene.context()));
+      expect(heard.value!.item).toEqual(pending.result);
+      expect(scene.sent).toEqual(['a1 get answered', 'a1 commit answered']);
+      expect((scene.transport.log[0]!.payload as GetRequest).seen).toBe(pending.basis);
+      expect((scene.transport.log[1]!.payload as CommitRequest).delta).toBe(pending.delta);
+      expect(itemsOf(scene.transport, ROW)).toEqual(['film-1']);
+    },
+  );
 
   it('without a basis, as from an earlier release, is only committed', () => {
     const scene = new ClientScene();

@@ -67,7 +67,13 @@ import { TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { catchError, defer, map, type Observable, of, throwError } from 'rxjs';
 import { plainFailure, uncertainFailure } from './attempt-failure.js';
 import type { AttemptPolicy } from './attempt-plan.js';
-import { type AttemptListener, type AttemptRun, type AttemptsFailed, type AttemptSurroundings, runAttempts } from './attempt-run.js';
+import {
+  type AttemptListener,
+  type AttemptRun,
+  type AttemptsFailed,
+  type AttemptSurroundings,
+  runAttempts,
+} from './attempt-run.js';
 import { coordinatorOrder, nearestFirst } from './coordinator-order.js';
 import { gatherCount } from './count-gather.js';
 import { gatherScan } from './scan-gather.js';
@@ -174,7 +180,13 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   constructor(private readonly options: ReplicatedListStoreOptions) {
     const { transport, circuits, clock, policy } = options;
-    this.standings = new NodeStandings({ transport, circuits, clock, memberOf: (node) => this.ring.ring?.find(node), lateForMs: policy.lateForMs });
+    this.standings = new NodeStandings({
+      transport,
+      circuits,
+      clock,
+      memberOf: (node) => this.ring.ring?.find(node),
+      lateForMs: policy.lateForMs,
+    });
     this.ring = new RingView({
       ...options,
       policy: policy.ring,
@@ -188,7 +200,13 @@ export class ReplicatedListStore implements ListStore, TableScan {
     this.#list = { ...this.#read, pattern: PATTERNS.list };
     this.#get = { ...this.#read, pattern: PATTERNS.get };
     this.#prepare = { ...this.#read, pattern: PATTERNS.prepare, needed: ['store-read', 'store-write'] };
-    this.#commit = { pattern: PATTERNS.commit, dependency: 'store-write', needed: ['store-write'], policy: policy.commit, firstLooks: new TimeoutQueue(clock) };
+    this.#commit = {
+      pattern: PATTERNS.commit,
+      dependency: 'store-write',
+      needed: ['store-write'],
+      policy: policy.commit,
+      firstLooks: new TimeoutQueue(clock),
+    };
     this.#prepareMany = { ...this.#prepare, ...ofMany, pattern: PATTERNS.prepareAll };
     this.#commitMany = { ...this.#commit, ...ofMany, pattern: PATTERNS.commitAll };
     const listener: AttemptListener = {
@@ -238,7 +256,10 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return deferMap(() => this.#write(request, context), asItIs, counted);
   }
 
-  #write({ table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs }: WriteRequest, context: CallContext): Observable<WriteReply> {
+  #write(
+    { table, row, item, operation, pending, seen, level: asked, fallback, writtenAtMs }: WriteRequest,
+    context: CallContext,
+  ): Observable<WriteReply> {
     if (pending !== undefined && !(pending.table === table && pending.row === row && pending.item === item)) {
       throw new TriptychError('REQUEST_INVALID', 'the pending write belongs to another item');
     }
@@ -253,7 +274,12 @@ export class ReplicatedListStore implements ListStore, TableScan {
         return deferThen(prepare, ({ value: { delta, item: result, achieved, seen: seenThen }, node }) => {
           if (delta === null) return of({ item: result, achieved, seen: seenThen });
           const prepared: PendingWrite = { table, row, item, operation, delta, result };
-          known = { pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared, seen: seenThen, first: node, effect: 'write' };
+          known = {
+            pending: achieved.versions > 0 ? { ...prepared, basis: seenThen } : prepared,
+            seen: seenThen,
+            first: node,
+            effect: 'write',
+          };
           return this.#commitDelta(known, terms, until);
         });
       };
@@ -261,13 +287,16 @@ export class ReplicatedListStore implements ListStore, TableScan {
       const earlier = known;
       // ANY promises nothing, and may find no replica to ask.
       if (isChecked || level === 'ANY') return this.#commitDelta(earlier, terms, until);
-      return deferThen(() => this.#isBasisLost(earlier, until), (isLost) => {
-        isChecked = true;
-        if (!isLost) return this.#commitDelta(earlier, terms, until);
-        known = null;
-        this.#stats.begunAnew++;
-        return begin();
-      });
+      return deferThen(
+        () => this.#isBasisLost(earlier, until),
+        (isLost) => {
+          isChecked = true;
+          if (!isLost) return this.#commitDelta(earlier, terms, until);
+          known = null;
+          this.#stats.begunAnew++;
+          return begin();
+        },
+      );
     });
   }
 
@@ -316,7 +345,9 @@ export class ReplicatedListStore implements ListStore, TableScan {
       const nodes = this.#order(ring, ring.reply.members, this.#read.needed);
       const zones = [...Map.groupBy(nodes, (member) => member.zone).values()];
       const call = (member: RingMember, asked: CountRequest, until: CallContext): Observable<CountReply> =>
-        this.standings.circuit('store-read', member.node).protect(transport.call(member, PATTERNS.count, asked, until) as Observable<CountReply>);
+        this.standings
+          .circuit('store-read', member.node)
+          .protect(transport.call(member, PATTERNS.count, asked, until) as Observable<CountReply>);
       return gatherCount({ zones, ring: ring.sets, call, clock, nextZoneAfterMs: policy.read.hedgeAfterMs }, request, context);
     });
   }
@@ -327,7 +358,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
       if (ring === null) return throwError(ringUnknown);
       const { transport } = this.options;
       const spare = ring.replicasNeeded('QUORUM') - 1;
-      const call = (member: RingMember, asked: ScanRequest, until: CallContext) => transport.call(member, PATTERNS.scan, asked, until) as Observable<ScanReply>;
+      const call = (member: RingMember, asked: ScanRequest, until: CallContext) =>
+        transport.call(member, PATTERNS.scan, asked, until) as Observable<ScanReply>;
       return gatherScan({ members: ring.reply.members, ring: ring.sets, spare, call }, request, context);
     });
   }
@@ -338,7 +370,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
       request,
       candidates: () => this.#candidates(request, { ...this.#read, pattern: PATTERNS.watch }, undefined),
       // Not through a circuit, which would wait for the end of the stream.
-      call: (node, asked) => transport.call(this.ring.ring!.member(node), PATTERNS.watch, asked, context) as Observable<WatchEvent>,
+      call: (node, asked) =>
+        transport.call(this.ring.ring!.member(node), PATTERNS.watch, asked, context) as Observable<WatchEvent>,
       onFailure: (node, error) => {
         if (error === null) this.standings.overtaken(node);
         if (error?.code === 'STORE_NOT_REPLICA') this.ring.refresh();
@@ -381,7 +414,13 @@ export class ReplicatedListStore implements ListStore, TableScan {
 
   #commitDelta(known: KnownWrite, terms: RowRequest, context: CallContext): Observable<WriteReply> {
     const { pending, seen, first, effect } = known;
-    const payload: CommitRequest = { table: terms.table, row: terms.row, level: terms.level, seen: seen ?? terms.seen, delta: pending.delta };
+    const payload: CommitRequest = {
+      table: terms.table,
+      row: terms.row,
+      level: terms.level,
+      seen: seen ?? terms.seen,
+      delta: pending.delta,
+    };
     const answer = (reply: CommitReply): WriteReply => ({ item: pending.result, achieved: reply.achieved, seen: reply.seen });
     const failure = (failed: AttemptsFailed): TriptychError => {
       if (!failed.uncertain) return this.#plain(failed, terms);
@@ -420,7 +459,11 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return runAttempts(run, this.#surroundings);
   }
 
-  #candidates(key: RowRequest, { pattern, needed }: Pick<Phase, 'pattern' | 'needed'>, first: NodeId | undefined): readonly NodeId[] {
+  #candidates(
+    key: RowRequest,
+    { pattern, needed }: Pick<Phase, 'pattern' | 'needed'>,
+    first: NodeId | undefined,
+  ): readonly NodeId[] {
     const ring = this.ring.ring;
     if (ring === null) return [];
     // At ANY any node may keep a prepared write, but only a replica prepares it.
@@ -448,5 +491,6 @@ export class ReplicatedListStore implements ListStore, TableScan {
 /** Many items take a node longer than one, and no device waits for them. */
 const MANY_HEDGE_AFTER_MS = 1_000;
 
-const ringUnknown = (): TriptychError => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring is not known yet', { needed: 1, alive: 0 });
+const ringUnknown = (): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring is not known yet', { needed: 1, alive: 0 });
 const asItIs = <T>(value: T): T => value;

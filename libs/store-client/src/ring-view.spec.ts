@@ -5,7 +5,12 @@ import { RingView, type RingViewOptions } from './ring-view.js';
 import { member, ringOf } from './testing/client-scene.js';
 import { type Behaviour, ScriptedTransport, type SentCall } from './testing/scripted-transport.js';
 
-const policy = { refreshMs: 5_000, refreshAtMostEveryMs: 200, requestTimeoutMs: 1_000, retryMs: [100, 2_000] as [number, number] };
+const policy = {
+  refreshMs: 5_000,
+  refreshAtMostEveryMs: 200,
+  requestTimeoutMs: 1_000,
+  retryMs: [100, 2_000] as [number, number],
+};
 const dead: Behaviour = { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens there') };
 
 function scene(over: Partial<RingViewOptions> = {}) {
@@ -28,7 +33,8 @@ function scene(over: Partial<RingViewOptions> = {}) {
 
 const deadNodes =
   (...names: string[]) =>
-  ({ node }: SentCall): Behaviour => (names.includes(node) ? dead : {});
+  ({ node }: SentCall): Behaviour =>
+    names.includes(node) ? dead : {};
 
 describe('the view of the ring', () => {
   it('asks nobody before it is started', () => {

@@ -113,11 +113,13 @@ export class RingView {
       });
     asking.add(clock.after(policy.requestTimeoutMs, () => fail(`no answer within ${policy.requestTimeoutMs} ms`)));
     asking.add(
-      transport.call(source, PATTERNS.ring, {}, this.#context()).subscribe({
-        next: (reply) => settle(() => this.#receive(reply as RingReply, sources, at)),
-        error: (error: unknown) => fail(error instanceof Error ? error.message : String(error)),
-        complete: () => fail('completed without an answer'),
-      }),
+      transport
+        .call(source, PATTERNS.ring, {}, this.#context())
+        .subscribe({
+          next: (reply) => settle(() => this.#receive(reply as RingReply, sources, at)),
+          error: (error: unknown) => fail(error instanceof Error ? error.message : String(error)),
+          complete: () => fail('completed without an answer'),
+        }),
     );
   }
 

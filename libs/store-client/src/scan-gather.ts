@@ -5,7 +5,15 @@
  * Each node returns its rows in the order of their tokens, a page at a time. What all of them have looked at is complete, and the next page
  * begins there.
  */
-import { type CallContext, type NodeId, type RingMember, type RowKey, type ScanReply, type ScanRequest, TriptychError } from '@app/contracts';
+import {
+  type CallContext,
+  type NodeId,
+  type RingMember,
+  type RowKey,
+  type ScanReply,
+  type ScanRequest,
+  TriptychError,
+} from '@app/contracts';
 import type { ScannedRow, TableScanReply, TableScanRequest } from '@app/list-store';
 import { type ReplicaSets, type Token, tokenOf } from '@app/store';
 import { catchError, defer, forkJoin, map, type Observable, of, throwError } from 'rxjs';
@@ -26,14 +34,24 @@ interface Answer {
 }
 
 /** Errors: STORE_QUORUM_UNAVAILABLE; REQUEST_INVALID for a part that does not exist */
-export function gatherScan({ members, ring, spare, call }: ScanGatherPorts, { table, part, parts, after }: TableScanRequest, context: CallContext): Observable<TableScanReply> {
+export function gatherScan(
+  { members, ring, spare, call }: ScanGatherPorts,
+  { table, part, parts, after }: TableScanRequest,
+  context: CallContext,
+): Observable<TableScanReply> {
   return defer(() => {
     const slots = ring.setOfSlot.length;
     if (!(Number.isInteger(part) && Number.isInteger(parts) && part >= 0 && part < parts && parts <= slots)) {
       throw new TriptychError('REQUEST_INVALID', `a table has at most ${slots} parts, counted from 0`);
     }
     const [fromSlot, toSlot] = [part, part + 1].map((each) => Math.floor((each * slots) / parts)) as [number, number];
-    const request: ScanRequest = { table, fromSlot, toSlot, limit: PAGE, ...(after !== undefined && { after: JSON.parse(after) as RowKey }) };
+    const request: ScanRequest = {
+      table,
+      fromSlot,
+      toSlot,
+      limit: PAGE,
+      ...(after !== undefined && { after: JSON.parse(after) as RowKey }),
+    };
     const sets = [...new Set(ring.setOfSlot.slice(fromSlot, toSlot))].map((set) => ring.sets[set]!.nodes);
     const asked = members.filter(({ node }) => sets.some((nodes) => nodes.includes(node)));
     return forkJoin(
@@ -46,17 +64,27 @@ export function gatherScan({ members, ring, spare, call }: ScanGatherPorts, { ta
     ).pipe(
       map((all) => {
         const answers = all.filter((answer) => answer !== null);
-        const silent = (nodes: readonly NodeId[]): number => nodes.filter((node) => !answers.some((answer) => answer.node === node)).length;
+        const silent = (nodes: readonly NodeId[]): number =>
+          nodes.filter((node) => !answers.some((answer) => answer.node === node)).length;
         const worst = Math.max(...sets.map(silent));
-        if (worst > spare) throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few replicas answered to know all rows', { silent: worst, spare });
-        return merged(answers.map(({ reply }) => reply), table);
+        if (worst > spare)
+          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few replicas answered to know all rows', {
+            silent: worst,
+            spare,
+          });
+        return merged(
+          answers.map(({ reply }) => reply),
+          table,
+        );
       }),
     );
   });
 }
 
 function merged(replies: readonly ScanReply[], table: string): TableScanReply {
-  const ends = replies.flatMap(({ lookedTo }) => (lookedTo === null ? [] : { key: lookedTo, token: tokenOf(lookedTo.table, lookedTo.row) }));
+  const ends = replies.flatMap(({ lookedTo }) =>
+    lookedTo === null ? [] : { key: lookedTo, token: tokenOf(lookedTo.table, lookedTo.row) },
+  );
   const end = ends.length === 0 ? null : ends.reduce((first, other) => (isBefore(other, first) ? other : first));
   const versions = new Map<string, Set<string>>();
   for (const { rows } of replies) {

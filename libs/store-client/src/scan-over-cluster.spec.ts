@@ -13,12 +13,18 @@ class Scanning {
   readonly client: ClusterClient = clientOf(this.cluster);
 
   constructor(readonly userCount: number) {
-    for (let user = 0; user < userCount; user++) this.cluster.add(`user-${user}`, 'x', { via: this.cluster.replicasOf(`user-${user}`)[user % 3]! });
+    for (let user = 0; user < userCount; user++)
+      this.cluster.add(`user-${user}`, 'x', { via: this.cluster.replicasOf(`user-${user}`)[user % 3]! });
     this.cluster.advance(500);
   }
 
   page(part: number, after?: string): TableScanReply {
-    return this.cluster.run(this.client.store.scan({ table: 'favorites', part, parts: PARTS, ...(after !== undefined && { after }) }, this.cluster.context(2_000)));
+    return this.cluster.run(
+      this.client.store.scan(
+        { table: 'favorites', part, parts: PARTS, ...(after !== undefined && { after }) },
+        this.cluster.context(2_000),
+      ),
+    );
   }
 
   /** The versions of all rows, by name. */

@@ -1,5 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { type ErrorCode, type Item, type NodeId, nodeId, TriptychError, WATCH_BEAT_MS, type WatchEvent, type WatchRequest } from '@app/contracts';
+import {
+  type ErrorCode,
+  type Item,
+  type NodeId,
+  nodeId,
+  TriptychError,
+  WATCH_BEAT_MS,
+  type WatchEvent,
+  type WatchRequest,
+} from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import { Observable, type Subscriber } from 'rxjs';
 import { runWatch, type WatchPolicy } from './watch-run.js';
@@ -31,7 +40,12 @@ class Scene {
 
   watch(seen?: string, deadlineMs = Infinity) {
     const { clock, atLeast } = this;
-    const request: WatchRequest = { table: 'favorites', row: 'ada', ...(seen !== undefined && { seen: seenOf(seen) }), ...(atLeast !== undefined && { atLeast: seenOf(atLeast) }) };
+    const request: WatchRequest = {
+      table: 'favorites',
+      row: 'ada',
+      ...(seen !== undefined && { seen: seenOf(seen) }),
+      ...(atLeast !== undefined && { atLeast: seenOf(atLeast) }),
+    };
     return runWatch({
       request,
       clock,
@@ -42,7 +56,12 @@ class Scene {
       call: (node, asked) => this.#call(node, asked),
       onFailure: (node, error) => this.failures.push(`${node} ${error?.code ?? 'silent'}`),
     }).subscribe({
-      next: (event) => this.heard.push(event.kind === 'full' ? `full ${event.items.map(({ item }) => item).join(' ')}` : event.changes.map(({ kind, item }) => `${kind} ${item}`).join(' + ')),
+      next: (event) =>
+        this.heard.push(
+          event.kind === 'full'
+            ? `full ${event.items.map(({ item }) => item).join(' ')}`
+            : event.changes.map(({ kind, item }) => `${kind} ${item}`).join(' + '),
+        ),
       error: (error: TriptychError) => this.heard.push(error.code),
     });
   }
@@ -50,7 +69,14 @@ class Scene {
   #call(node: NodeId, { seen, atLeast }: WatchRequest): Observable<WatchEvent> {
     return new Observable((subscriber) => {
       const textOf = (bytes?: Uint8Array): string | null => (bytes === undefined ? null : Buffer.from(bytes).toString());
-      const call: Call = { node, seen: textOf(seen), atLeast: textOf(atLeast), atMs: this.clock.monotonicMs(), subscriber, isOpen: true };
+      const call: Call = {
+        node,
+        seen: textOf(seen),
+        atLeast: textOf(atLeast),
+        atMs: this.clock.monotonicMs(),
+        subscriber,
+        isOpen: true,
+      };
       this.calls.push(call);
       subscriber.add(() => (call.isOpen = false));
       this.answers(call);
@@ -103,17 +129,24 @@ describe('a watch', () => {
     expect(scene.heard).toEqual(['']);
   });
 
-  it.each<ErrorCode>(['WIRE_CONNECTION_LOST', 'WIRE_UNREACHABLE', 'STORE_DRAINING', 'STORE_NOT_REPLICA', 'STORE_NOT_SYNCED', 'STORE_ROW_DAMAGED', 'STORE_QUORUM_UNAVAILABLE', 'WATCH_LIMIT', 'WIRE_OVERLOADED'])(
-    'goes on at the next replica, from what was heard last, when the one that feeds it fails: %s',
-    (code) => {
-      const scene = new Scene();
-      scene.watch('s0');
-      scene.added('a', 's1');
-      failing(code)(scene.last);
-      scene.added('b', 's2');
-      expect([scene.heard, scene.asked, scene.failures]).toEqual([['added a', 'added b'], ['a1 s0', 'b1 s1'], [`a1 ${code}`]]);
-    },
-  );
+  it.each<ErrorCode>([
+    'WIRE_CONNECTION_LOST',
+    'WIRE_UNREACHABLE',
+    'STORE_DRAINING',
+    'STORE_NOT_REPLICA',
+    'STORE_NOT_SYNCED',
+    'STORE_ROW_DAMAGED',
+    'STORE_QUORUM_UNAVAILABLE',
+    'WATCH_LIMIT',
+    'WIRE_OVERLOADED',
+  ])('goes on at the next replica, from what was heard last, when the one that feeds it fails: %s', (code) => {
+    const scene = new Scene();
+    scene.watch('s0');
+    scene.added('a', 's1');
+    failing(code)(scene.last);
+    scene.added('b', 's2');
+    expect([scene.heard, scene.asked, scene.failures]).toEqual([['added a', 'added b'], ['a1 s0', 'b1 s1'], [`a1 ${code}`]]);
+  });
 
   it.each([undefined, 's0'])('asks for what its session has seen until the first event (after %s)', (seen) => {
     const scene = new Scene();
@@ -271,9 +304,15 @@ describe('a watch', () => {
       else if (fate < 0.5) call.subscriber.next({ kind: 'full', items: [], more: random.fraction() < 0.5, seen: seenOf('s') });
     };
     for (let watch = 0; watch < 10_000; watch++) {
-      open.push(scene.watch(random.fraction() < 0.5 ? 's0' : undefined, random.fraction() < 0.2 ? scene.clock.monotonicMs() + random.below(2_000) : Infinity));
+      open.push(
+        scene.watch(
+          random.fraction() < 0.5 ? 's0' : undefined,
+          random.fraction() < 0.2 ? scene.clock.monotonicMs() + random.below(2_000) : Infinity,
+        ),
+      );
       if (random.fraction() < 0.2) scene.clock.advance(random.below(50));
-      while (open.length > 50 || random.fraction() < 0.4) open.splice(random.below(Math.max(1, open.length)), 1)[0]?.unsubscribe();
+      while (open.length > 50 || random.fraction() < 0.4)
+        open.splice(random.below(Math.max(1, open.length)), 1)[0]?.unsubscribe();
     }
     for (const subscription of open) subscription.unsubscribe();
     expect(scene.clock.pending).toBe(0);

@@ -84,7 +84,11 @@ class Watching {
       const timedOut = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
       this.#cancelDeadline = clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => this.subscriber.error(timedOut));
     }
-    this.#cancelReturn = repeat(clock, () => policy.homeAfterMs, () => this.#returnIfBetter());
+    this.#cancelReturn = repeat(
+      clock,
+      () => policy.homeAfterMs,
+      () => this.#returnIfBetter(),
+    );
     this.#next();
   }
 
@@ -112,7 +116,9 @@ class Watching {
     if (node !== undefined) return this.#listenTo(node);
     if (this.#limit !== null && !this.#mayRecover) return this.subscriber.error(this.#limit);
     if (this.#wastedMs >= policy.vainMs) {
-      return this.subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica sends changes', { needed: 1, alive: 0 }));
+      return this.subscriber.error(
+        new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica sends changes', { needed: 1, alive: 0 }),
+      );
     }
     const pauseMs = backoffMs(++this.#failedRounds, ...policy.retryMs, random.fraction());
     this.#wastedMs += pauseMs;
@@ -143,7 +149,8 @@ class Watching {
       call(node, { table, row, ...(this.#seen && { seen: this.#seen }), ...(atLeast && { atLeast }) }).subscribe({
         next: (event) => this.#feed === feed && this.#receive(event),
         error: (error: unknown) => this.#feed === feed && this.#fail(error),
-        complete: () => this.#feed === feed && this.#fail(new TriptychError('WIRE_PROTOCOL', `${node} ended the watch`, { node })),
+        complete: () =>
+          this.#feed === feed && this.#fail(new TriptychError('WIRE_PROTOCOL', `${node} ended the watch`, { node })),
       }),
     );
   }

@@ -10,7 +10,14 @@ export { TokenRing } from './core/ring/token-ring.js';
 export { namesOf, type RowNames } from './core/row/row-names.js';
 export { VALUE_MAX_BYTES, type TableSchema } from './core/row/table-schema.js';
 export { processIdentity, type ProcessIdentityOptions } from './adapters/process-identity.js';
-export { COMMIT, decodeClientReply, encodeClientRequest, LIST, PREPARE, type MessageCodec } from './core/codec/client-messages.js';
+export {
+  COMMIT,
+  decodeClientReply,
+  encodeClientRequest,
+  LIST,
+  PREPARE,
+  type MessageCodec,
+} from './core/codec/client-messages.js';
 export { sipHash128 } from './core/codec/sip-hash.js';
 export { initialMembership, type HistoryEntry, type MemberChange, type Membership } from './core/membership/membership.js';
 export type { ChangeStatus } from './core/membership/change-progress.js';

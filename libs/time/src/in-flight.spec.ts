@@ -29,7 +29,12 @@ it('an InFlightMap holds what a Map holds, in the same order', () => {
     const key = Math.floor(random.fraction() * 20);
     const isSet = random.fraction() < 0.5;
     for (const each of [map, expected]) void (isSet ? each.set(key, value) : each.delete(key));
-    expect([map.size, map.has(key), map.get(key), map.values()]).toEqual([expected.size, expected.has(key), expected.get(key), [...expected.values()]]);
+    expect([map.size, map.has(key), map.get(key), map.values()]).toEqual([
+      expected.size,
+      expected.has(key),
+      expected.get(key),
+      [...expected.values()],
+    ]);
   }
 });
 

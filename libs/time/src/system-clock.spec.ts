@@ -22,7 +22,13 @@ describe('tasks of the system clock', () => {
   afterEach(() => void vi.useRealTimers());
 
   it('run when they are due, in order, however they were added', () => {
-    for (const [name, delayMs] of [['c', 30], ['a', -3], ['d', 30], ['b', 4.2]] as const) systemClock.after(delayMs, task(name));
+    for (const [name, delayMs] of [
+      ['c', 30],
+      ['a', -3],
+      ['d', 30],
+      ['b', 4.2],
+    ] as const)
+      systemClock.after(delayMs, task(name));
     systemClock.after(20, task('cancelled'))();
     vi.advanceTimersByTime(29);
     expect(ran).toEqual(['a', 'b']);

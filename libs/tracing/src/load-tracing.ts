@@ -20,7 +20,11 @@ export interface TracingLogs {
   readonly log: Pick<Logger, 'info' | 'warn'>;
   /** For failures that repeat: a `SummarizedLog`. The program does not import it, because that would bundle an HTTP server too. */
   readonly problems: {
-    record(kind: string, line: { readonly level: 'warn'; readonly message: string; readonly fields: object }, count?: number): void;
+    record(
+      kind: string,
+      line: { readonly level: 'warn'; readonly message: string; readonly fields: object },
+      count?: number,
+    ): void;
     flush(): void;
   };
 }

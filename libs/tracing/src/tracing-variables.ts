@@ -23,7 +23,9 @@ export interface TracingSettings {
   /** Take precedence over the attributes of the process. */
   readonly resource: Readonly<Record<string, string>>;
   /** Options of the SDK. Undefined: its default. */
-  readonly batch: Readonly<Record<'scheduledDelayMillis' | 'exportTimeoutMillis' | 'maxQueueSize' | 'maxExportBatchSize', number | undefined>>;
+  readonly batch: Readonly<
+    Record<'scheduledDelayMillis' | 'exportTimeoutMillis' | 'maxQueueSize' | 'maxExportBatchSize', number | undefined>
+  >;
   readonly spanLimits: Readonly<Record<'attributeCountLimit' | 'attributeValueLengthLimit', number | undefined>>;
 }
 
@@ -40,7 +42,8 @@ export function tracingSettingsOf(environment: Environment, warn: Warn): Tracing
   if (otlp === null && !logsSpans) return null;
   const propagators = variables.list('OTEL_PROPAGATORS').filter((name) => name !== 'tracecontext' && name !== 'baggage');
   if (propagators.length > 0) warn(`OTEL_PROPAGATORS: ${propagators.join(', ')} is not supported; tracecontext is always used`);
-  const limit = (name: string): number | undefined => variables.integer(`OTEL_SPAN_${name}`, 0) ?? variables.integer(`OTEL_${name}`, 0);
+  const limit = (name: string): number | undefined =>
+    variables.integer(`OTEL_SPAN_${name}`, 0) ?? variables.integer(`OTEL_${name}`, 0);
   return {
     otlp,
     logsSpans,
@@ -52,7 +55,10 @@ export function tracingSettingsOf(environment: Environment, warn: Warn): Tracing
       maxQueueSize: variables.integer('OTEL_BSP_MAX_QUEUE_SIZE', 1),
       maxExportBatchSize: variables.integer('OTEL_BSP_MAX_EXPORT_BATCH_SIZE', 1),
     },
-    spanLimits: { attributeCountLimit: limit('ATTRIBUTE_COUNT_LIMIT'), attributeValueLengthLimit: limit('ATTRIBUTE_VALUE_LENGTH_LIMIT') },
+    spanLimits: {
+      attributeCountLimit: limit('ATTRIBUTE_COUNT_LIMIT'),
+      attributeValueLengthLimit: limit('ATTRIBUTE_VALUE_LENGTH_LIMIT'),
+    },
   };
 }
 
@@ -70,12 +76,16 @@ function exportersOf(variables: Variables): string[] | null {
 
 /** @param isChosen OTLP was asked for by name, so it needs no endpoint */
 function otlpOf(variables: Variables, isChosen: boolean): TracingSettings['otlp'] {
-  const endpoint = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'].find((name) => variables.text(name) !== undefined);
+  const endpoint = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'].find(
+    (name) => variables.text(name) !== undefined,
+  );
   if (endpoint === undefined && !isChosen) return null;
   let protocol: (typeof PROTOCOLS)[number] | undefined;
   for (const name of ['OTEL_EXPORTER_OTLP_TRACES_PROTOCOL', 'OTEL_EXPORTER_OTLP_PROTOCOL']) {
     if (protocol === undefined && variables.text(name)?.toLowerCase() === 'grpc') {
-      variables.warn(`${name} is "grpc", which is not supported, so no traces are sent: use http/protobuf and the collector's HTTP port`);
+      variables.warn(
+        `${name} is "grpc", which is not supported, so no traces are sent: use http/protobuf and the collector's HTTP port`,
+      );
       return null;
     }
     protocol ??= variables.choice(name, PROTOCOLS);
@@ -109,7 +119,10 @@ function resourceOf(variables: Variables): TracingSettings['resource'] {
 
 /** One malformed pair invalidates all of them. */
 function attributesIn(text: string): Record<string, string> | undefined {
-  const pairs = text.split(',').filter((pair) => pair.trim() !== '').map((pair) => /^\s*([^=\s][^=]*)=(.*)$/s.exec(pair)?.slice(1));
+  const pairs = text
+    .split(',')
+    .filter((pair) => pair.trim() !== '')
+    .map((pair) => /^\s*([^=\s][^=]*)=(.*)$/s.exec(pair)?.slice(1));
   if (!pairs.every((pair) => pair !== undefined)) return undefined;
   try {
     return Object.fromEntries(pairs.map((pair) => pair.map((part) => decodeURIComponent(part.trim()))));
@@ -130,13 +143,18 @@ class Variables {
   }
 
   list(name: string): string[] {
-    return (this.text(name) ?? '').toLowerCase().split(',').map((each) => each.trim()).filter((each) => each !== '');
+    return (this.text(name) ?? '')
+      .toLowerCase()
+      .split(',')
+      .map((each) => each.trim())
+      .filter((each) => each !== '');
   }
 
   read<T>(name: string, expected: string, parse: (text: string) => T | undefined): T | undefined {
     const text = this.text(name);
     const value = text === undefined ? undefined : parse(text);
-    if (text !== undefined && value === undefined) this.warn(`${name} is ${JSON.stringify(text)} and is ignored: expected ${expected}`);
+    if (text !== undefined && value === undefined)
+      this.warn(`${name} is ${JSON.stringify(text)} and is ignored: expected ${expected}`);
     return value;
   }
 
@@ -146,6 +164,8 @@ class Variables {
 
   integer(name: string, least: number): number | undefined {
     const isValid = (text: string): boolean => /^\d+$/.test(text) && Number(text) >= least && Number(text) <= INTEGER_MAX;
-    return this.read(name, `a whole number from ${least} to ${INTEGER_MAX}`, (text) => (isValid(text) ? Number(text) : undefined));
+    return this.read(name, `a whole number from ${least} to ${INTEGER_MAX}`, (text) =>
+      isValid(text) ? Number(text) : undefined,
+    );
   }
 }

@@ -17,7 +17,10 @@ function chain(latencyMs: readonly [number, number] = [ONE_WAY_MS, ONE_WAY_MS], 
   const random = new SeededRandom(seed);
   const network = new SimWireNetwork(clock, random, { minLatencyMs: latencyMs[0], maxLatencyMs: latencyMs[1] });
   const given: Record<string, CallContext> = {};
-  const serverNamed = (name: string, answer: (payload: unknown, context: CallContext) => Observable<unknown>): { server: WireServer; port: number } => {
+  const serverNamed = (
+    name: string,
+    answer: (payload: unknown, context: CallContext) => Observable<unknown>,
+  ): { server: WireServer; port: number } => {
     const server = new WireServer({ identity: identityOf(name), network, clock, report: () => {} });
     let port = 0;
     server.handle('ask', (payload, context) => {
@@ -28,7 +31,8 @@ function chain(latencyMs: readonly [number, number] = [ONE_WAY_MS, ONE_WAY_MS], 
     clock.advance(0);
     return { server, port };
   };
-  const clientTo = (peer: string, port: number, name: string): WireClient => new WireClient({ address: { host: 'sim', port }, peer, identity: identityOf(name), network, clock, random });
+  const clientTo = (peer: string, port: number, name: string): WireClient =>
+    new WireClient({ address: { host: 'sim', port }, peer, identity: identityOf(name), network, clock, random });
   const b1 = serverNamed('b1', () => new Observable(() => {}));
   const toB1 = clientTo('b1', b1.port, 'a1');
   const a1 = serverNamed('a1', (payload, context) => toB1.call('ask', payload, context));
@@ -42,7 +46,12 @@ function chain(latencyMs: readonly [number, number] = [ONE_WAY_MS, ONE_WAY_MS], 
     given,
     ask: (timeoutMs: number) => {
       const failed: unknown[] = [];
-      const context: CallContext = { deadlineMs: clock.monotonicMs() + timeoutMs, traceId: 'device-7', priority: 'prefetch', principal: { kind: 'device', name: 'ann' } };
+      const context: CallContext = {
+        deadlineMs: clock.monotonicMs() + timeoutMs,
+        traceId: 'device-7',
+        priority: 'prefetch',
+        principal: { kind: 'device', name: 'ann' },
+      };
       const subscription = toA1.call('ask', null, context).subscribe({ error: (error: unknown) => failed.push(error) });
       return { subscription, failed, context };
     },
@@ -65,7 +74,12 @@ describe('a caller that leaves', () => {
     clock.advance(ONE_WAY_MS);
     expect(inFlight()).toEqual([0, 0, 0, 0]);
     const left = { begun: 1, answered: 0, failed: 0, expired: 0, cancelled: 1 };
-    expect(counts()).toEqual([{ ...left, cancelsHeard: 0 }, { ...left, cancelsHeard: 1 }, { ...left, cancelsHeard: 0 }, { ...left, cancelsHeard: 1 }]);
+    expect(counts()).toEqual([
+      { ...left, cancelsHeard: 0 },
+      { ...left, cancelsHeard: 1 },
+      { ...left, cancelsHeard: 0 },
+      { ...left, cancelsHeard: 1 },
+    ]);
   });
 });
 

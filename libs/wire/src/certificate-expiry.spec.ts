@@ -10,17 +10,24 @@ it('a connection ends in the last hour of its certificate, after the calls in fl
   const wire = new SimWire();
   const { clock } = wire;
   const expiresMs = clock.wallMs() + 4 * HOUR_MS;
-  const certificates: PeerCertificate[] = [expiresMs, expiresMs + 365 * 24 * HOUR_MS].map((validUntilMs) => ({ uris: ['triptych://cluster-1/store/a1'], validUntilMs }));
+  const certificates: PeerCertificate[] = [expiresMs, expiresMs + 365 * 24 * HOUR_MS].map((validUntilMs) => ({
+    uris: ['triptych://cluster-1/store/a1'],
+    validUntilMs,
+  }));
   const seen: PeerCertificate[] = [];
   const network: WireNetwork = {
     connect: (...call) => wire.network.connect(...call),
     defer: (task) => wire.network.defer(task),
     listen: (address, accept, settled) =>
-      wire.network.listen(address, (channel, remote) => {
-        const certificate = certificates.shift()!;
-        seen.push(certificate);
-        return accept(Object.assign(channel, { certificate }), remote);
-      }, settled),
+      wire.network.listen(
+        address,
+        (channel, remote) => {
+          const certificate = certificates.shift()!;
+          seen.push(certificate);
+          return accept(Object.assign(channel, { certificate }), remote);
+        },
+        settled,
+      ),
   };
   const server = new WireServer({ identity: identityOf('b1'), network, clock, report: () => {} });
   server.handle('slow', () => new Observable((caller) => void clock.after(2000, () => (caller.next('done'), caller.complete()))));
@@ -38,7 +45,9 @@ it('a connection ends in the last hour of its certificate, after the calls in fl
     if (clock.wallMs() > expiresMs) return;
     if (client.isConnected) {
       calls++;
-      client.call('slow', null, wire.context(5000)).subscribe({ next: (value) => answers.push(value), error: (error) => answers.push(error) });
+      client
+        .call('slow', null, wire.context(5000))
+        .subscribe({ next: (value) => answers.push(value), error: (error) => answers.push(error) });
     }
     clock.after(1000, callEverySecond);
   };

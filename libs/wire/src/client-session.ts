@@ -11,7 +11,19 @@ import type { CreditWindow } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
-import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, received, redacted, refusal, refusalOf, type Greeting, type WireIdentity } from './handshake.js';
+import {
+  certificateRefusal,
+  commonVersion,
+  decodeGreeting,
+  encodeGreeting,
+  greetingOf,
+  received,
+  redacted,
+  refusal,
+  refusalOf,
+  type Greeting,
+  type WireIdentity,
+} from './handshake.js';
 import { isHandshakeFailure } from './handshake-failure.js';
 import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
@@ -59,7 +71,9 @@ export class ClientSession implements LinkOwner {
     const { connectTimeoutMs } = limits;
     this.#greeting = greetingOf(identity, limits.maxFrameBytes, limits.maxVersion);
     this.#cancelConnectTimeout = afterReading(clock, clock.monotonicMs(), connectTimeoutMs, () =>
-      this.link.close(new TriptychError('WIRE_UNREACHABLE', 'The peer did not answer in time.', { peer: this.link.peer, connectTimeoutMs })),
+      this.link.close(
+        new TriptychError('WIRE_UNREACHABLE', 'The peer did not answer in time.', { peer: this.link.peer, connectTimeoutMs }),
+      ),
     );
   }
 

@@ -6,7 +6,8 @@ import { FrameKind } from './frame.js';
 import { SimWire, type SimWireOptions } from './testing/sim-wire.js';
 
 const numbers = { numbers: (count: unknown) => range(0, count as number), endless: () => concat(range(0, 50), NEVER) };
-const slowly = (wire: SimWire, pattern: string, payload: unknown, window: CreditWindow) => wire.see(wire.client.call(pattern, payload, wire.context(60_000), window));
+const slowly = (wire: SimWire, pattern: string, payload: unknown, window: CreditWindow) =>
+  wire.see(wire.client.call(pattern, payload, wire.context(60_000), window));
 
 describe('credit', () => {
   it('limits how far a stream may run ahead of its subscriber, and is renewed as values are consumed', () => {
@@ -29,27 +30,34 @@ describe('credit', () => {
 
   it('is never exceeded, for any window and any pace', () => {
     fc.assert(
-      fc.property(fc.integer({ min: 1, max: 20 }), fc.integer({ min: 0, max: 100 }), fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 30 }), (size, count, paces) => {
-        const wire = new SimWire({ handlers: numbers }).connected();
-        const frames = wire.recordFrames();
-        const window = new CreditWindow(size);
-        const seen = slowly(wire, 'numbers', count, window);
-        let taken = 0;
-        for (const pace of paces) {
-          wire.settle();
-          const now = Math.min(pace, seen.values.length - taken);
-          taken += now;
-          window.taken(now);
-          const sent = frames.filter(({ by, kind }) => by === 'server' && (kind === FrameKind.next || kind === FrameKind.result)).length;
-          expect(sent).toBeLessThanOrEqual(taken + size);
-        }
-        while (!seen.completed) {
-          window.taken(seen.values.length - taken);
-          taken = seen.values.length;
-          wire.settle();
-        }
-        expect(seen.values).toHaveLength(count);
-      }),
+      fc.property(
+        fc.integer({ min: 1, max: 20 }),
+        fc.integer({ min: 0, max: 100 }),
+        fc.array(fc.integer({ min: 1, max: 30 }), { maxLength: 30 }),
+        (size, count, paces) => {
+          const wire = new SimWire({ handlers: numbers }).connected();
+          const frames = wire.recordFrames();
+          const window = new CreditWindow(size);
+          const seen = slowly(wire, 'numbers', count, window);
+          let taken = 0;
+          for (const pace of paces) {
+            wire.settle();
+            const now = Math.min(pace, seen.values.length - taken);
+            taken += now;
+            window.taken(now);
+            const sent = frames.filter(
+              ({ by, kind }) => by === 'server' && (kind === FrameKind.next || kind === FrameKind.result),
+            ).length;
+            expect(sent).toBeLessThanOrEqual(taken + size);
+          }
+          while (!seen.completed) {
+            window.taken(seen.values.length - taken);
+            taken = seen.values.length;
+            wire.settle();
+          }
+          expect(seen.values).toHaveLength(count);
+        },
+      ),
       { numRuns: 50 },
     );
   });
@@ -77,7 +85,13 @@ describe('credit', () => {
   it('limits the queue at the server: beyond it the call fails with WIRE_OVERLOADED and the handler is unsubscribed', () => {
     let tornDown = 0;
     const wire = new SimWire({
-      handlers: { flood: () => new Observable((subscriber) => { for (let i = 0; i < 1000 && !subscriber.closed; i++) subscriber.next(new Uint8Array(100)); return () => tornDown++; }) },
+      handlers: {
+        flood: () =>
+          new Observable((subscriber) => {
+            for (let i = 0; i < 1000 && !subscriber.closed; i++) subscriber.next(new Uint8Array(100));
+            return () => tornDown++;
+          }),
+      },
       serverLimits: { maxQueuedBytes: 10_000 },
     }).connected();
     const seen = slowly(wire, 'flood', null, new CreditWindow(4));
@@ -89,7 +103,10 @@ describe('credit', () => {
   });
 
   it('lets a single value wait, however large', () => {
-    const wire = new SimWire({ handlers: { two: () => of(new Uint8Array(9000), new Uint8Array(9000)) }, serverLimits: { maxQueuedBytes: 100 } }).connected();
+    const wire = new SimWire({
+      handlers: { two: () => of(new Uint8Array(9000), new Uint8Array(9000)) },
+      serverLimits: { maxQueuedBytes: 100 },
+    }).connected();
     const window = new CreditWindow(1);
     const seen = slowly(wire, 'two', null, window);
     wire.settle();
@@ -99,8 +116,20 @@ describe('credit', () => {
   });
 
   it('delivers queued values before the completion or error that followed them', () => {
-    const wire = new SimWire({ handlers: { ...numbers, fails: () => concat(range(0, 5), throwError(() => new Error('x'))) } }).connected();
-    for (const [pattern, end] of [['numbers', { completed: true }], ['fails', { error: { code: 'INTERNAL' } }]] as const) {
+    const wire = new SimWire({
+      handlers: {
+        ...numbers,
+        fails: () =>
+          concat(
+            range(0, 5),
+            throwError(() => new Error('x')),
+          ),
+      },
+    }).connected();
+    for (const [pattern, end] of [
+      ['numbers', { completed: true }],
+      ['fails', { error: { code: 'INTERNAL' } }],
+    ] as const) {
       const window = new CreditWindow(2);
       const seen = slowly(wire, pattern, 5, window);
       for (let i = 0; i < 6; i++) {
@@ -115,7 +144,16 @@ describe('credit', () => {
 
   it('copies queued values, so that a handler may reuse its buffer', () => {
     const shared = new Uint8Array(1);
-    const reuses: SimWireOptions['handlers'] = { reuse: () => new Observable((subscriber) => { for (let i = 0; i < 10; i++) { shared[0] = i; subscriber.next(shared); } subscriber.complete(); }) };
+    const reuses: SimWireOptions['handlers'] = {
+      reuse: () =>
+        new Observable((subscriber) => {
+          for (let i = 0; i < 10; i++) {
+            shared[0] = i;
+            subscriber.next(shared);
+          }
+          subscriber.complete();
+        }),
+    };
     const wire = new SimWire({ handlers: reuses, limits: { creditWindow: 2 } }).connected();
     const seen = wire.call('reuse');
     wire.clock.advance(100);
@@ -132,7 +170,9 @@ describe('credit', () => {
         closed++;
       }
     }
-    const wire = new SimWire({ handlers: { naturals: (_payload, _context, _peer, demand) => drawnBy(demand, naturals()) } }).connected();
+    const wire = new SimWire({
+      handlers: { naturals: (_payload, _context, _peer, demand) => drawnBy(demand, naturals()) },
+    }).connected();
     const window = new CreditWindow(10);
     const seen = slowly(wire, 'naturals', null, window);
     wire.settle();
@@ -151,7 +191,10 @@ describe('credit', () => {
       throw new Error('x');
     }
     const wire = new SimWire({
-      handlers: { three: (_p, _c, _peer, demand) => drawnBy(demand, ['a', 'b', 'c']), failing: (_p, _c, _peer, demand) => drawnBy(demand, failing()) },
+      handlers: {
+        three: (_p, _c, _peer, demand) => drawnBy(demand, ['a', 'b', 'c']),
+        failing: (_p, _c, _peer, demand) => drawnBy(demand, failing()),
+      },
       limits: { creditWindow: 1 },
     }).connected();
     const [three, failed] = [wire.call('three'), wire.call('failing')];

@@ -12,7 +12,12 @@ import { WireServer } from './wire-server.js';
 
 const program = new URL('./testing/wire-child.ts', import.meta.url);
 const soon = { timeout: 20_000, interval: 5 };
-const context = (timeoutMs: number): CallContext => ({ deadlineMs: systemClock.monotonicMs() + timeoutMs, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'a1' } });
+const context = (timeoutMs: number): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + timeoutMs,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'a1' },
+});
 
 /** Resources that a test must release. */
 const endings: (() => void)[] = [];
@@ -30,7 +35,15 @@ async function serverProcess(limits: Partial<WireLimits> = {}): Promise<{ child:
   const child = started({ role: 'server', limits });
   await vi.waitUntil(() => child.last('port'), soon);
   const address = { host: '127.0.0.1', port: child.last('port') as number };
-  const client = new WireClient({ address, peer: 'child', identity: identityOf('a1'), network: tcpNetwork(), clock: systemClock, random: systemRandom, limits });
+  const client = new WireClient({
+    address,
+    peer: 'child',
+    identity: identityOf('a1'),
+    network: tcpNetwork(),
+    clock: systemClock,
+    random: systemRandom,
+    limits,
+  });
   endings.push(() => client.close());
   return { child, client };
 }
@@ -39,7 +52,10 @@ async function serverProcess(limits: Partial<WireLimits> = {}): Promise<{ child:
 function watch(call: Observable<unknown>): { error?: { code: string; applied: string }; afterMs?: number; unsubscribe(): void } {
   const startMs = systemClock.monotonicMs();
   const watched: ReturnType<typeof watch> = { unsubscribe: () => subscription.unsubscribe() };
-  const subscription = call.subscribe({ error: (error: { code: string; applied: string }) => Object.assign(watched, { error, afterMs: systemClock.monotonicMs() - startMs }) });
+  const subscription = call.subscribe({
+    error: (error: { code: string; applied: string }) =>
+      Object.assign(watched, { error, afterMs: systemClock.monotonicMs() - startMs }),
+  });
   return watched;
 }
 
@@ -53,16 +69,22 @@ describe('across processes', { timeout: 60_000 }, () => {
     for (const call of calls.slice(1)) call.unsubscribe();
     await vi.waitUntil(() => child.last('running') === 0, soon);
     expect(client.callsInFlight).toBe(0);
-    expect(await firstValueFrom(client.call('echo', { bytes: Buffer.of(1, 2) }, context(5000)))).toEqual({ bytes: Buffer.of(1, 2) });
+    expect(await firstValueFrom(client.call('echo', { bytes: Buffer.of(1, 2) }, context(5000)))).toEqual({
+      bytes: Buffer.of(1, 2),
+    });
   });
 
   it('handlers are unsubscribed when the client process is killed', async () => {
     let running = 0;
     const server = new WireServer({ identity: identityOf('b1'), network: tcpNetwork(), clock: systemClock, report: () => {} });
-    server.handle('never', () => new Observable(() => {
-      running++;
-      return () => running--;
-    }));
+    server.handle(
+      'never',
+      () =>
+        new Observable(() => {
+          running++;
+          return () => running--;
+        }),
+    );
     endings.push(() => server.close());
     const port = await firstValueFrom(server.listen({ host: '127.0.0.1', port: 0 }));
     const child = started({ role: 'client', port, calls: 20 });

@@ -8,7 +8,10 @@ describe('the deadline queue', () => {
     const random = new SeededRandom(1);
     const queue = new DeadlineQueue(clock);
     const struck = new Map<number, number>();
-    const entries = Array.from({ length: 500 }, (_, i) => ({ deadlineMs: random.fraction() * 100, expire: () => void struck.set(i, (struck.get(i) ?? 0) + clock.monotonicMs()) }));
+    const entries = Array.from({ length: 500 }, (_, i) => ({
+      deadlineMs: random.fraction() * 100,
+      expire: () => void struck.set(i, (struck.get(i) ?? 0) + clock.monotonicMs()),
+    }));
     for (const entry of entries) queue.add(entry, 0);
     const removed = new Set([...entries.keys()].filter((i) => i % 3 === 0));
     for (const i of removed) queue.remove(entries[i]!);
@@ -44,13 +47,21 @@ describe('the deadline queue', () => {
     clock.advance(30);
     queue.add(at(40), 30);
     clock.advance(200);
-    expect(struck).toEqual([[40, 40], [60, 60], [100, 100]]);
+    expect(struck).toEqual([
+      [40, 40],
+      [60, 60],
+      [100, 100],
+    ]);
     expect(clock.pending).toBe(0);
   });
 
   it('does not expire a call whose answer arrived while the process was stalled: the answer is read first', () => {
     const clock = new SimClock();
-    const stalled = { wallMs: () => clock.wallMs(), monotonicMs: () => clock.monotonicMs(), after: (delayMs: number, task: () => void) => clock.after(Math.max(delayMs, 500 - clock.monotonicMs()), task) };
+    const stalled = {
+      wallMs: () => clock.wallMs(),
+      monotonicMs: () => clock.monotonicMs(),
+      after: (delayMs: number, task: () => void) => clock.after(Math.max(delayMs, 500 - clock.monotonicMs()), task),
+    };
     const queue = new DeadlineQueue(stalled);
     const answered = { deadlineMs: 50, expire: () => expect.unreachable() };
     const struck: number[] = [];

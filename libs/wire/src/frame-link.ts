@@ -80,8 +80,15 @@ export class FrameLink implements ChannelEvents {
       } else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
     });
     if (ports.faults !== undefined) {
-      const refused = () => this.close(new TriptychError('WIRE_CONNECTION_LOST', 'Cut off by an injected fault.', { peer: this.peer }));
-      this.#line = new FaultyLine(ports.faults, ports.clock, () => this.peer, (frame) => this.#append(frame), refused);
+      const refused = () =>
+        this.close(new TriptychError('WIRE_CONNECTION_LOST', 'Cut off by an injected fault.', { peer: this.peer }));
+      this.#line = new FaultyLine(
+        ports.faults,
+        ports.clock,
+        () => this.peer,
+        (frame) => this.#append(frame),
+        refused,
+      );
     }
   }
 
@@ -229,7 +236,10 @@ export class FrameLink implements ChannelEvents {
 
   closed(error?: Error): void {
     // If a host refuses at each of its addresses, Node's error has a code and no message.
-    const why = error === undefined ? 'The peer closed the connection.' : `The connection failed: ${error.message || (error as NodeJS.ErrnoException).code}`;
+    const why =
+      error === undefined
+        ? 'The peer closed the connection.'
+        : `The connection failed: ${error.message || (error as NodeJS.ErrnoException).code}`;
     this.close(new TriptychError('WIRE_CONNECTION_LOST', why, { peer: this.peer }, { cause: error }));
   }
 
@@ -268,7 +278,8 @@ export class FrameLink implements ChannelEvents {
     // everything received then looks like the rest of one endless frame, and only our silence makes the peer close the connection.
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
-    if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2)) this.sendSignal(FrameKind.ping, (this.#pings = (this.#pings + 1) >>> 0));
+    if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2))
+      this.sendSignal(FrameKind.ping, (this.#pings = (this.#pings + 1) >>> 0));
     this.#offsetAtHeartbeat = this.#outbox.offset;
     this.#receivedBytes = 0;
     if (mayGoIdle) this.#goIdle();

@@ -13,7 +13,9 @@ interface Frame {
 
 function decode(chunks: Uint8Array[], maxFrameBytes = 1 << 20): Frame[] {
   const frames: Frame[] = [];
-  const decoder = new FrameDecoder(maxFrameBytes, (kind, id, bytes, start, end) => frames.push({ kind, id, body: [...bytes.subarray(start, end)] }));
+  const decoder = new FrameDecoder(maxFrameBytes, (kind, id, bytes, start, end) =>
+    frames.push({ kind, id, body: [...bytes.subarray(start, end)] }),
+  );
   for (const chunk of chunks) decoder.push(chunk);
   return frames;
 }
@@ -45,7 +47,10 @@ describe('frames', () => {
   });
 
   it('are views of the received bytes unless they arrived in pieces', () => {
-    const bytes = bytesOf([{ kind: 1, id: 1, body: [9] }, { kind: 1, id: 2, body: [9, 9] }]);
+    const bytes = bytesOf([
+      { kind: 1, id: 1, body: [9] },
+      { kind: 1, id: 2, body: [9, 9] },
+    ]);
     const buffers: Buffer[] = [];
     const decoder = new FrameDecoder(100, (_kind, _id, from) => buffers.push(from));
     decoder.push(bytes.subarray(0, FRAME_HEADER_BYTES + 3));
@@ -69,12 +74,17 @@ describe('frames', () => {
       cut.push(withLength(10));
     }
     const frames: number[] = [];
-    new FrameDecoder(100, (_kind, id) => frames.push(id)).push(bytesOf([{ kind: 1, id: 5, body: new Array<number>(87).fill(1) }]));
+    new FrameDecoder(100, (_kind, id) => frames.push(id)).push(
+      bytesOf([{ kind: 1, id: 5, body: new Array<number>(87).fill(1) }]),
+    );
     expect(frames).toEqual([5]);
   });
 
   it('are not visited if any bit was flipped, and neither is anything after them', () => {
-    const good = bytesOf([{ kind: FrameKind.request, id: 7, body: [1, 2, 3, 4, 5, 6, 7, 8] }, { kind: FrameKind.cancel, id: 7, body: [] }]);
+    const good = bytesOf([
+      { kind: FrameKind.request, id: 7, body: [1, 2, 3, 4, 5, 6, 7, 8] },
+      { kind: FrameKind.cancel, id: 7, body: [] },
+    ]);
     const firstBytes = good.length - FRAME_HEADER_BYTES;
     for (let bit = 0; bit < 8 * firstBytes; bit++) {
       const bytes = Buffer.from(good);
@@ -116,7 +126,11 @@ describe('the outbox', () => {
         const outbox = new Outbox(64);
         const taken: Buffer[] = [];
         const copies: string[] = [];
-        const take = () => outbox.take((bytes) => { taken.push(bytes as Buffer); copies.push((bytes as Buffer).toString('hex')); });
+        const take = () =>
+          outbox.take((bytes) => {
+            taken.push(bytes as Buffer);
+            copies.push((bytes as Buffer).toString('hex'));
+          });
         for (const [{ kind, id, body }, takeNow] of steps) {
           const at = outbox.begin(body.length);
           outbox.block.set(body, at);
@@ -133,7 +147,10 @@ describe('the outbox', () => {
 
   it('changes the kind of an unsent frame, and reports if it was sent already', () => {
     const outbox = new Outbox(64);
-    const write = (id: number) => { const at = outbox.begin(20); return outbox.commit(FrameKind.next, id, at + 20); };
+    const write = (id: number) => {
+      const at = outbox.begin(20);
+      return outbox.commit(FrameKind.next, id, at + 20);
+    };
     const taken: Uint8Array[] = [];
     const first = write(1);
     const second = write(2);
@@ -147,6 +164,12 @@ describe('the outbox', () => {
     expect(outbox.changeKind(fourth, FrameKind.result)).toBe(false);
     expect(outbox.changeKind(inTheNextBlock, FrameKind.result)).toBe(true);
     outbox.take((bytes) => taken.push(bytes));
-    expect(decode(taken).map(({ id, kind }) => [id, kind])).toEqual([[1, 5], [2, 7], [3, 5], [4, 5], [5, 7]]);
+    expect(decode(taken).map(({ id, kind }) => [id, kind])).toEqual([
+      [1, 5],
+      [2, 7],
+      [3, 5],
+      [4, 5],
+      [5, 7],
+    ]);
   });
 });

@@ -67,7 +67,7 @@ export function writeFrameHeader(into: Buffer, at: number, frameBytes: number, k
 /** Writes the checksums of all frames between `start` and `end`. */
 export function sealFrames(bytes: Buffer, start: number, end: number): void {
   const memory = bytes.buffer;
-  for (let at = start; at < end; ) {
+  for (let at = start; at < end;) {
     const frameEnd = at + 4 + readUint32(bytes, at);
     writeUint32(bytes, at + CHECKSUM_AT, checksumOf(memory, bytes, at + CHECKED_FROM, frameEnd));
     at = frameEnd;
@@ -136,7 +136,13 @@ export class FrameDecoder {
       this.stop();
       throw new TriptychError('WIRE_PROTOCOL', 'A frame was damaged in transit.', { frameBytes });
     }
-    this.visit(bytes[at + FRAME_KIND_AT]!, readUint32(bytes, at + FRAME_KIND_AT + 1), bytes, at + FRAME_HEADER_BYTES, at + frameBytes);
+    this.visit(
+      bytes[at + FRAME_KIND_AT]!,
+      readUint32(bytes, at + FRAME_KIND_AT + 1),
+      bytes,
+      at + FRAME_HEADER_BYTES,
+      at + frameBytes,
+    );
   }
 
   #frameBytes(bytes: Buffer, at: number): number {

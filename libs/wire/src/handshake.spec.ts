@@ -3,7 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { HANDSHAKE_MAX_FRAME_BYTES, FRAME_HEADER_BYTES } from './frame.js';
 import { commonVersion, decodeGreeting, encodeGreeting, greetingOf, refusalOf, type Greeting } from './handshake.js';
 
-const ours: Greeting = { ...greetingOf({ clusterId: 'c', name: 'n', role: 'store', schemaHash: 's' }, 1000), minVersion: 2, maxVersion: 4 };
+const ours: Greeting = {
+  ...greetingOf({ clusterId: 'c', name: 'n', role: 'store', schemaHash: 's' }, 1000),
+  minVersion: 2,
+  maxVersion: 4,
+};
 
 describe('the handshake', () => {
   it('carries versions, cluster, name, role, schemas and frame size, and the release and tables if they are given', () => {
@@ -15,12 +19,23 @@ describe('the handshake', () => {
   it('rejects a peer with another restore point, but not one without any', () => {
     const [early, late] = ['10:00', '11:00'].map((restorePoint) => decodeGreeting(encodeGreeting({ ...ours, restorePoint })));
     expect(refusalOf(early!, late!)?.details).toEqual({ reason: 'restore-point', ours: '10:00', theirs: '11:00' });
-    expect([refusalOf(early!, early!), refusalOf(early!, ours), refusalOf(ours, late!)]).toEqual([undefined, undefined, undefined]);
+    expect([refusalOf(early!, early!), refusalOf(early!, ours), refusalOf(ours, late!)]).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
   });
 
   it('always fits into the frame that a stranger may send: a long release is cut, and too many tables are left out', () => {
     const name = 'n'.repeat(128);
-    const identity = { clusterId: name, name, role: 'gateway', restorePoint: `cluster ${name} at 2026-01-01T00:00:00.000Z`, schemaHash: 's'.repeat(32), release: '\u20ac'.repeat(5_000) };
+    const identity = {
+      clusterId: name,
+      name,
+      role: 'gateway',
+      restorePoint: `cluster ${name} at 2026-01-01T00:00:00.000Z`,
+      schemaHash: 's'.repeat(32),
+      release: '\u20ac'.repeat(5_000),
+    };
     const tablesOf = (count: number) => Object.fromEntries(Array.from({ length: count }, (_, i) => [`table-${i}`, '0f1e2d3c']));
     const sizes = [10, 100, 130, 1_000].map((count) => {
       const greeting = greetingOf({ ...identity, tables: tablesOf(count) }, 4 * 1024 * 1024);
@@ -37,7 +52,10 @@ describe('the handshake', () => {
     [4, 9, 4],
     [3, 3, 3],
   ])('with up to version %i at one end and %i at the other, speaks %i', (one, other, spoken) => {
-    const [a, b] = [{ ...ours, maxVersion: one }, { ...ours, maxVersion: other }];
+    const [a, b] = [
+      { ...ours, maxVersion: one },
+      { ...ours, maxVersion: other },
+    ];
     expect([commonVersion(a, b), commonVersion(b, a)]).toEqual([spoken, spoken]);
   });
 
@@ -52,12 +70,20 @@ describe('the handshake', () => {
     const theirs = { ...ours, minVersion, maxVersion };
     expect(refusalOf(ours, theirs) === undefined).toBe(accepted);
     expect(refusalOf(theirs, ours) === undefined).toBe(accepted);
-    if (!accepted) expect(refusalOf(ours, theirs)).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'version', ours: '2-4', theirs: `${minVersion}-${maxVersion}` } });
+    if (!accepted)
+      expect(refusalOf(ours, theirs)).toMatchObject({
+        code: 'WIRE_HANDSHAKE_REFUSED',
+        details: { reason: 'version', ours: '2-4', theirs: `${minVersion}-${maxVersion}` },
+      });
   });
 
   it('compares the cluster first: versions and schemas of another cluster mean nothing', () => {
-    expect(refusalOf(ours, { ...ours, clusterId: 'd', schemaHash: 't', maxVersion: 1 })).toMatchObject({ details: { reason: 'cluster', ours: 'c', theirs: 'd' } });
-    expect(refusalOf(ours, { ...ours, schemaHash: 't' })).toMatchObject({ details: { reason: 'schema', ours: 's', theirs: 't' } });
+    expect(refusalOf(ours, { ...ours, clusterId: 'd', schemaHash: 't', maxVersion: 1 })).toMatchObject({
+      details: { reason: 'cluster', ours: 'c', theirs: 'd' },
+    });
+    expect(refusalOf(ours, { ...ours, schemaHash: 't' })).toMatchObject({
+      details: { reason: 'schema', ours: 's', theirs: 't' },
+    });
     expect(refusalOf(ours, { ...ours, name: 'other', role: 'gateway' })).toBeUndefined();
   });
 
@@ -66,7 +92,11 @@ describe('the handshake', () => {
     const more = { ...ours, schemaHash: 't', release: 'new', tables: { ratings: 'r1', notes: 'n1', lists: 'l1' } };
     expect([refusalOf(old, more), refusalOf(more, old)]).toEqual([undefined, undefined]);
     const changed = { ...more, tables: { ...more.tables, ratings: 'r2' } };
-    expect(refusalOf(old, changed)).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', message: expect.stringContaining('table ratings') as string, details: { reason: 'schema', table: 'ratings', ours: 'r1', theirs: 'r2' } });
+    expect(refusalOf(old, changed)).toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      message: expect.stringContaining('table ratings') as string,
+      details: { reason: 'schema', table: 'ratings', ours: 'r1', theirs: 'r2' },
+    });
     const oddlyNamed = { ...ours, tables: { constructor: 'c1', toString: 's1' } };
     expect([refusalOf(old, oddlyNamed), refusalOf(oddlyNamed, old)]).toEqual([undefined, undefined]);
   });
@@ -75,19 +105,33 @@ describe('the handshake', () => {
     const withTables = { ...ours, tables: { lists: 'l1' } };
     expect([refusalOf(ours, withTables), refusalOf(withTables, ours)]).toEqual([undefined, undefined]);
     const other = { ...withTables, schemaHash: 't' };
-    for (const refused of [refusalOf(ours, other), refusalOf(other, ours)]) expect(refused).toMatchObject({ details: { reason: 'schema' } });
+    for (const refused of [refusalOf(ours, other), refusalOf(other, ours)])
+      expect(refused).toMatchObject({ details: { reason: 'schema' } });
   });
 
   it('ignores unknown keys of a newer peer, and rejects anybody who does not speak the protocol', () => {
     const bytes = encodeGreeting(ours);
-    for (const body of ['', 'GET / HTTP/1.1\r\n', 'TRIP', 'TRIP\0\x01\0\x01', 'TRIP\0\x01\0\x01\x93\x01\x02\x03', 'TRIP\0\x01\0\x01\xc0']) {
-      expect(() => decodeGreeting(Buffer.from(body, 'latin1')), body).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error);
+    for (const body of [
+      '',
+      'GET / HTTP/1.1\r\n',
+      'TRIP',
+      'TRIP\0\x01\0\x01',
+      'TRIP\0\x01\0\x01\x93\x01\x02\x03',
+      'TRIP\0\x01\0\x01\xc0',
+    ]) {
+      expect(() => decodeGreeting(Buffer.from(body, 'latin1')), body).toThrow(
+        expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error,
+      );
     }
-    expect(() => decodeGreeting(bytes.subarray(0, bytes.length - 1))).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error);
+    expect(() => decodeGreeting(bytes.subarray(0, bytes.length - 1))).toThrow(
+      expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error,
+    );
     const { minVersion: _min, maxVersion: _max, ...known } = ours;
     for (const malformed of [{ release: 7 }, { tables: 'all' }, { tables: ['lists'] }, { tables: { lists: 7 } }]) {
       const body = Buffer.concat([bytes.subarray(0, 8), pack({ ...known, ...malformed })]);
-      expect(() => decodeGreeting(body), JSON.stringify(malformed)).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error);
+      expect(() => decodeGreeting(body), JSON.stringify(malformed)).toThrow(
+        expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error,
+      );
     }
     const withMore = Buffer.concat([bytes.subarray(0, 8), pack({ region: 'eu', ...known, compression: ['none'] })]);
     expect(decodeGreeting(withMore)).toEqual(ours);

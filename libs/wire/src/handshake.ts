@@ -53,7 +53,17 @@ export interface Peer {
   readonly release?: string;
 }
 
-export type RefusalReason = 'cluster' | 'version' | 'schema' | 'name' | 'draining' | 'fault' | 'certificate' | 'tls' | 'untrusted' | 'restore-point';
+export type RefusalReason =
+  | 'cluster'
+  | 'version'
+  | 'schema'
+  | 'name'
+  | 'draining'
+  | 'fault'
+  | 'certificate'
+  | 'tls'
+  | 'untrusted'
+  | 'restore-point';
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
@@ -73,7 +83,11 @@ export function greetingOf(identity: WireIdentity, maxFrameBytes: number, maxVer
 
 export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): Buffer {
   const { clusterId, name, role, schemaHash, maxFrameBytes, release, tables, restorePoint } = rest;
-  const optional = { ...(release !== undefined && { release }), ...(tables && { tables }), ...(restorePoint !== undefined && { restorePoint }) };
+  const optional = {
+    ...(release !== undefined && { release }),
+    ...(tables && { tables }),
+    ...(restorePoint !== undefined && { restorePoint }),
+  };
   const map = packr.pack({ clusterId, name, role, schemaHash, maxFrameBytes, ...optional });
   const versions = Buffer.from([minVersion >>> 8, minVersion, maxVersion >>> 8, maxVersion]);
   return Buffer.concat([MAGIC, versions, map]);
@@ -81,7 +95,8 @@ export function encodeGreeting({ minVersion, maxVersion, ...rest }: Greeting): B
 
 /** @throws TriptychError WIRE_PROTOCOL if the peer does not speak this protocol at all */
 export function decodeGreeting(body: Buffer): Greeting {
-  const stranger = (cause?: unknown) => new TriptychError('WIRE_PROTOCOL', 'The peer does not speak this protocol.', {}, { cause });
+  const stranger = (cause?: unknown) =>
+    new TriptychError('WIRE_PROTOCOL', 'The peer does not speak this protocol.', {}, { cause });
   if (body.length < 8 || !body.subarray(0, 4).equals(MAGIC)) throw stranger();
   let map: Record<string, unknown>;
   try {
@@ -94,12 +109,17 @@ export function decodeGreeting(body: Buffer): Greeting {
   const isComplete = texts.every(isText) && typeof maxFrameBytes === 'number' && isTextByName(tables ?? {});
   if (!isComplete) throw stranger();
   const versions = { minVersion: body.readUInt16BE(4), maxVersion: body.readUInt16BE(6) };
-  const optional = { ...(release != null && { release }), ...(tables != null && { tables }), ...(restorePoint != null && { restorePoint }) };
+  const optional = {
+    ...(release != null && { release }),
+    ...(tables != null && { tables }),
+    ...(restorePoint != null && { restorePoint }),
+  };
   return { ...versions, clusterId, name, role, schemaHash, maxFrameBytes, ...optional } as Greeting;
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string';
-const isTextByName = (value: unknown): boolean => typeof value === 'object' && !Array.isArray(value) && Object.values(value!).every(isText);
+const isTextByName = (value: unknown): boolean =>
+  typeof value === 'object' && !Array.isArray(value) && Object.values(value!).every(isText);
 
 /** The version that a connection speaks, once neither end has refused the other. */
 export const commonVersion = (ours: Greeting, theirs: Greeting): number => Math.min(ours.maxVersion, theirs.maxVersion);
@@ -120,10 +140,15 @@ export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | und
 /** A peer may only claim what its certificate says. @param certificate undefined without TLS */
 export function certificateRefusal(certificate: PeerCertificate | undefined, theirs: Greeting): TriptychError | undefined {
   const claimed = certificateUri(theirs);
-  return certificate === undefined || certificate.uris.includes(claimed) ? undefined : refusal('certificate', certificate.uris.join(' '), claimed);
+  return certificate === undefined || certificate.uris.includes(claimed)
+    ? undefined
+    : refusal('certificate', certificate.uris.join(' '), claimed);
 }
 
-function tableRefusal(ours: NonNullable<WireIdentity['tables']>, theirs: NonNullable<WireIdentity['tables']>): TriptychError | undefined {
+function tableRefusal(
+  ours: NonNullable<WireIdentity['tables']>,
+  theirs: NonNullable<WireIdentity['tables']>,
+): TriptychError | undefined {
   const table = Object.keys(ours).find((name) => Object.hasOwn(theirs, name) && theirs[name] !== ours[name]);
   if (table === undefined) return undefined;
   const details = { reason: 'schema', table, ours: ours[table]!, theirs: theirs[table]! };
@@ -139,7 +164,8 @@ const REFUSALS: Record<RefusalReason, string> = {
   fault: 'The peer is cut off by an injected fault.',
   certificate: 'The peer claims another name than its certificate.',
   tls: 'Connections without TLS are refused.',
-  'restore-point': 'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
+  'restore-point':
+    'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
   untrusted: 'The certificate of the caller is missing, expired, or signed by an unknown authority.',
 };
 

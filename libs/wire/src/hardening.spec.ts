@@ -34,7 +34,16 @@ function narrowNetwork(clock: Clock, bytesPerMs: number): WireNetwork {
         };
         return { send, unsentBytes: 0, end: close, destroy: close };
       };
-      clock.after(1, () => ((far = accept(endTo(() => near), 'narrow')), near.opened()));
+      clock.after(
+        1,
+        () => (
+          (far = accept(
+            endTo(() => near),
+            'narrow',
+          )),
+          near.opened()
+        ),
+      );
       return endTo(() => far);
     },
     listen(_address, accepting, settled) {
@@ -47,17 +56,30 @@ function narrowNetwork(clock: Clock, bytesPerMs: number): WireNetwork {
 }
 
 describe('a peer that only receives', () => {
-  it.each([['give', 3], ['take', 3], ['give', 6], ['take', 6]])('is not considered dead while our PING is queued behind seconds of data: %s, %i s', (pattern, seconds) => {
+  it.each([
+    ['give', 3],
+    ['take', 3],
+    ['give', 6],
+    ['take', 6],
+  ])('is not considered dead while our PING is queued behind seconds of data: %s, %i s', (pattern, seconds) => {
     const clock = new SimClock();
     const network = narrowNetwork(clock, 3000 / seconds);
     const server = new WireServer({ identity: identityOf('b1'), network, clock, report: () => {} });
     server.handle('give', () => of(new Uint8Array(3_000_000))).handle('take', (payload) => of(payload === null));
     server.listen({ host: 'x', port: 1 }).subscribe();
-    const client = new WireClient({ address: { host: 'x', port: 1 }, identity: identityOf('a1'), network, clock, random: new SeededRandom(1) });
+    const client = new WireClient({
+      address: { host: 'x', port: 1 },
+      identity: identityOf('a1'),
+      network,
+      clock,
+      random: new SeededRandom(1),
+    });
     const ended: unknown[] = [];
     const context = { deadlineMs: 30_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'x' } } as const;
     const payload = pattern === 'take' ? new Uint8Array(3_000_000) : null;
-    client.call(pattern, payload, context).subscribe({ error: (error) => ended.push(error), complete: () => ended.push('complete') });
+    client
+      .call(pattern, payload, context)
+      .subscribe({ error: (error) => ended.push(error), complete: () => ended.push('complete') });
     clock.advance(10_000);
     expect(ended).toEqual(['complete']);
   });
@@ -70,7 +92,9 @@ it('a slow link keeps frames in order with timers of whole milliseconds as in No
     monotonicMs: () => clock.monotonicMs(),
     after: (ms, task) => clock.after(Math.max(1, Math.trunc(ms)), task),
   });
-  const handlers = { late: () => new Observable((caller) => (caller.next('value'), wire.clock.after(0.3, () => caller.complete()))) };
+  const handlers = {
+    late: () => new Observable((caller) => (caller.next('value'), wire.clock.after(0.3, () => caller.complete()))),
+  };
   const wire: SimWire = new SimWire({ handlers, serverClock: wholeMs, serverFaults: faults }).connected();
   faults.add({ peer: '*', fault: { delayMs: 5, jitterMs: 5 } });
   const seen = Array.from({ length: 200 }, () => (wire.clock.advance(0.37), wire.call('late')));
@@ -130,7 +154,9 @@ describe('a handler that emits synchronously', () => {
     function* values() {
       while (drawn < 100_000) yield ++drawn === 2 ? new Uint8Array(5 * 1024 * 1024) : drawn;
     }
-    const wire = new SimWire({ handlers: { scan: (_payload, _context, _peer, demand) => drawnBy(demand, values()) } }).connected();
+    const wire = new SimWire({
+      handlers: { scan: (_payload, _context, _peer, demand) => drawnBy(demand, values()) },
+    }).connected();
     wire.call('scan');
     wire.settle();
     expect(drawn).toBe(2);
@@ -147,7 +173,10 @@ describe('a client', () => {
   });
 
   it('that is called or closed by a subscriber of its state opens one connection, or none', () => {
-    for (const [act, connections] of [[(wire: SimWire) => void wire.call('x'), 1], [(wire: SimWire) => wire.client.close(), 0]] as const) {
+    for (const [act, connections] of [
+      [(wire: SimWire) => void wire.call('x'), 1],
+      [(wire: SimWire) => wire.client.close(), 0],
+    ] as const) {
       const wire = new SimWire();
       let heard = 0;
       wire.client.state$.subscribe(({ kind }) => void (kind === 'connecting' && heard++ === 0 && act(wire)));

@@ -9,27 +9,43 @@ import { SimWire, type Seen } from './testing/sim-wire.js';
 describe('after thousands of calls that end in every possible way', () => {
   it.each([1, 2, 3])('nothing of them remains (seed %i)', (seed) => {
     let live = 0;
-    const counted = (handler: WireHandler): WireHandler => (...args) => new Observable((subscriber) => {
-      live++;
-      const inner = handler(...args).subscribe(subscriber);
-      return () => {
-        live--;
-        inner.unsubscribe();
-      };
-    });
-    const later = (delayMs: number, source: Observable<unknown>) => new Observable((subscriber) => {
-      const cancel = wire.clock.after(delayMs, () => source.subscribe(subscriber));
-      return () => cancel();
-    });
+    const counted =
+      (handler: WireHandler): WireHandler =>
+      (...args) =>
+        new Observable((subscriber) => {
+          live++;
+          const inner = handler(...args).subscribe(subscriber);
+          return () => {
+            live--;
+            inner.unsubscribe();
+          };
+        });
+    const later = (delayMs: number, source: Observable<unknown>) =>
+      new Observable((subscriber) => {
+        const cancel = wire.clock.after(delayMs, () => source.subscribe(subscriber));
+        return () => cancel();
+      });
     const random = new SeededRandom(seed);
     const wire: SimWire = new SimWire({
       seed,
-      limits: { maxCallsInFlight: 200, connectTimeoutMs: 200, heartbeatIntervalMs: 100, silenceLimitMs: 400, creditWindow: 4, maxQueuedBytes: 4000 },
+      limits: {
+        maxCallsInFlight: 200,
+        connectTimeoutMs: 200,
+        heartbeatIntervalMs: 100,
+        silenceLimitMs: 400,
+        creditWindow: 4,
+        maxQueuedBytes: 4000,
+      },
       network: { maxPieceBytes: 300, maxLatencyMs: 5 },
       handlers: {
         echo: counted((payload) => of(payload)),
         later: counted((payload) => later(random.below(60), of(payload))),
-        fails: counted(() => later(random.below(60), throwError(() => new Error('x')))),
+        fails: counted(() =>
+          later(
+            random.below(60),
+            throwError(() => new Error('x')),
+          ),
+        ),
         stream: counted(() => range(0, 30)),
         flood: counted(() => range(0, 3000)),
         drawn: counted((_payload, _context, _peer, demand) => drawnBy(demand, new Set(Array(50).keys()))),
@@ -56,9 +72,22 @@ describe('after thousands of calls that end in every possible way', () => {
     }
     wire.clock.advance(3000);
     for (const { error } of seen) if (error !== undefined) codes.add(error.code);
-    expect([...codes]).toEqual(expect.arrayContaining(['WIRE_DEADLINE', 'WIRE_CONNECTION_LOST', 'WIRE_UNREACHABLE', 'WIRE_OVERLOADED', 'ROUTE_UNKNOWN', 'INTERNAL']));
+    expect([...codes]).toEqual(
+      expect.arrayContaining([
+        'WIRE_DEADLINE',
+        'WIRE_CONNECTION_LOST',
+        'WIRE_UNREACHABLE',
+        'WIRE_OVERLOADED',
+        'ROUTE_UNKNOWN',
+        'INTERNAL',
+      ]),
+    );
     expect(seen.filter(({ completed }) => completed).length).toBeGreaterThan(calls / 10);
-    expect({ client: wire.client.callsInFlight, server: wire.server.callsInFlight, live }).toEqual({ client: 0, server: 0, live: 0 });
+    expect({ client: wire.client.callsInFlight, server: wire.server.callsInFlight, live }).toEqual({
+      client: 0,
+      server: 0,
+      live: 0,
+    });
     expect(seen.filter(({ subscription }) => !subscription.closed)).toEqual([]);
     expect(wire.clock.runUntil(() => wire.client.isConnected && wire.server.connections === 1, 5000)).toBe(true);
     wire.settle();

@@ -3,13 +3,22 @@ import { describe, expect, it } from 'vitest';
 import { LinkFaults } from './link-faults.js';
 import { SimWire, type SimWireOptions } from './testing/sim-wire.js';
 
-const handlers: SimWireOptions['handlers'] = { 'store.peer': (payload) => of(payload), 'store.ring': () => of('ring'), numbers: (count) => range(0, count as number), never: () => NEVER };
+const handlers: SimWireOptions['handlers'] = {
+  'store.peer': (payload) => of(payload),
+  'store.ring': () => of('ring'),
+  numbers: (count) => range(0, count as number),
+  never: () => NEVER,
+};
 
 describe('link faults', () => {
   it('hold messages of one pattern to a peer until the rule is removed; then all go out in order', () => {
     const clientFaults = new LinkFaults();
     const heard: unknown[] = [];
-    const wire = new SimWire({ handlers: { ...handlers, 'store.peer': (payload) => (heard.push(payload), of(payload)) }, clientFaults, limits: { silenceLimitMs: 2000 } }).connected();
+    const wire = new SimWire({
+      handlers: { ...handlers, 'store.peer': (payload) => (heard.push(payload), of(payload)) },
+      clientFaults,
+      limits: { silenceLimitMs: 2000 },
+    }).connected();
     const lift = clientFaults.add({ peer: 'b1', patternPrefix: 'store.peer', fault: 'hold' });
     const held = [1, 2, 3].map((n) => wire.call('store.peer', n, 60_000));
     const free = wire.call('store.ring');
@@ -78,7 +87,10 @@ describe('link faults', () => {
   it('delay messages in order, and duplicate none', () => {
     const clientFaults = new LinkFaults();
     const heard: unknown[] = [];
-    const wire = new SimWire({ handlers: { 'store.peer': (payload) => (heard.push(payload), of(payload)) }, clientFaults }).connected();
+    const wire = new SimWire({
+      handlers: { 'store.peer': (payload) => (heard.push(payload), of(payload)) },
+      clientFaults,
+    }).connected();
     const lift = clientFaults.add({ peer: '*', fault: { delayMs: 150 } });
     const startMs = wire.clock.monotonicMs();
     const seen = [1, 2, 3].map((n) => wire.call('store.peer', n));
@@ -96,7 +108,10 @@ describe('link faults', () => {
   it('delay with jitter, without reordering', () => {
     const clientFaults = new LinkFaults();
     const heard: [unknown, number][] = [];
-    const wire: SimWire = new SimWire({ handlers: { 'store.peer': (payload) => (heard.push([payload, wire.clock.monotonicMs()]), of(payload)) }, clientFaults }).connected();
+    const wire: SimWire = new SimWire({
+      handlers: { 'store.peer': (payload) => (heard.push([payload, wire.clock.monotonicMs()]), of(payload)) },
+      clientFaults,
+    }).connected();
     clientFaults.add({ peer: 'b1', fault: { delayMs: 20, jitterMs: 100 } });
     const beganMs = wire.clock.monotonicMs();
     for (let n = 0; n < 20; n++) {
@@ -114,7 +129,10 @@ describe('link faults', () => {
   it('lose packets as TCP shows it: some frames are a retransmission late, those behind them wait, and none is missing', () => {
     const clientFaults = new LinkFaults();
     const heard: [unknown, number][] = [];
-    const wire: SimWire = new SimWire({ handlers: { 'store.peer': (payload) => (heard.push([payload, wire.clock.monotonicMs()]), of(payload)) }, clientFaults }).connected();
+    const wire: SimWire = new SimWire({
+      handlers: { 'store.peer': (payload) => (heard.push([payload, wire.clock.monotonicMs()]), of(payload)) },
+      clientFaults,
+    }).connected();
     clientFaults.add({ peer: 'b1', patternPrefix: 'store.peer', fault: { delayMs: 1, loss: 0.1 } });
     const beganMs = wire.clock.monotonicMs();
     for (let n = 0; n < 100; n++) {
@@ -155,7 +173,10 @@ describe('link faults', () => {
   it('keep nothing of a closed connection', () => {
     const clientFaults = new LinkFaults();
     const wire = new SimWire({ handlers, clientFaults }).connected();
-    const lifts = [clientFaults.add({ peer: 'b1', patternPrefix: 'never', fault: 'hold' }), clientFaults.add({ peer: 'b1', fault: { delayMs: 60_000 } })];
+    const lifts = [
+      clientFaults.add({ peer: 'b1', patternPrefix: 'never', fault: 'hold' }),
+      clientFaults.add({ peer: 'b1', fault: { delayMs: 60_000 } }),
+    ];
     wire.call('never');
     wire.call('store.ring');
     wire.client.close();

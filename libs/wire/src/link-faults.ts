@@ -137,7 +137,8 @@ export class FaultyLine {
 
   #delayOf(rule: LinkRule, { delayMs, jitterMs = 0, loss = 0 }: SlowLink): number {
     let lateness = this.#lateness.get(rule);
-    if (lateness === undefined) this.#lateness.set(rule, (lateness = { random: new SeededRandom(seedOf(this.peer())), dueMs: -Infinity }));
+    if (lateness === undefined)
+      this.#lateness.set(rule, (lateness = { random: new SeededRandom(seedOf(this.peer())), dueMs: -Infinity }));
     const { random } = lateness;
     const nowMs = this.clock.monotonicMs();
     let dueMs = nowMs + delayMs + random.fraction() * jitterMs;

@@ -29,9 +29,12 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
     'by a frame over the cap': (_wire, peer) => peer.send(Buffer.from([0x7f, 0, 0, 0, 4])),
     'by using the id of a call in flight': (wire, peer) => peer.sendFrame(FrameKind.request, 1, requestOf(wire, 'never', 2)),
     'by a request that cannot be read': (_wire, peer) => peer.sendFrame(FrameKind.request, 2, Buffer.alloc(5)),
-    'by a request that is shorter than it says': (wire, peer) => peer.sendFrame(FrameKind.request, 2, requestOf(wire, 'never', 2).subarray(0, 14)),
-    'by a priority that does not exist': (wire, peer) => peer.sendFrame(FrameKind.request, 2, requestOf(wire, 'never', 2).fill(99, 6, 7)),
-    'by a payload that cannot be decoded': (wire, peer) => peer.sendFrame(FrameKind.request, 2, Buffer.concat([requestOf(wire, 'never', 2).subarray(0, 30), Buffer.from([3, 0x7f])])),
+    'by a request that is shorter than it says': (wire, peer) =>
+      peer.sendFrame(FrameKind.request, 2, requestOf(wire, 'never', 2).subarray(0, 14)),
+    'by a priority that does not exist': (wire, peer) =>
+      peer.sendFrame(FrameKind.request, 2, requestOf(wire, 'never', 2).fill(99, 6, 7)),
+    'by a payload that cannot be decoded': (wire, peer) =>
+      peer.sendFrame(FrameKind.request, 2, Buffer.concat([requestOf(wire, 'never', 2).subarray(0, 30), Buffer.from([3, 0x7f])])),
     'by a frame that only a server sends': (_wire, peer) => peer.sendFrame(FrameKind.result, 1, payloadOf(1)),
     'by a kind that does not exist': (_wire, peer) => peer.sendFrame(77, 1),
     'by a second HELLO': (_wire, peer) => peer.sendFrame(FrameKind.hello, 0, hello),
@@ -57,7 +60,10 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
   });
 
   it('also before its HELLO', () => {
-    for (const [kind, body] of [[FrameKind.request, Buffer.alloc(20)], [FrameKind.hello, Buffer.from('nonsense')]] as const) {
+    for (const [kind, body] of [
+      [FrameKind.request, Buffer.alloc(20)],
+      [FrameKind.hello, Buffer.from('nonsense')],
+    ] as const) {
       const wire = new SimWire({ handlers });
       const peer = RawPeer.connect(wire);
       peer.sendFrame(kind, 0, body);
@@ -89,9 +95,14 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
     expect(wire.reports).toMatchObject([{ kind: 'connection-lost', error: { code: 'WIRE_PROTOCOL', details: { peer: 'raw' } } }]);
   });
 
-  it.each([['at once', 0], ['one after another', 1]])('by not reading answers it asked for, although it only sends PINGs now: answers that come %s', (_title, gapMs) => {
+  it.each([
+    ['at once', 0],
+    ['one after another', 1],
+  ])('by not reading answers it asked for, although it only sends PINGs now: answers that come %s', (_title, gapMs) => {
     const later: WireHandler = (turn) =>
-      new Observable((caller) => wire.clock.after(100 + gapMs * (turn as number), () => (caller.next(new Uint8Array(1000)), caller.complete())));
+      new Observable((caller) =>
+        wire.clock.after(100 + gapMs * (turn as number), () => (caller.next(new Uint8Array(1000)), caller.complete())),
+      );
     const wire: SimWire = new SimWire({ handlers: { later }, serverLimits: { maxUnsentBytes: 5000 } });
     const peer = RawPeer.connect(wire);
     peer.sendFrame(FrameKind.hello, 0, hello);
@@ -113,39 +124,58 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
 
   it('with random bytes, without an unexpected exception', () => {
     fc.assert(
-      fc.property(fc.array(fc.tuple(fc.integer({ min: 0, max: 15 }), fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 40 })), { maxLength: 20 }), (frames) => {
-        const wire = new SimWire({ handlers });
-        const peer = RawPeer.connect(wire);
-        peer.sendFrame(FrameKind.hello, 0, hello);
-        for (const [kind, id, body] of frames) peer.sendFrame(kind, id, body);
-        wire.settle();
-        wire.server.close();
-        wire.settle();
-        expect(wire.server).toMatchObject({ callsInFlight: 0, connections: 0 });
-        expect(wire.clock.pending).toBe(0);
-      }),
+      fc.property(
+        fc.array(fc.tuple(fc.integer({ min: 0, max: 15 }), fc.integer({ min: 0, max: 3 }), fc.uint8Array({ maxLength: 40 })), {
+          maxLength: 20,
+        }),
+        (frames) => {
+          const wire = new SimWire({ handlers });
+          const peer = RawPeer.connect(wire);
+          peer.sendFrame(FrameKind.hello, 0, hello);
+          for (const [kind, id, body] of frames) peer.sendFrame(kind, id, body);
+          wire.settle();
+          wire.server.close();
+          wire.settle();
+          expect(wire.server).toMatchObject({ callsInFlight: 0, connections: 0 });
+          expect(wire.clock.pending).toBe(0);
+        },
+      ),
     );
   });
 });
 
 describe('a server that breaks the protocol loses its client, whose calls end', () => {
   /** Takes the place of the client's server: sends this WELCOME, then does what the test wants with each request. */
-  function rogue(wire: SimWire, onRequest: (peer: RawPeer, id: number) => void, welcome = [FrameKind.welcome, greeting] as [number, Uint8Array]): void {
+  function rogue(
+    wire: SimWire,
+    onRequest: (peer: RawPeer, id: number) => void,
+    welcome = [FrameKind.welcome, greeting] as [number, Uint8Array],
+  ): void {
     wire.server.close();
-    wire.network.listen({ host: 'sim', port: wire.port }, (channel) => {
-      const peer = new RawPeer((self, kind, id) => {
-        if (kind === FrameKind.hello) self.sendFrame(welcome[0], 0, welcome[1]);
-        if (kind === FrameKind.request) onRequest(self, id);
-      });
-      peer.send = (bytes) => channel.send(bytes);
-      return peer;
-    }, () => {});
+    wire.network.listen(
+      { host: 'sim', port: wire.port },
+      (channel) => {
+        const peer = new RawPeer((self, kind, id) => {
+          if (kind === FrameKind.hello) self.sendFrame(welcome[0], 0, welcome[1]);
+          if (kind === FrameKind.request) onRequest(self, id);
+        });
+        peer.send = (bytes) => channel.send(bytes);
+        return peer;
+      },
+      () => {},
+    );
   }
-  const greetingWith = (difference: Partial<Greeting>) => encodeGreeting({ ...greetingOf(identityOf('b1'), 1 << 20), ...difference });
+  const greetingWith = (difference: Partial<Greeting>) =>
+    encodeGreeting({ ...greetingOf(identityOf('b1'), 1 << 20), ...difference });
   const greeting = greetingWith({});
 
   it.each<[string, (peer: RawPeer, id: number) => void]>([
-    ['more values than granted', (peer, id) => { for (let i = 0; i < 9; i++) peer.sendFrame(FrameKind.next, id, payloadOf(i)); }],
+    [
+      'more values than granted',
+      (peer, id) => {
+        for (let i = 0; i < 9; i++) peer.sendFrame(FrameKind.next, id, payloadOf(i));
+      },
+    ],
     ['a payload that cannot be decoded', (peer, id) => peer.sendFrame(FrameKind.result, id, Buffer.from([9]))],
     ['a frame that only a client sends', (peer, id) => peer.sendFrame(FrameKind.cancel, id)],
     ['a length that no frame has', (peer) => peer.send(Buffer.alloc(100))],
@@ -203,6 +233,10 @@ describe('a server that breaks the protocol loses its client, whose calls end', 
     const seen = errors.map(() => wire.call('x'));
     wire.settle();
     expect(seen.map(({ error }) => error!.code)).toEqual(['INTERNAL', 'INTERNAL', 'INTERNAL', 'INTERNAL']);
-    expect(seen[0]!.error).toMatchObject({ message: 'new', applied: 'unknown', details: { n: 1, peerCode: 'FROM_THE_FUTURE', peerApplied: 'no' } });
+    expect(seen[0]!.error).toMatchObject({
+      message: 'new',
+      applied: 'unknown',
+      details: { n: 1, peerCode: 'FROM_THE_FUTURE', peerApplied: 'no' },
+    });
   });
 });

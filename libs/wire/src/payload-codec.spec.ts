@@ -2,7 +2,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeSelfContained, PayloadDecoder, PayloadEncoder, PayloadFormat, type EncodedPayload } from './payload-codec.js';
 
-const onWire = ({ format, bytes, start, end }: EncodedPayload) => Buffer.concat([Buffer.from([format]), bytes.subarray(start, end)]);
+const onWire = ({ format, bytes, start, end }: EncodedPayload) =>
+  Buffer.concat([Buffer.from([format]), bytes.subarray(start, end)]);
 const through = (encoder: PayloadEncoder, decoder: PayloadDecoder, value: unknown) => {
   const bytes = onWire(encoder.encode(value));
   return decoder.decode(bytes, 0, bytes.length);
@@ -87,8 +88,19 @@ describe('payloads', () => {
 
   it('that cannot be decoded give WIRE_PROTOCOL, never a crash or a polluted prototype', () => {
     const decoder = new PayloadDecoder();
-    const bad = (...bytes: number[]) => () => decoder.decode(Buffer.from(bytes), 0, bytes.length);
-    for (const decode of [bad(), bad(9, 1), bad(3, 1), bad(2), bad(2, 0xdc, 255, 255), bad(2, 0xc6, 255, 255, 255, 255), bad(2, 1, 2)]) {
+    const bad =
+      (...bytes: number[]) =>
+      () =>
+        decoder.decode(Buffer.from(bytes), 0, bytes.length);
+    for (const decode of [
+      bad(),
+      bad(9, 1),
+      bad(3, 1),
+      bad(2),
+      bad(2, 0xdc, 255, 255),
+      bad(2, 0xc6, 255, 255, 255, 255),
+      bad(2, 1, 2),
+    ]) {
       expect(decode).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as Error);
     }
     fc.assert(

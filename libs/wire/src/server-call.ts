@@ -20,7 +20,9 @@ export const asPayload = (value: unknown): unknown => value;
 
 /** An answer that is too large was not sent, but the handler has run: the caller must not conclude that nothing happened. */
 const asAnswerError = (error: unknown): unknown =>
-  error instanceof TriptychError && error.code === 'WIRE_FRAME_TOO_LARGE' ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The answer does not fit into a frame.', error.details) : error;
+  error instanceof TriptychError && error.code === 'WIRE_FRAME_TOO_LARGE'
+    ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The answer does not fit into a frame.', error.details)
+    : error;
 
 export interface CallSession {
   readonly peer: Peer;
@@ -81,7 +83,11 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   }
 
   expire(): void {
-    if (!this.#over) this.#fail(new TriptychError('WIRE_DEADLINE', 'The deadline passed before the answer was complete.', { pattern: this.pattern }), 'expired');
+    if (!this.#over)
+      this.#fail(
+        new TriptychError('WIRE_DEADLINE', 'The deadline passed before the answer was complete.', { pattern: this.pattern }),
+        'expired',
+      );
   }
 
   // --- the handler's Observable ---
@@ -91,7 +97,12 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     try {
       if (this.credit > 0) {
         this.credit--;
-        this.#lastSent = this.session.link.sendValue(FrameKind.next, this.id, this.#encode(value, this.session.version), this.pattern);
+        this.#lastSent = this.session.link.sendValue(
+          FrameKind.next,
+          this.id,
+          this.#encode(value, this.session.version),
+          this.pattern,
+        );
       } else {
         this.#enqueue(encodeSelfContained(this.#encode(value, this.session.version)));
       }
@@ -166,7 +177,8 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
 
   #complete(): void {
     const { link } = this.session;
-    if (this.#lastSent === NOTHING_SENT || !link.makeResult(this.#lastSent)) link.sendSignal(FrameKind.complete, this.id, this.pattern);
+    if (this.#lastSent === NOTHING_SENT || !link.makeResult(this.#lastSent))
+      link.sendSignal(FrameKind.complete, this.id, this.pattern);
     this.#settle('answered');
   }
 
@@ -181,7 +193,11 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     const { counts, clock } = this.session.ports;
     counts[end]++;
     this.#calls?.ended(end, clock.monotonicMs() - this.beganMs);
-    this.span?.end({ name: this.pattern, isFailed: end === 'failed' || end === 'expired', attributes: { 'triptych.outcome': end, 'network.peer.name': this.session.peer.name } });
+    this.span?.end({
+      name: this.pattern,
+      isFailed: end === 'failed' || end === 'expired',
+      attributes: { 'triptych.outcome': end, 'network.peer.name': this.session.peer.name },
+    });
     this.#queue = null;
     this.#drawWhenCredit = null;
     this.session.settled(this);

@@ -7,7 +7,18 @@ import { TriptychError } from '@app/contracts';
 import { afterReading, type Cancel, InFlightMap } from '@app/time';
 import { FrameKind, OLDEST_WIRE_VERSION, readUint32 } from './frame.js';
 import { FrameLink, type LinkOwner, type LinkPorts } from './frame-link.js';
-import { certificateRefusal, commonVersion, decodeGreeting, encodeGreeting, greetingOf, received, refusal, refusalOf, type Peer, type WireIdentity } from './handshake.js';
+import {
+  certificateRefusal,
+  commonVersion,
+  decodeGreeting,
+  encodeGreeting,
+  greetingOf,
+  received,
+  refusal,
+  refusalOf,
+  type Peer,
+  type WireIdentity,
+} from './handshake.js';
 import { explained, isHandshakeFailure } from './handshake-failure.js';
 import { readRequestHead } from './request-head.js';
 import { ServerCall, type CallSession } from './server-call.js';
@@ -82,7 +93,10 @@ export class ServerSession implements LinkOwner, CallSession {
     const { unsentBytes } = this.link;
     if (unsentBytes <= this.ports.limits.maxUnsentBytes) return true;
     const details = { peer: this.peer.name, unsentBytes };
-    this.link.closeWithReason(FrameKind.goaway, new TriptychError('WIRE_PROTOCOL', 'The peer does not read the answers it asked for.', details));
+    this.link.closeWithReason(
+      FrameKind.goaway,
+      new TriptychError('WIRE_PROTOCOL', 'The peer does not read the answers it asked for.', details),
+    );
     return false;
   }
 
@@ -137,7 +151,8 @@ export class ServerSession implements LinkOwner, CallSession {
     this.link.peer = theirs.name;
     const { maxFrameBytes, maxVersion } = this.ports.limits;
     const ours = greetingOf(identity, maxFrameBytes, maxVersion);
-    const refused = certificateRefusal(this.link.certificate, theirs) ?? refusalOf(ours, theirs) ?? this.#localRefusal(theirs.name);
+    const refused =
+      certificateRefusal(this.link.certificate, theirs) ?? refusalOf(ours, theirs) ?? this.#localRefusal(theirs.name);
     this.#cancelHelloTimeout();
     if (refused !== undefined) {
       this.link.refuse(refused);

@@ -31,7 +31,12 @@ const SOON_MS = 5000;
 /** A stranger answers no PING, so silence ends what looks harmless. */
 const limits = { connectTimeoutMs: 300, heartbeatIntervalMs: 100, keepaliveMs: 100, silenceLimitMs: 400 };
 const certificates = new TestCertificates();
-const context = (): CallContext => ({ deadlineMs: systemClock.monotonicMs() + 10_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'x' } });
+const context = (): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + 10_000,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'x' },
+});
 
 const frameOf = (kind: number, id: number, body: Uint8Array): Buffer => bytesOf([{ kind, id, body }]);
 
@@ -49,7 +54,12 @@ function damaged(bytes: Uint8Array, random: SeededRandom): Buffer {
   for (let left = 1 + random.below(5); left > 0; left--) {
     const at = random.below(out.length + 1);
     const until = Math.min(out.length, at + 1 + random.below(8));
-    const middle = random.pick([random.bytes(until - at), new Uint8Array(0), Buffer.concat([out.subarray(at, until), out.subarray(at, until)]), random.bytes(random.below(40))]);
+    const middle = random.pick([
+      random.bytes(until - at),
+      new Uint8Array(0),
+      Buffer.concat([out.subarray(at, until), out.subarray(at, until)]),
+      random.bytes(random.below(40)),
+    ]);
     out = Buffer.concat([out.subarray(0, at), middle, out.subarray(until)]);
   }
   return out;
@@ -57,12 +67,21 @@ function damaged(bytes: Uint8Array, random: SeededRandom): Buffer {
 
 const noise = (random: SeededRandom): Uint8Array => random.bytes(1 + random.below(3000));
 /** Its checksum is right, so the mistakes reach whoever reads the frame. */
-const damagedFrame = (kind: number, body: Uint8Array, random: SeededRandom): Buffer => frameOf(random.below(4) === 0 ? random.below(16) : kind, random.below(3), damaged(body, random));
+const damagedFrame = (kind: number, body: Uint8Array, random: SeededRandom): Buffer =>
+  frameOf(random.below(4) === 0 ? random.below(16) : kind, random.below(3), damaged(body, random));
 
 const beforeHello = (random: SeededRandom): Uint8Array =>
-  random.pick([() => noise(random), () => damaged(frameOf(FrameKind.hello, 0, HELLO), random), () => damagedFrame(FrameKind.hello, HELLO, random)])();
+  random.pick([
+    () => noise(random),
+    () => damaged(frameOf(FrameKind.hello, 0, HELLO), random),
+    () => damagedFrame(FrameKind.hello, HELLO, random),
+  ])();
 const afterHello = (random: SeededRandom): Uint8Array => {
-  const request = random.pick([() => noise(random), () => damaged(frameOf(FrameKind.request, 1, requestBody()), random), () => damagedFrame(FrameKind.request, requestBody(), random)]);
+  const request = random.pick([
+    () => noise(random),
+    () => damaged(frameOf(FrameKind.request, 1, requestBody()), random),
+    () => damagedFrame(FrameKind.request, requestBody(), random),
+  ]);
   return Buffer.concat([frameOf(FrameKind.hello, 0, HELLO), request(), request()]);
 };
 
@@ -92,7 +111,14 @@ function untilDisconnected(socket: Socket, bytes: Uint8Array): Promise<number> {
   return new Promise((resolve) => socket.once('close', () => resolve(performance.now() - beganMs)));
 }
 
-const UNHARMED = { lateDisconnects: 0, wrongAnswers: 0, connections: 1, callsInFlight: 0, isNeighbourConnected: true, failures: [] };
+const UNHARMED = {
+  lateDisconnects: 0,
+  wrongAnswers: 0,
+  connections: 1,
+  callsInFlight: 0,
+  isNeighbourConnected: true,
+  failures: [],
+};
 
 /** How a server and its neighbour are, who talks to it all the while, once it has disconnected the strangers. */
 async function afterStrangers(
@@ -101,16 +127,32 @@ async function afterStrangers(
   bytesOf: (random: SeededRandom) => Uint8Array,
 ): Promise<Record<keyof typeof UNHARMED, unknown>> {
   const failures: WireReport[] = [];
-  const server = new WireServer({ identity: identityOf('b1'), network: networks.server, clock: systemClock, report: (report) => report.kind === 'handler-failed' && failures.push(report), limits });
+  const server = new WireServer({
+    identity: identityOf('b1'),
+    network: networks.server,
+    clock: systemClock,
+    report: (report) => report.kind === 'handler-failed' && failures.push(report),
+    limits,
+  });
   server.handle('echo', (payload) => of(payload));
   const port = await firstValueFrom(server.listen({ host: HOST, port: 0 }));
-  const neighbour = new WireClient({ address: { host: HOST, port }, peer: 'b1', identity: identityOf('a1'), network: networks.neighbour, clock: systemClock, random: systemRandom });
+  const neighbour = new WireClient({
+    address: { host: HOST, port },
+    peer: 'b1',
+    identity: identityOf('a1'),
+    network: networks.neighbour,
+    clock: systemClock,
+    random: systemRandom,
+  });
   try {
     let wrongAnswers = 0;
-    const echo = async (value: number) => (wrongAnswers += (await lastValueFrom(neighbour.call('echo', value, context()))) === value ? 0 : 1);
+    const echo = async (value: number) =>
+      (wrongAnswers += (await lastValueFrom(neighbour.call('echo', value, context()))) === value ? 0 : 1);
     await echo(0);
     let isOver = false;
-    const strangers = Promise.all(Array.from({ length: STRANGERS }, (_, seed) => untilDisconnected(connect(port), bytesOf(new SeededRandom(seed)))));
+    const strangers = Promise.all(
+      Array.from({ length: STRANGERS }, (_, seed) => untilDisconnected(connect(port), bytesOf(new SeededRandom(seed)))),
+    );
     void strangers.finally(() => (isOver = true));
     for (let value = 1; !isOver; value++) await echo(value);
     const lateDisconnects = (await strangers).filter((tookMs) => tookMs > SOON_MS).length;
@@ -125,7 +167,9 @@ async function afterStrangers(
 describe('strangers are disconnected and disturb nobody', () => {
   const plain = () => ({ server: tcpNetwork(), neighbour: tcpNetwork() });
   const tls = (mode: 'optional' | 'required') => () => {
-    const [server, neighbour] = [B1, A1].map((process) => tlsNetwork({ mode, directory: certificates.of(process), clock: systemClock }));
+    const [server, neighbour] = [B1, A1].map((process) =>
+      tlsNetwork({ mode, directory: certificates.of(process), clock: systemClock }),
+    );
     return { server: server!, neighbour: neighbour! };
   };
 

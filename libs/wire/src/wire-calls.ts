@@ -78,5 +78,8 @@ export function oldestOf(ends: Iterable<{ inFlight(): Iterable<CallInFlight> }>)
 }
 
 export function sumOfAccounts(accounts: readonly CallAccount[]): CallAccount {
-  return { counts: sumOfCalls(accounts.map(({ counts }) => counts)), oldest: accounts.flatMap(({ oldest }) => oldest).slice(0, CALLS_SHOWN) };
+  return {
+    counts: sumOfCalls(accounts.map(({ counts }) => counts)),
+    oldest: accounts.flatMap(({ oldest }) => oldest).slice(0, CALLS_SHOWN),
+  };
 }

@@ -108,7 +108,10 @@ describe('a client', () => {
   });
 
   it('reconnects with random, growing pauses, and accepts calls as soon as the peer is back', () => {
-    const wire = new SimWire({ handlers: { echo: (payload) => of(payload) }, limits: { reconnectMinMs: 50, reconnectMaxMs: 1000 } }).connected();
+    const wire = new SimWire({
+      handlers: { echo: (payload) => of(payload) },
+      limits: { reconnectMinMs: 50, reconnectMaxMs: 1000 },
+    }).connected();
     wire.network.refusing = true;
     const attemptsAtMs: number[] = [];
     wire.client.state$.subscribe(({ kind }) => kind === 'connecting' && attemptsAtMs.push(wire.clock.monotonicMs()));
@@ -151,12 +154,16 @@ describe('a client', () => {
     expect(wire.clock.pending).toBe(0);
   });
 
-  it('does not talk to a different process at its peer\'s address', () => {
+  it("does not talk to a different process at its peer's address", () => {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } });
     const client = wire.clientOf({ peer: 'c1' });
     const seen = wire.see(client.call('echo', 1, wire.context()));
     wire.settle();
-    expect(seen.error).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', applied: 'no', details: { reason: 'name', ours: 'c1', theirs: 'b1' } });
+    expect(seen.error).toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      applied: 'no',
+      details: { reason: 'name', ours: 'c1', theirs: 'b1' },
+    });
     client.close();
   });
 });
@@ -183,7 +190,8 @@ describe('the version of a connection', () => {
   });
 
   it('decides which code reports a cause that older peers know under another one', () => {
-    const refuse: WireHandler = () => throwError(() => new TriptychError('STORE_TABLE_UNKNOWN', 'no notes here', { table: 'notes' }));
+    const refuse: WireHandler = () =>
+      throwError(() => new TriptychError('STORE_TABLE_UNKNOWN', 'no notes here', { table: 'notes' }));
     const codes = [3, 4].map((maxVersion) => {
       const wire = new SimWire({ handlers: { refuse }, limits: { maxVersion } });
       const seen = wire.call('refuse');
@@ -216,7 +224,10 @@ it('a handler sees which release calls it', () => {
     client.close();
   }
   const remote = expect.any(String) as string;
-  expect(peers).toEqual([{ name: 'a1', role: 'gateway', remote, release: '1.4.0' }, { name: 'a1', role: 'gateway', remote }]);
+  expect(peers).toEqual([
+    { name: 'a1', role: 'gateway', remote, release: '1.4.0' },
+    { name: 'a1', role: 'gateway', remote },
+  ]);
 });
 
 it('each end of a connection reports both restore points from its own point of view', () => {
@@ -238,7 +249,9 @@ describe('a stranger', () => {
     ['schema', { schemaHash: 'schemas-2' }],
   ] as const)('of another %s is refused, and its calls say why', (reason, difference) => {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } });
-    const client = wire.clientOf({ identity: { clusterId: 'cluster-1', name: 'a1', role: 'store', schemaHash: 'schemas-1', ...difference } });
+    const client = wire.clientOf({
+      identity: { clusterId: 'cluster-1', name: 'a1', role: 'store', schemaHash: 'schemas-1', ...difference },
+    });
     const seen = wire.see(client.call('echo', 1, wire.context()));
     wire.settle();
     expect(seen.error).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', applied: 'no' });
@@ -246,7 +259,9 @@ describe('a stranger', () => {
     // Only the log of the refusing side shows what would have been accepted.
     const [theirs] = Object.values(difference);
     expect(seen.error!.details).toEqual({ reason, ours: theirs });
-    expect(wire.reports).toMatchObject([{ kind: 'peer-refused', peer: { name: 'a1' }, error: { details: { reason, theirs, ours: expect.stringMatching(/-1$/) } } }]);
+    expect(wire.reports).toMatchObject([
+      { kind: 'peer-refused', peer: { name: 'a1' }, error: { details: { reason, theirs, ours: expect.stringMatching(/-1$/) } } },
+    ]);
     expect(wire.server.connections).toBe(0);
     client.close();
   });
@@ -262,7 +277,10 @@ describe('a stranger', () => {
 
   it('that an injected fault cuts off is refused at both ends while the fault lasts', () => {
     const faults = new LinkFaults();
-    const wire = new SimWire({ handlers: { never: () => NEVER, echo: (payload) => of(payload) }, serverFaults: faults }).connected();
+    const wire = new SimWire({
+      handlers: { never: () => NEVER, echo: (payload) => of(payload) },
+      serverFaults: faults,
+    }).connected();
     const seen = wire.call('never');
     wire.settle();
     const lift = faults.add({ peer: 'a1', fault: 'refuse' });

@@ -63,7 +63,14 @@ export class WireClient implements ClientSessionOwner {
 
   constructor(private readonly options: WireClientOptions) {
     const limits = { ...DEFAULT_WIRE_LIMITS, ...options.limits };
-    this.#ports = { clock: options.clock, defer: (task) => options.network.defer(task), limits, faults: options.faults, counts: zeroCounts(), deadlines: new DeadlineQueue(options.clock) };
+    this.#ports = {
+      clock: options.clock,
+      defer: (task) => options.network.defer(task),
+      limits,
+      faults: options.faults,
+      counts: zeroCounts(),
+      deadlines: new DeadlineQueue(options.clock),
+    };
   }
 
   /** The current state, then every change; never completes. */
@@ -106,7 +113,13 @@ export class WireClient implements ClientSessionOwner {
   }
 
   /** Like `call`, but starts at once. @returns cancels the call when unsubscribed; undefined if it has already ended */
-  begin(pattern: string, payload: unknown, context: CallContext, sink: CallSink, window?: CreditWindow): Unsubscribable | undefined {
+  begin(
+    pattern: string,
+    payload: unknown,
+    context: CallContext,
+    sink: CallSink,
+    window?: CreditWindow,
+  ): Unsubscribable | undefined {
     const session = this.#session;
     if (session === null || !this.isConnected) return this.#wait(new WaitingCall(this, pattern, payload, context, sink, window));
     try {
@@ -153,7 +166,8 @@ export class WireClient implements ClientSessionOwner {
 
   drains(session: ClientSession): void {
     this.#drained.add(session);
-    if (session === this.#session) this.#lost(new TriptychError('WIRE_UNREACHABLE', 'The peer is shutting down.', { peer: this.#name }));
+    if (session === this.#session)
+      this.#lost(new TriptychError('WIRE_UNREACHABLE', 'The peer is shutting down.', { peer: this.#name }));
   }
 
   down(session: ClientSession, reason: TriptychError): void {

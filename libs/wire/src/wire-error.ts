@@ -17,7 +17,9 @@ export function encodeError(error: TriptychError, version = WIRE_VERSION): Encod
 
 /** A handler's failure as its caller may see it. */
 export function publicError(error: unknown): TriptychError {
-  return error instanceof TriptychError ? error : new TriptychError('INTERNAL', 'The peer failed unexpectedly; its log has the cause.');
+  return error instanceof TriptychError
+    ? error
+    : new TriptychError('INTERNAL', 'The peer failed unexpectedly; its log has the cause.');
 }
 
 /** @param payload decoded output of `encodeError`; anything else gives an INTERNAL error */
@@ -26,7 +28,11 @@ export function decodeError(payload: unknown): TriptychError {
   if (typeof code === 'string' && Object.hasOwn(ERRORS, code)) {
     return new TriptychError(code as ErrorCode, textOf(message), detailsOf(details));
   }
-  return new TriptychError('INTERNAL', textOf(message), { ...detailsOf(details), peerCode: textOf(code), peerApplied: textOf(applied) });
+  return new TriptychError('INTERNAL', textOf(message), {
+    ...detailsOf(details),
+    peerCode: textOf(code),
+    peerApplied: textOf(applied),
+  });
 }
 
 /** `String` throws on an object whose `toString` came over the wire. */

@@ -8,7 +8,12 @@ import type { PatternCalls } from './wire-calls.js';
  * Answers a call. The Observable is subscribed once, and unsubscribed when the caller leaves for any reason. Emitted values are encoded at
  * once and may be changed afterwards. Bytes in the payload are views of a receive buffer: copy what you keep.
  */
-export type WireHandler<Value = unknown> = (payload: unknown, context: CallContext, peer: Peer, demand: Demand) => Observable<Value>;
+export type WireHandler<Value = unknown> = (
+  payload: unknown,
+  context: CallContext,
+  peer: Peer,
+  demand: Demand,
+) => Observable<Value>;
 
 /** A handler, and how its values become payloads: msgpack, or bytes that `encode` makes for the version that the connection speaks. */
 export interface HandlerEntry {
@@ -19,7 +24,13 @@ export interface HandlerEntry {
 
 /** What an operator should know about. An unexpected failure of a handler is reported only here; the caller sees INTERNAL. */
 export type WireReport =
-  | { readonly kind: 'handler-failed'; readonly error: unknown; readonly pattern: string; readonly traceId: string; readonly peer: Peer }
+  | {
+      readonly kind: 'handler-failed';
+      readonly error: unknown;
+      readonly pattern: string;
+      readonly traceId: string;
+      readonly peer: Peer;
+    }
   | ({ readonly kind: 'peer-refused' } & ConnectionEnd)
   | ({ readonly kind: 'connection-lost' } & ConnectionEnd);
 

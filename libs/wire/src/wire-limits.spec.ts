@@ -29,7 +29,14 @@ describe('heartbeats', () => {
 
   it('do not mistake a stall of our own for a silent peer', () => {
     let pausedMs = 0;
-    const wire = new SimWire({ ...silent, serverClock: (clock) => ({ wallMs: () => 0, monotonicMs: () => clock.monotonicMs() + pausedMs, after: (ms, task) => clock.after(ms, task) }) }).connected();
+    const wire = new SimWire({
+      ...silent,
+      serverClock: (clock) => ({
+        wallMs: () => 0,
+        monotonicMs: () => clock.monotonicMs() + pausedMs,
+        after: (ms, task) => clock.after(ms, task),
+      }),
+    }).connected();
     wire.clock.advance(600);
     pausedMs = 10_000;
     wire.clock.advance(5000);
@@ -38,7 +45,14 @@ describe('heartbeats', () => {
   });
 
   it('detect a silent peer even if we stall again and again', () => {
-    const wire = new SimWire({ ...silent, serverClock: (clock) => ({ wallMs: () => 0, monotonicMs: () => clock.monotonicMs(), after: (ms, task) => clock.after(ms === 500 ? 900 : ms, task) }) }).connected();
+    const wire = new SimWire({
+      ...silent,
+      serverClock: (clock) => ({
+        wallMs: () => 0,
+        monotonicMs: () => clock.monotonicMs(),
+        after: (ms, task) => clock.after(ms === 500 ? 900 : ms, task),
+      }),
+    }).connected();
     wire.call('never', null, 60_000);
     wire.settle();
     wire.network.frozen = true;
@@ -115,7 +129,10 @@ describe('limits', () => {
   });
 
   it('on frames are the lower of the two ends, and an answer above it fails only its call', () => {
-    const wire = new SimWire({ handlers: { big: () => of({ field: 'x'.repeat(5000) }), echo: (payload) => of(payload) }, serverLimits: { maxFrameBytes: 5000 } }).connected();
+    const wire = new SimWire({
+      handlers: { big: () => of({ field: 'x'.repeat(5000) }), echo: (payload) => of(payload) },
+      serverLimits: { maxFrameBytes: 5000 },
+    }).connected();
     expect(wire.call('echo', 'x'.repeat(5000)).error).toMatchObject({ code: 'WIRE_FRAME_TOO_LARGE' });
     const [big, small] = [wire.call('big'), wire.call('echo', { field: 1 })];
     wire.settle();
@@ -124,12 +141,20 @@ describe('limits', () => {
     expect(small.values).toEqual([{ field: 1 }]);
   });
 
-  it('on a call\'s context refuse what cannot be sent, and the connection stays open', () => {
+  it("on a call's context refuse what cannot be sent, and the connection stays open", () => {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } }).connected();
     const good = wire.context();
-    const contexts = [{ ...good, traceId: 'x'.repeat(256) }, { ...good, priority: 'urgent' as never }, { ...good, principal: { kind: 'robot' as never, name: 'x' } }];
-    for (const context of contexts) expect(wire.see(wire.client.call('echo', { shape: 1 }, context)).error).toMatchObject({ code: 'REQUEST_INVALID' });
-    expect(wire.call('p'.repeat(256), { shape: 1 }).error).toMatchObject({ code: 'REQUEST_INVALID', details: { patternBytes: 256 } });
+    const contexts = [
+      { ...good, traceId: 'x'.repeat(256) },
+      { ...good, priority: 'urgent' as never },
+      { ...good, principal: { kind: 'robot' as never, name: 'x' } },
+    ];
+    for (const context of contexts)
+      expect(wire.see(wire.client.call('echo', { shape: 1 }, context)).error).toMatchObject({ code: 'REQUEST_INVALID' });
+    expect(wire.call('p'.repeat(256), { shape: 1 }).error).toMatchObject({
+      code: 'REQUEST_INVALID',
+      details: { patternBytes: 256 },
+    });
     const seen = wire.call('echo', { shape: 2 });
     wire.settle();
     expect(seen.values).toEqual([{ shape: 2 }]);

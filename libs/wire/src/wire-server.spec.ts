@@ -5,7 +5,11 @@ import { SimWire, Watched } from './testing/sim-wire.js';
 describe('a handler with its own encoding', () => {
   it('emits any values, and its caller gets the encoded bytes, also beyond the credit', () => {
     const wire = new SimWire({ limits: { creditWindow: 1 } });
-    wire.server.handle('count', () => of(1, 2, 3), (value) => Uint8Array.of(value));
+    wire.server.handle(
+      'count',
+      () => of(1, 2, 3),
+      (value) => Uint8Array.of(value),
+    );
     const seen = wire.connected().call('count');
     wire.settle();
     expect(seen).toMatchObject({ values: [Buffer.of(1), Buffer.of(2), Buffer.of(3)], completed: true });
@@ -13,7 +17,13 @@ describe('a handler with its own encoding', () => {
 
   it('fails the call if a value cannot be encoded, and the connection stays open', () => {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } });
-    wire.server.handle('broken', () => of(1), () => { throw new Error('no bytes'); });
+    wire.server.handle(
+      'broken',
+      () => of(1),
+      () => {
+        throw new Error('no bytes');
+      },
+    );
     const seen = wire.connected().call('broken');
     const echo = wire.call('echo', 7);
     wire.settle();

@@ -42,14 +42,26 @@ export class WireServer implements ServerSessionOwner {
   constructor(private readonly options: WireServerOptions) {
     this.identity = options.identity;
     const limits = { ...DEFAULT_WIRE_LIMITS, ...options.limits };
-    this.#ports = { clock: options.clock, defer: (task) => options.network.defer(task), limits, faults: options.faults, tracing: options.tracing, counts: zeroCounts(), deadlines: new DeadlineQueue(options.clock) };
+    this.#ports = {
+      clock: options.clock,
+      defer: (task) => options.network.defer(task),
+      limits,
+      faults: options.faults,
+      tracing: options.tracing,
+      counts: zeroCounts(),
+      deadlines: new DeadlineQueue(options.clock),
+    };
   }
 
   /**
    * A pattern has one handler.
    * @param encode turns emitted values into payloads, for the version that the connection speaks; by default they are payloads already
    */
-  handle<Value>(pattern: string, handler: WireHandler<Value>, encode: (value: Value, version: number) => unknown = asPayload): this {
+  handle<Value>(
+    pattern: string,
+    handler: WireHandler<Value>,
+    encode: (value: Value, version: number) => unknown = asPayload,
+  ): this {
     assert(!this.#handlers.has(pattern), `two handlers for ${pattern}`);
     this.#handlers.set(pattern, { handler, encode: encode as HandlerEntry['encode'], calls: new PatternCalls() });
     return this;

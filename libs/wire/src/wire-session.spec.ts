@@ -26,11 +26,17 @@ describe('a call', () => {
     const seen = wire.call('echo', { text: 'hello' });
     wire.settle();
     expect(seen).toMatchObject({ values: [{ text: 'hello' }], completed: true, error: undefined });
-    expect(frames.map(({ by, kind }) => [by, kind])).toEqual([['client', FrameKind.request], ['server', FrameKind.result]]);
+    expect(frames.map(({ by, kind }) => [by, kind])).toEqual([
+      ['client', FrameKind.request],
+      ['server', FrameKind.result],
+    ]);
   });
 
   it('is sent together with all others of the same tick, and so are their answers', () => {
-    const wire = new SimWire({ handlers: { echo: (payload) => of(payload) }, network: { maxPieceBytes: 1 << 20, minLatencyMs: 1, maxLatencyMs: 1 } }).connected();
+    const wire = new SimWire({
+      handlers: { echo: (payload) => of(payload) },
+      network: { maxPieceBytes: 1 << 20, minLatencyMs: 1, maxLatencyMs: 1 },
+    }).connected();
     const sent = { client: 0, server: 0 };
     wire.network.tap = (_bytes, byCaller) => sent[byCaller ? 'client' : 'server']++;
     const pending = wire.clock.pending;
@@ -44,7 +50,9 @@ describe('a call', () => {
   });
 
   it('gets a stream in order, and just the completion of an empty one', () => {
-    const wire: SimWire = new SimWire({ handlers: { numbers: (count) => range(0, count as number), late: () => timerOf(wire, 5) } }).connected();
+    const wire: SimWire = new SimWire({
+      handlers: { numbers: (count) => range(0, count as number), late: () => timerOf(wire, 5) },
+    }).connected();
     const [many, none, late] = [wire.call('numbers', 100), wire.call('numbers', 0), wire.call('late')];
     wire.clock.advance(100);
     expect(many).toMatchObject({ values: Array.from({ length: 100 }, (_, i) => i), completed: true });
@@ -57,9 +65,18 @@ describe('a call', () => {
     const offset = 1_000_000;
     const wire = new SimWire({
       handlers: { ctx: (_payload, context, peer) => (heard.push([context, peer]), of(1)) },
-      serverClock: (clock) => ({ wallMs: () => 0, monotonicMs: () => clock.monotonicMs() + offset, after: (ms, task) => clock.after(ms, task) }),
+      serverClock: (clock) => ({
+        wallMs: () => 0,
+        monotonicMs: () => clock.monotonicMs() + offset,
+        after: (ms, task) => clock.after(ms, task),
+      }),
     }).connected();
-    const context: CallContext = { deadlineMs: wire.clock.monotonicMs() + 700, traceId: 'ab~9', priority: 'background', principal: { kind: 'admin', name: 'Zoë' } };
+    const context: CallContext = {
+      deadlineMs: wire.clock.monotonicMs() + 700,
+      traceId: 'ab~9',
+      priority: 'background',
+      principal: { kind: 'admin', name: 'Zoë' },
+    };
     wire.see(wire.client.call('ctx', undefined, context));
     wire.see(wire.client.call('ctx', undefined, { ...context, deadlineMs: Infinity }));
     wire.settle();
@@ -74,9 +91,15 @@ describe('a call', () => {
   it('carries patterns and principals unchanged, whichever came before', () => {
     const heard: string[] = [];
     const patterns = ['a', 'aa', 'ba', 'ab', 'Zoë', 'x'.repeat(200), 'aa', 'Zoë'];
-    const handlers = Object.fromEntries(patterns.map((pattern): [string, WireHandler] => [pattern, (_payload, { principal }) => of(heard.push(`${pattern} ${principal.name}`))]));
+    const handlers = Object.fromEntries(
+      patterns.map((pattern): [string, WireHandler] => [
+        pattern,
+        (_payload, { principal }) => of(heard.push(`${pattern} ${principal.name}`)),
+      ]),
+    );
     const wire = new SimWire({ handlers }).connected();
-    for (const pattern of patterns) wire.client.call(pattern, null, { ...wire.context(), principal: { kind: 'device', name: pattern } }).subscribe();
+    for (const pattern of patterns)
+      wire.client.call(pattern, null, { ...wire.context(), principal: { kind: 'device', name: pattern } }).subscribe();
     wire.settle();
     expect(heard).toEqual(patterns.map((pattern) => `${pattern} ${pattern}`));
   });
@@ -85,8 +108,16 @@ describe('a call', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 1e6 }), fc.integer({ min: 1, max: 200 }), (seed, maxPieceBytes) => {
         const delays = new SeededRandom(seed);
-        const wire: SimWire = new SimWire({ seed, network: { maxPieceBytes }, handlers: { later: (payload) => timerOf(wire, (payload as { delayMs: number }).delayMs, payload) } }).connected();
-        const sent = Array.from({ length: 50 }, (_, n) => ({ n, delayMs: delays.below(200), blob: Buffer.from(delays.bytes(delays.below(300))) }));
+        const wire: SimWire = new SimWire({
+          seed,
+          network: { maxPieceBytes },
+          handlers: { later: (payload) => timerOf(wire, (payload as { delayMs: number }).delayMs, payload) },
+        }).connected();
+        const sent = Array.from({ length: 50 }, (_, n) => ({
+          n,
+          delayMs: delays.below(200),
+          blob: Buffer.from(delays.bytes(delays.below(300))),
+        }));
         const seen = sent.map((payload) => wire.call('later', payload));
         wire.clock.advance(300);
         expect(seen.map(({ values }) => values)).toEqual(sent.map((payload) => [payload]));
@@ -100,7 +131,9 @@ describe('a call', () => {
   it('may be made while receiving the answer to another', () => {
     const wire = new SimWire({ handlers: { echo: (payload) => of(payload) } }).connected();
     const values: unknown[] = [];
-    wire.client.call('echo', 1, wire.context()).subscribe(() => wire.client.call('echo', 2, wire.context()).subscribe((value) => values.push(value)));
+    wire.client
+      .call('echo', 1, wire.context())
+      .subscribe(() => wire.client.call('echo', 2, wire.context()).subscribe((value) => values.push(value)));
     wire.settle();
     expect(values).toEqual([2]);
     expect(wire.client.callsInFlight).toBe(0);
@@ -124,7 +157,22 @@ describe('a caller that leaves', () => {
 
   it('with take(1) of a stream unsubscribes the handler, and sends no CANCEL after its end', () => {
     let tornDown = 0;
-    const wire = new SimWire({ handlers: { forever: () => concat(of(1, 2, 3), NEVER).pipe((source) => new Observable((s) => { const inner = source.subscribe(s); return () => { tornDown++; inner.unsubscribe(); }; })), one: () => of(1) } }).connected();
+    const wire = new SimWire({
+      handlers: {
+        forever: () =>
+          concat(of(1, 2, 3), NEVER).pipe(
+            (source) =>
+              new Observable((s) => {
+                const inner = source.subscribe(s);
+                return () => {
+                  tornDown++;
+                  inner.unsubscribe();
+                };
+              }),
+          ),
+        one: () => of(1),
+      },
+    }).connected();
     const frames = wire.recordFrames();
     const seen = wire.see(wire.client.call('forever', null, wire.context()).pipe(take(1)));
     const one = wire.see(wire.client.call('one', null, wire.context()).pipe(take(1)));
@@ -152,12 +200,21 @@ describe('a handler that fails', () => {
       handlers: {
         known: () => throwError(() => full),
         unknown: () => throwError(() => new Error('secret of the inside')),
-        throws: () => { throw new TypeError('at once'); },
+        throws: () => {
+          throw new TypeError('at once');
+        },
         nothing: (() => undefined) as unknown as WireHandler,
-        afterTwo: () => concat(of(1, 2), throwError(() => full)),
+        afterTwo: () =>
+          concat(
+            of(1, 2),
+            throwError(() => full),
+          ),
         unsendable: () => of(Symbol('no')),
         strangeDetails: () => throwError(() => new TriptychError('LIST_FULL', 'x', { symbol: Symbol('no') as never })),
-        badTeardown: () => new Observable(() => () => { throw new Error('teardown'); }),
+        badTeardown: () =>
+          new Observable(() => () => {
+            throw new Error('teardown');
+          }),
       },
     }).connected();
   });
@@ -166,17 +223,27 @@ describe('a handler that fails', () => {
     const seen = wire.call('known');
     wire.settle();
     expect(seen.error).toBeInstanceOf(TriptychError);
-    expect(seen.error).toMatchObject({ code: 'LIST_FULL', message: 'The list is full.', details: { items: 10_000, zones: ['a', 'b'] }, applied: 'no' });
+    expect(seen.error).toMatchObject({
+      code: 'LIST_FULL',
+      message: 'The list is full.',
+      details: { items: 10_000, zones: ['a', 'b'] },
+      applied: 'no',
+    });
     expect(wire.reports).toEqual([]);
   });
 
-  it.each(['unknown', 'throws', 'nothing', 'unsendable'])('in any other way (%s) is reported, and its caller gets only INTERNAL', (pattern) => {
-    const seen = wire.call(pattern);
-    wire.settle();
-    expect(seen.error).toMatchObject({ code: 'INTERNAL', details: {} });
-    expect(JSON.stringify([seen.error, seen.error!.message])).not.toMatch(/secret|at once/);
-    expect(wire.reports).toMatchObject([{ kind: 'handler-failed', pattern, traceId: 'trace-1', peer: { name: 'a1' }, error: expect.any(Error) as Error }]);
-  });
+  it.each(['unknown', 'throws', 'nothing', 'unsendable'])(
+    'in any other way (%s) is reported, and its caller gets only INTERNAL',
+    (pattern) => {
+      const seen = wire.call(pattern);
+      wire.settle();
+      expect(seen.error).toMatchObject({ code: 'INTERNAL', details: {} });
+      expect(JSON.stringify([seen.error, seen.error!.message])).not.toMatch(/secret|at once/);
+      expect(wire.reports).toMatchObject([
+        { kind: 'handler-failed', pattern, traceId: 'trace-1', peer: { name: 'a1' }, error: expect.any(Error) as Error },
+      ]);
+    },
+  );
 
   it('after some values delivers them first', () => {
     const seen = wire.call('afterTwo');
@@ -236,7 +303,8 @@ describe('a deadline', () => {
   it('that has already passed prevents the call from being sent', () => {
     const wire = new SimWire().connected();
     const frames = wire.recordFrames();
-    for (const timeoutMs of [0, -1, NaN]) expect(wire.call('x', null, timeoutMs).error).toMatchObject({ code: 'WIRE_DEADLINE', details: { sent: false } });
+    for (const timeoutMs of [0, -1, NaN])
+      expect(wire.call('x', null, timeoutMs).error).toMatchObject({ code: 'WIRE_DEADLINE', details: { sent: false } });
     wire.settle();
     expect(frames).toEqual([]);
   });
@@ -260,7 +328,12 @@ describe('a connection attempt survives a stall of either process, since what ar
   });
 
   it('the server, which has received a HELLO', () => {
-    const wire = new SimWire({ network, limits: { connectTimeoutMs: 10_000 }, serverLimits: { connectTimeoutMs: 100 }, serverClock: (clock) => standsStillUntil(999, clock) });
+    const wire = new SimWire({
+      network,
+      limits: { connectTimeoutMs: 10_000 },
+      serverLimits: { connectTimeoutMs: 100 },
+      serverClock: (clock) => standsStillUntil(999, clock),
+    });
     wire.client.connect();
     wire.clock.advance(1510);
     expect(wire.client.isConnected).toBe(true);
@@ -276,7 +349,12 @@ describe('a lost connection', () => {
     wire.network.killAll();
     wire.clock.step();
     expect(wire.clock.monotonicMs()).toBe(nowMs);
-    for (const { error } of sent) expect(error).toMatchObject({ code: 'WIRE_CONNECTION_LOST', applied: 'unknown', details: { peer: 'b1', pattern: 'never' } });
+    for (const { error } of sent)
+      expect(error).toMatchObject({
+        code: 'WIRE_CONNECTION_LOST',
+        applied: 'unknown',
+        details: { peer: 'b1', pattern: 'never' },
+      });
     expect(wire.client.callsInFlight).toBe(0);
   });
 
@@ -292,7 +370,10 @@ describe('a lost connection', () => {
 
   it('unsubscribes all its handlers at the server, even if a teardown throws', () => {
     const watched = new Watched();
-    const bad: WireHandler = () => new Observable(() => () => { throw new Error('teardown'); });
+    const bad: WireHandler = () =>
+      new Observable(() => () => {
+        throw new Error('teardown');
+      });
     const wire = new SimWire({ handlers: { never: watched.handler, bad } }).connected();
     for (const pattern of ['never', 'bad', 'never']) wire.call(pattern);
     wire.settle();
@@ -305,10 +386,12 @@ describe('a lost connection', () => {
   it('has scheduled the next attempt when its callers fail, so that they may retry at once', () => {
     const wire = new SimWire({ handlers: { never: () => NEVER } }).connected();
     const errors: unknown[] = [];
-    wire.client.call('never', null, wire.context()).subscribe({ error: (error) => {
-      errors.push(error);
-      wire.client.call('never', null, wire.context()).subscribe({ error: (again) => errors.push(again) });
-    } });
+    wire.client.call('never', null, wire.context()).subscribe({
+      error: (error) => {
+        errors.push(error);
+        wire.client.call('never', null, wire.context()).subscribe({ error: (again) => errors.push(again) });
+      },
+    });
     wire.settle();
     wire.network.killAll();
     wire.clock.step();
@@ -318,5 +401,10 @@ describe('a lost connection', () => {
 });
 
 function timerOf(wire: SimWire, delayMs: number, value: unknown = 'late'): Observable<unknown> {
-  return new Observable((subscriber) => wire.clock.after(delayMs, () => { subscriber.next(value); subscriber.complete(); }));
+  return new Observable((subscriber) =>
+    wire.clock.after(delayMs, () => {
+      subscriber.next(value);
+      subscriber.complete();
+    }),
+  );
 }

@@ -17,11 +17,24 @@ function scene() {
     act: async (_action: string, target: string) => void dead.add(target),
     admin: async (_method: string, { name }: { name: string }) => {
       if (dead.has(name)) throw new Error('ECONNREFUSED');
-      return { peers: Object.fromEntries(NAMES.filter((other) => other !== name).map((other) => [other, { state: dead.has(other) ? 'down' : 'up' }])) };
+      return {
+        peers: Object.fromEntries(
+          NAMES.filter((other) => other !== name).map((other) => [other, { state: dead.has(other) ? 'down' : 'up' }]),
+        ),
+      };
     },
   };
-  const undoList = { add: () => {}, undo: async (undos: readonly Undo[]) => undos.forEach((undo) => undo.kind === 'act' && dead.delete(undo.target)) };
-  const injector = new FaultInjector(cluster as unknown as ClusterTarget, { clusterId: '', zones: 3, nodesPerZone: 1, processes }, undoList as unknown as UndoList, () => {}, new AbortController().signal);
+  const undoList = {
+    add: () => {},
+    undo: async (undos: readonly Undo[]) => undos.forEach((undo) => undo.kind === 'act' && dead.delete(undo.target)),
+  };
+  const injector = new FaultInjector(
+    cluster as unknown as ClusterTarget,
+    { clusterId: '', zones: 3, nodesPerZone: 1, processes },
+    undoList as unknown as UndoList,
+    () => {},
+    new AbortController().signal,
+  );
   injectors.push(injector);
   return { injector, dead };
 }

@@ -6,7 +6,15 @@ import type { Absence } from '@app/history';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import { type ClusterProcess, type ClusterStatus, type ClusterTarget, isNode, nodeNameOf, processesNamed, urlOf } from '../target/cluster-target.js';
+import {
+  type ClusterProcess,
+  type ClusterStatus,
+  type ClusterTarget,
+  isNode,
+  nodeNameOf,
+  processesNamed,
+  urlOf,
+} from '../target/cluster-target.js';
 import type { UndoList } from './undo-list.js';
 import type { Undo } from './undo.js';
 
@@ -73,7 +81,15 @@ export class FaultInjector {
   async begin(fault: Fault): Promise<ActiveFault> {
     const processes = fault.kind === 'load' ? [] : processesNamed(fault.target, this.status.processes);
     const what = describeFault(fault);
-    const span: FaultSpan = { fault, what, harmedZones: harmedBy(fault, processes), startMs: clock.monotonicMs(), inForceMs: NaN, healMs: NaN, endMs: NaN };
+    const span: FaultSpan = {
+      fault,
+      what,
+      harmedZones: harmedBy(fault, processes),
+      startMs: clock.monotonicMs(),
+      inForceMs: NaN,
+      healMs: NaN,
+      endMs: NaN,
+    };
     this.spans.push(span);
     this.log(what);
     const { undos, injected } = await this.#inject(fault, processes);
@@ -114,7 +130,9 @@ export class FaultInjector {
       case 'kill':
       case 'stop':
       case 'pause': {
-        const undos: Undo[] = [{ kind: 'act', directory, action: fault.kind === 'pause' ? 'resume' : 'start', target: fault.target }];
+        const undos: Undo[] = [
+          { kind: 'act', directory, action: fault.kind === 'pause' ? 'resume' : 'start', target: fault.target },
+        ];
         this.undoList.add(...undos);
         await this.cluster.act(fault.kind, fault.target);
         return { undos, injected: [] };
@@ -125,7 +143,10 @@ export class FaultInjector {
       case 'slow':
         return this.#apply(processes, () => ({ peer: '*', fault: { delayMs: fault.delayMs, jitterMs: fault.jitterMs } }));
       case 'clock-skew':
-        return this.#apply(processes.filter(({ role }) => role === 'store'), () => ({ clockSkewMs: fault.skewMs }));
+        return this.#apply(
+          processes.filter(({ role }) => role === 'store'),
+          () => ({ clockSkewMs: fault.skewMs }),
+        );
       case 'disk-full': {
         const stores = processes.filter(({ role }) => role === 'store');
         const starts: Undo[] = stores.map(({ name }) => ({ kind: 'act', directory, action: 'start', target: name }));
@@ -141,7 +162,10 @@ export class FaultInjector {
         const way = fault.kind === 'cut' ? fault.way : 'both';
         const from = way === 'in' ? [] : processes;
         const to = way === 'out' ? [] : others;
-        return this.#apply([...from, ...to], ({ name }) => ({ peer: inside.includes(name) ? others.map((other) => other.name) : inside, fault: link }));
+        return this.#apply([...from, ...to], ({ name }) => ({
+          peer: inside.includes(name) ? others.map((other) => other.name) : inside,
+          fault: link,
+        }));
       }
     }
   }
@@ -151,11 +175,13 @@ export class FaultInjector {
     const { directory } = this.cluster;
     const answers = await Promise.all(
       processes.map(async (process): Promise<Injected | null> => {
-        const answer = await this.cluster.admin('POST', process, 'faults', { ...bodyOf(process), leaseMs: LEASE_MS }).catch((error: Error) => {
-          if (error instanceof CommandError) throw error;
-          this.log(`${process.name} is unreachable: ${error.message}`);
-          return null;
-        });
+        const answer = await this.cluster
+          .admin('POST', process, 'faults', { ...bodyOf(process), leaseMs: LEASE_MS })
+          .catch((error: Error) => {
+            if (error instanceof CommandError) throw error;
+            this.log(`${process.name} is unreachable: ${error.message}`);
+            return null;
+          });
         if (answer === null) return null;
         const { id } = answer as { id: string };
         const undo: Undo = { kind: 'lift', directory, process: { name: process.name, adminPort: process.adminPort }, id };
@@ -174,7 +200,9 @@ export class FaultInjector {
     const byProcess = Map.groupBy(this.#injected, ({ process }) => process);
     await Promise.all(
       [...byProcess].map(async ([process, injected]) => {
-        const answer = await this.cluster.admin('PUT', process, 'faults/lease', { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS }).catch(() => null);
+        const answer = await this.cluster
+          .admin('PUT', process, 'faults/lease', { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS })
+          .catch(() => null);
         if (answer === null) return;
         const { renewed } = answer as { renewed: readonly string[] };
         for (const one of injected) if (!renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
@@ -184,11 +212,22 @@ export class FaultInjector {
 
   async #rollingRestart(processes: readonly ClusterProcess[]): Promise<void> {
     const { directory } = this.cluster;
-    for (const process of [...processes.filter(({ role }) => role === 'store'), ...processes.filter(({ role }) => role === 'gateway')]) {
+    for (const process of [
+      ...processes.filter(({ role }) => role === 'store'),
+      ...processes.filter(({ role }) => role === 'gateway'),
+    ]) {
       this.signal.throwIfAborted();
       const undo: Undo = { kind: 'act', directory, action: 'start', target: process.name };
       const fault: Fault = { kind: 'stop', target: process.name };
-      const span: FaultSpan = { fault, what: `${process.name} is restarted`, harmedZones: harmedBy(fault, [process]), startMs: clock.monotonicMs(), inForceMs: NaN, healMs: NaN, endMs: NaN };
+      const span: FaultSpan = {
+        fault,
+        what: `${process.name} is restarted`,
+        harmedZones: harmedBy(fault, [process]),
+        startMs: clock.monotonicMs(),
+        inForceMs: NaN,
+        healMs: NaN,
+        endMs: NaN,
+      };
       this.spans.push(span);
       this.log(span.what);
       this.undoList.add(undo);
@@ -204,11 +243,16 @@ export class FaultInjector {
   /** A node that had to write while its disk was full exits once there is room. A supervisor would restart it; here we do. */
   async #recoverDisks(undos: readonly Undo[], stores: readonly ClusterProcess[]): Promise<void> {
     const states = await Promise.all(stores.map((store) => this.cluster.admin('GET', store, 'state').catch(() => null)));
-    const failed = stores.filter((_, index) => (states[index] as { storage?: { state?: string } } | null)?.storage?.state === 'failed');
+    const failed = stores.filter(
+      (_, index) => (states[index] as { storage?: { state?: string } } | null)?.storage?.state === 'failed',
+    );
     const lifts = undos.filter(({ kind }) => kind === 'lift');
     await this.undoList.undo(lifts);
     for (const { name } of failed) {
-      await this.#until(async () => (await this.cluster.status()).processes.find((one) => one.name === name)?.state === 'exited', `${name} exits to recover its storage`);
+      await this.#until(
+        async () => (await this.cluster.status()).processes.find((one) => one.name === name)?.state === 'exited',
+        `${name} exits to recover its storage`,
+      );
     }
     await this.undoList.undo(undos.filter((undo) => !lifts.includes(undo)));
   }
@@ -221,20 +265,29 @@ export class FaultInjector {
     const members = this.status.processes.filter(({ role }) => role === 'store' || role === 'gateway');
     for (const process of processes) {
       if (process.role === 'gateway') {
-        await this.#until(async () => this.#separated().has(process.name) || (await fetch(`${urlOf(process)}/health/ready`, { signal: AbortSignal.timeout(1_000) }).catch(() => null))?.status === 200, `${process.name} is ready`);
+        await this.#until(
+          async () =>
+            this.#separated().has(process.name) ||
+            (await fetch(`${urlOf(process)}/health/ready`, { signal: AbortSignal.timeout(1_000) }).catch(() => null))?.status ===
+              200,
+          `${process.name} is ready`,
+        );
         continue;
       }
       const isUp = async (other: ClusterProcess, separated: ReadonlySet<string>): Promise<boolean> => {
         const state = (await this.cluster.admin('GET', other, 'state').catch(() => null)) as PeerStates | null;
         if (state === null) return false;
-        if (other.role === 'gateway') return state.store?.nodes?.find(({ node }) => node === nodeNameOf(process))?.connection !== 'down';
+        if (other.role === 'gateway')
+          return state.store?.nodes?.find(({ node }) => node === nodeNameOf(process))?.connection !== 'down';
         if (other.name !== process.name) return state.peers?.[process.name]?.state === 'up';
         return Object.entries(state.peers ?? {}).every(([name, peer]) => peer.state === 'up' || separated.has(name));
       };
       await this.#until(async () => {
         const separated = this.#separated();
         const others = members.filter(({ name }) => !separated.has(name));
-        return separated.has(process.name) || (await Promise.all(others.map((other) => isUp(other, separated)))).every((up) => up);
+        return (
+          separated.has(process.name) || (await Promise.all(others.map((other) => isUp(other, separated)))).every((up) => up)
+        );
       }, `every peer sees ${process.name} up`);
     }
   }
@@ -242,7 +295,13 @@ export class FaultInjector {
   /** Names of the processes that a fault in force separates from others. */
   #separated(): ReadonlySet<string> {
     const faults = this.spans.flatMap(({ fault, healMs }) => (Number.isNaN(healMs) ? [fault] : []));
-    return new Set(faults.flatMap((fault) => (fault.kind !== 'load' && SEPARATING.has(fault.kind) ? processesNamed(fault.target, this.status.processes).map(({ name }) => name) : [])));
+    return new Set(
+      faults.flatMap((fault) =>
+        fault.kind !== 'load' && SEPARATING.has(fault.kind)
+          ? processesNamed(fault.target, this.status.processes).map(({ name }) => name)
+          : [],
+      ),
+    );
   }
 
   async #until(holds: () => Promise<boolean>, what: string): Promise<void> {
@@ -258,7 +317,8 @@ export class FaultInjector {
     const nodes = processes.filter(isNode).map(nodeNameOf);
     const all = this.status.processes.filter(isNode);
     const zones = [...new Set(processes.map(({ zone }) => zone))];
-    const whole = zones.find((zone) => all.filter((node) => node.zone === zone).every((node) => nodes.includes(nodeNameOf(node)))) ?? null;
+    const whole =
+      zones.find((zone) => all.filter((node) => node.zone === zone).every((node) => nodes.includes(nodeNameOf(node)))) ?? null;
     this.absences.push({ zone: nodes.length === 0 ? null : whole, nodes, fromMs, toMs });
   }
 }
@@ -270,7 +330,8 @@ interface PeerStates {
 
 /** The zones whose gateway is dead, hangs, or is slow or cut off. Losing a store node alone does not harm its zone's clients. */
 function harmedBy(fault: Fault, processes: readonly ClusterProcess[]): string[] {
-  if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart') return [];
+  if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart')
+    return [];
   return [...new Set(processes.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];
 }
 

@@ -4,7 +4,12 @@ import { ClusterTarget, type ClusterProcess, type SupervisorAction } from '../ta
 
 export type Undo =
   | { readonly kind: 'act'; readonly directory: string; readonly action: SupervisorAction; readonly target: string }
-  | { readonly kind: 'lift'; readonly directory: string; readonly process: Pick<ClusterProcess, 'name' | 'adminPort'>; readonly id: string }
+  | {
+      readonly kind: 'lift';
+      readonly directory: string;
+      readonly process: Pick<ClusterProcess, 'name' | 'adminPort'>;
+      readonly id: string;
+    }
   | { readonly kind: 'end'; readonly pid: number; readonly directory: string };
 
 /** @throws when it cannot be undone */

@@ -1,9 +1,18 @@
 import type { Evidence } from './evidence.js';
 
 /** Users whose lists differ between gateways or store nodes. A copy that is now missing, unreadable or without a vote differs. */
-export function divergentLists({ lists, copies, copiesBefore }: Pick<Evidence, 'lists' | 'copies' | 'copiesBefore'>): ReadonlySet<string> {
+export function divergentLists({
+  lists,
+  copies,
+  copiesBefore,
+}: Pick<Evidence, 'lists' | 'copies' | 'copiesBefore'>): ReadonlySet<string> {
   const holders = new Map(copiesBefore.map(({ user, digests }) => [user, [...digests.keys()]]));
   const seen = lists.map(({ user, films }) => ({ user, each: films.map((list) => list?.join() ?? null) }));
-  const held = copies.map(({ user, digests }) => ({ user, each: [...new Set([...(holders.get(user) ?? []), ...digests.keys()])].map((node) => digests.get(node) ?? null) }));
-  return new Set([...seen, ...held].filter(({ each }) => each.some((one) => one === null || one !== each[0])).map(({ user }) => user));
+  const held = copies.map(({ user, digests }) => ({
+    user,
+    each: [...new Set([...(holders.get(user) ?? []), ...digests.keys()])].map((node) => digests.get(node) ?? null),
+  }));
+  return new Set(
+    [...seen, ...held].filter(({ each }) => each.some((one) => one === null || one !== each[0])).map(({ user }) => user),
+  );
 }

@@ -45,15 +45,24 @@ export function serviceFigures(evidence: Evidence): { figures: Figures; bounds: 
   const { samples, stalls } = evidence.run;
   const figures = figuresIn(evidence, { samples, stalls, baselineStalls: stalls });
   if (stalls.length === 0) return { figures, bounds: {} };
-  const best = figuresIn(evidence, { samples: samples.map((sample) => withoutStall(sample, stalls)), stalls, baselineStalls: [] });
+  const best = figuresIn(evidence, {
+    samples: samples.map((sample) => withoutStall(sample, stalls)),
+    stalls,
+    baselineStalls: [],
+  });
   const worst = figuresIn(evidence, { samples, stalls: [], baselineStalls: stalls });
   const uncertain = Object.keys(figures).filter((name) => best[name] !== worst[name]);
-  return { figures, bounds: Object.fromEntries(uncertain.map((name) => [name, { best: best[name] ?? null, worst: worst[name] ?? null }])) };
+  return {
+    figures,
+    bounds: Object.fromEntries(uncertain.map((name) => [name, { best: best[name] ?? null, worst: worst[name] ?? null }])),
+  };
 }
 
 /** An operation that got no answer while the generator stalled may have had one waiting. */
 const withoutStall = (sample: Sample, stalls: readonly Stall[]): Sample =>
-  sample.ok || sample.status !== null || !stalls.some(({ fromMs, toMs }) => fromMs < sample.endMs && toMs > sample.dueMs) ? sample : { ...sample, ok: true };
+  sample.ok || sample.status !== null || !stalls.some(({ fromMs, toMs }) => fromMs < sample.endMs && toMs > sample.dueMs)
+    ? sample
+    : { ...sample, ok: true };
 
 interface View {
   readonly samples: readonly Sample[];
@@ -64,42 +73,60 @@ interface View {
 }
 
 function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View): Figures {
-  const { run: { startMs }, plan, spans, zones } = evidence;
+  const {
+    run: { startMs },
+    plan,
+    spans,
+    zones,
+  } = evidence;
   const { counted, devices, clients, survivors, cutOff } = populationsOf(evidence, samples);
   const warmMs = warmMsOf(evidence);
   const endMs = startMs + plan.durationMs;
   const faultMs = spans.reduce((ms, span) => Math.min(ms, span.startMs), endMs);
   const mendedMs = spans.reduce((ms, span) => Math.max(ms, span.endMs), faultMs);
-  const windows = (of: readonly Sample[], fromMs: number, toMs: number): Window[] => windowsOf(of, { originMs: startMs, fromMs, toMs, stalls });
-  const before = (of: readonly Sample[]): number | null => worstWindowMs(windowsOf(of, { originMs: startMs, fromMs: warmMs, toMs: faultMs, stalls: baselineStalls }));
+  const windows = (of: readonly Sample[], fromMs: number, toMs: number): Window[] =>
+    windowsOf(of, { originMs: startMs, fromMs, toMs, stalls });
+  const before = (of: readonly Sample[]): number | null =>
+    worstWindowMs(windowsOf(of, { originMs: startMs, fromMs: warmMs, toMs: faultMs, stalls: baselineStalls }));
   const harmedZones = new Set(spans.flatMap((span) => span.harmedZones));
   const baseline = before(clients.filter(({ zone }) => !harmedZones.has(zones[zone]!) || harmedZones.size === zones.length));
   const deviceBaseline = before(devices);
   const worst = worstWindowMs(windows(survivors, faultMs, mendedMs + SETTLE_MS));
   const cuts = cutsOf(evidence);
   /** Failures in a harmed zone do not count as an outage of the surviving ones. */
-  const ignoringHarmed = (sample: Sample): Sample => (sample.ok || !isHarmed(sample, evidence) ? sample : { ...sample, ok: true });
+  const ignoringHarmed = (sample: Sample): Sample =>
+    sample.ok || !isHarmed(sample, evidence) ? sample : { ...sample, ok: true };
   return {
-    'operations': counted.length,
+    operations: counted.length,
     'operations.failed': failedIn(counted),
     'device.operations': devices.length,
     'device.failed': failedIn(devices),
     'device.slowestMs': slowestMs(devices, stalls),
     'device.longestDarkMs': longestDarkMs(devices, stalls),
     'device.baselineWindowMs': deviceBaseline,
-    'device.backWithinMs': deviceBaseline === null ? null : backWithinMs(windows(devices, faultMs, endMs), faultMs, 1.3 * deviceBaseline),
+    'device.backWithinMs':
+      deviceBaseline === null ? null : backWithinMs(windows(devices, faultMs, endMs), faultMs, 1.3 * deviceBaseline),
     'survivors.operations': survivors.length,
     'survivors.failed': failedIn(survivors),
     'survivors.slowestMs': slowestMs(survivors, stalls),
-    'survivors.longestDarkMs': worstOf(zones.map((_, zone) => longestDarkMs(clients.filter((sample) => sample.zone === zone).map(ignoringHarmed), stalls))),
+    'survivors.longestDarkMs': worstOf(
+      zones.map((_, zone) => longestDarkMs(clients.filter((sample) => sample.zone === zone).map(ignoringHarmed), stalls)),
+    ),
     'survivors.baselineWindowMs': baseline,
     'survivors.worstWindowMs': worst,
     'survivors.worstWindowTimesBaseline': baseline === null || worst === null ? null : worst / baseline,
-    'survivors.backWithinMs': baseline === null ? null : backWithinMs(windows(survivors, faultMs, endMs), faultMs, 1.3 * baseline),
+    'survivors.backWithinMs':
+      baseline === null ? null : backWithinMs(windows(survivors, faultMs, endMs), faultMs, 1.3 * baseline),
     'cutOff.operations': cuts.length === 0 ? null : cutOff.length,
     'cutOff.unanswered': cuts.length === 0 ? null : cutOff.filter(({ ok, status }) => !ok && status === null).length,
     'cutOff.slowestMs': cuts.length === 0 ? null : slowestMs(cutOff, stalls),
-    'cutOff.slowestPageMs': cuts.length === 0 ? null : slowestMs(cutOff.filter(({ kind }) => kind === 'home'), stalls),
+    'cutOff.slowestPageMs':
+      cuts.length === 0
+        ? null
+        : slowestMs(
+            cutOff.filter(({ kind }) => kind === 'home'),
+            stalls,
+          ),
     'cutOff.answeredShare': cutOff.length === 0 ? null : 1 - failedIn(cutOff) / cutOff.length,
     'cutOff.backWithinMs': cuts.length === 0 ? null : backAfterHeal(evidence, clients, cuts, endMs),
   };
@@ -110,7 +137,10 @@ const cutsOf = ({ spans }: Evidence): readonly FaultSpan[] => spans.filter(({ fa
 const failedIn = (samples: readonly Sample[]): number => samples.filter(({ ok }) => !ok).length;
 
 export const isHarmed = (sample: Sample, { spans, zones }: Evidence): boolean =>
-  spans.some((span) => span.harmedZones.includes(zones[sample.zone]!) && sample.dueMs < span.endMs + SETTLE_MS && sample.endMs >= span.startMs);
+  spans.some(
+    (span) =>
+      span.harmedZones.includes(zones[sample.zone]!) && sample.dueMs < span.endMs + SETTLE_MS && sample.endMs >= span.startMs,
+  );
 
 const wasCutOff = (sample: Sample, span: FaultSpan, { zones }: Evidence): boolean =>
   span.harmedZones.includes(zones[sample.zone]!) && sample.dueMs >= span.inForceMs && sample.dueMs < span.healMs;
@@ -120,13 +150,20 @@ const worstOf = (values: readonly (number | null)[]): number | null =>
   values.includes(null) ? null : (values as number[]).reduce((a, b) => Math.max(a, b), 0);
 
 /** The longest time from the end of a cut until its zone's clients were served for at least a second, ms; null if never, or not judged. */
-function backAfterHeal({ zones }: Evidence, clients: readonly Sample[], cuts: readonly FaultSpan[], endMs: number): number | null {
+function backAfterHeal(
+  { zones }: Evidence,
+  clients: readonly Sample[],
+  cuts: readonly FaultSpan[],
+  endMs: number,
+): number | null {
   let worstMs: number | null = null;
   for (const [index, span] of cuts.entries()) {
     const untilMs = cuts[index + 1]?.startMs ?? endMs;
     // Cut again too soon to judge.
     if (untilMs - span.endMs < 2_000) continue;
-    const after = clients.filter(({ zone, dueMs }) => span.harmedZones.includes(zones[zone]!) && dueMs >= span.endMs && dueMs < untilMs).sort((a, b) => a.dueMs - b.dueMs);
+    const after = clients
+      .filter(({ zone, dueMs }) => span.harmedZones.includes(zones[zone]!) && dueMs >= span.endMs && dueMs < untilMs)
+      .sort((a, b) => a.dueMs - b.dueMs);
     if (after.length === 0) continue;
     const lastFailure = after.findLast(({ ok }) => !ok);
     if (lastFailure !== undefined && untilMs - lastFailure.dueMs < 1_000) return null;

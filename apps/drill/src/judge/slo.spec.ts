@@ -7,7 +7,12 @@ import { judge } from './verdict.js';
 
 describe('goals', () => {
   it('are met or missed; a figure that was not measured misses its goal', () => {
-    const goals = readGoals(Buffer.from('{"goals":[{"drills":["*"],"figure":"a","atMost":5},{"drills":["d"],"figure":"b","atLeast":2,"atMost":9},{"drills":["d"],"figure":"c","atMost":1},{"drills":["other"],"figure":"a","atMost":0},{"drills":["*"],"except":["d"],"figure":"a","atMost":0}]}'), 'file');
+    const goals = readGoals(
+      Buffer.from(
+        '{"goals":[{"drills":["*"],"figure":"a","atMost":5},{"drills":["d"],"figure":"b","atLeast":2,"atMost":9},{"drills":["d"],"figure":"c","atMost":1},{"drills":["other"],"figure":"a","atMost":0},{"drills":["*"],"except":["d"],"figure":"a","atMost":0}]}',
+      ),
+      'file',
+    );
     expect(judgeGoals('d', { a: 5, b: 1, c: null }, goals)).toEqual([
       { figure: 'a', target: '<= 5', measured: 5, passed: true, result: 'pass' },
       { figure: 'b', target: '<= 9 and >= 2', measured: 1, passed: false, result: 'missed' },
@@ -27,16 +32,26 @@ describe('goals', () => {
     expect(judged).toMatchObject({ result, passed: result === 'pass', worst: bound.worst });
   });
   it('for a promise that could not be checked are open', () => {
-    expect(judgeGoals('d', { 'promises.notLinearizable': null }, DEFAULT_GOALS.filter(({ figure }) => figure === 'promises.notLinearizable'))[0]).toMatchObject({ passed: false, result: 'open' });
+    expect(
+      judgeGoals(
+        'd',
+        { 'promises.notLinearizable': null },
+        DEFAULT_GOALS.filter(({ figure }) => figure === 'promises.notLinearizable'),
+      )[0],
+    ).toMatchObject({ passed: false, result: 'open' });
   });
   it.each([
     ['{', /^slo\.json is not valid JSON/],
     ['{"goals":[]}', /^slo\.json: goals: /],
     ['{"goals":[{"drills":["*"],"figure":"a"}]}', /^slo\.json: goals\.0: needs atMost or atLeast/],
     ['{"goals":[{"drills":["*"],"figure":"a","atmost":1}]}', /atmost/],
-  ])('with a mistake are refused, with its place: %s', (text, error) => expect(() => readGoals(Buffer.from(text), 'slo.json')).toThrow(error));
+  ])('with a mistake are refused, with its place: %s', (text, error) =>
+    expect(() => readGoals(Buffer.from(text), 'slo.json')).toThrow(error),
+  );
   it('for an unknown figure are missed, and list the known ones', () => {
-    expect(judgeGoals('d', { a: 1 }, [{ drills: ['*'], except: [], figure: 'b', atMost: 1 }])).toEqual([{ figure: 'b', target: 'unknown figure; known are a', measured: null, passed: false, result: 'missed' }]);
+    expect(judgeGoals('d', { a: 1 }, [{ drills: ['*'], except: [], figure: 'b', atMost: 1 }])).toEqual([
+      { figure: 'b', target: 'unknown figure; known are a', measured: null, passed: false, result: 'missed' },
+    ]);
   });
 });
 

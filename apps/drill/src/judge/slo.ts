@@ -31,7 +31,12 @@ export interface Judged {
   readonly worst?: number | null;
 }
 
-const goal = (drills: readonly string[], figure: string, bound: { atMost: number } | { atLeast: number }, except: readonly string[] = []): Goal => ({ drills: [...drills], except: [...except], figure, ...bound });
+const goal = (
+  drills: readonly string[],
+  figure: string,
+  bound: { atMost: number } | { atLeast: number },
+  except: readonly string[] = [],
+): Goal => ({ drills: [...drills], except: [...except], figure, ...bound });
 const none = { atMost: 0 };
 const SLOW = ['zone-pause', 'zone-slow'];
 const CUT = ['zone-partition', 'zone-partition-one-way'];
@@ -82,19 +87,36 @@ export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal
     .map((one) => {
       const { figure } = one;
       // A misspelt name is only noticed after the run, so it must not discard the results.
-      if (!(figure in figures)) return { figure, target: `unknown figure; known are ${Object.keys(figures).join(', ')}`, measured: null, passed: false, result: 'missed' };
+      if (!(figure in figures))
+        return {
+          figure,
+          target: `unknown figure; known are ${Object.keys(figures).join(', ')}`,
+          measured: null,
+          passed: false,
+          result: 'missed',
+        };
       const measured = figures[figure] ?? null;
       const bound = bounds[figure];
-      const result = measured === null && isPromise(figure) ? 'open' : resultOf(one, bound ?? { best: measured, worst: measured });
-      return { figure, target: targetOf(one), measured, passed: result === 'pass', result, ...(bound !== undefined && { worst: bound.worst }) };
+      const result =
+        measured === null && isPromise(figure) ? 'open' : resultOf(one, bound ?? { best: measured, worst: measured });
+      return {
+        figure,
+        target: targetOf(one),
+        measured,
+        passed: result === 'pass',
+        result,
+        ...(bound !== undefined && { worst: bound.worst }),
+      };
     });
 }
 
-const targetOf = ({ atMost, atLeast }: Goal): string => [atMost !== undefined && `<= ${atMost}`, atLeast !== undefined && `>= ${atLeast}`].filter(Boolean).join(' and ');
+const targetOf = ({ atMost, atLeast }: Goal): string =>
+  [atMost !== undefined && `<= ${atMost}`, atLeast !== undefined && `>= ${atLeast}`].filter(Boolean).join(' and ');
 
 /** Null means "never" for most figures, so it misses a goal, unless only the worst case is null. */
 function resultOf({ atMost, atLeast }: Goal, { best, worst }: Bound): Judged['result'] {
-  const isMet = (value: number | null): boolean => value !== null && (atMost === undefined || value <= atMost) && (atLeast === undefined || value >= atLeast);
+  const isMet = (value: number | null): boolean =>
+    value !== null && (atMost === undefined || value <= atMost) && (atLeast === undefined || value >= atLeast);
   if (isMet(worst) && (best === null || isMet(best))) return 'pass';
   return isMet(best) || isMet(worst) || (best === null && worst !== null) ? 'open' : 'missed';
 }

@@ -2,7 +2,16 @@
  * Turns the evidence of a run into named figures, on which goals (slo.ts) are set. `device.*` covers devices that fail over by themselves,
  * `survivors.*` the clients of single zones while their own zone is not harmed, and `cutOff.*` those of a zone while it is cut off.
  */
-import { checkClaims, checkHistory, HistoryTooLarge, readAchieved, staleReads, type Claim, type Rule, type Violation } from '@app/history';
+import {
+  checkClaims,
+  checkHistory,
+  HistoryTooLarge,
+  readAchieved,
+  staleReads,
+  type Claim,
+  type Rule,
+  type Violation,
+} from '@app/history';
 import type { Sample } from '../load/sample.js';
 import { divergentLists } from './divergence.js';
 import type { Evidence } from './evidence.js';
@@ -77,8 +86,12 @@ export function judge(evidence: Evidence): Verdict {
     'generator.unmeasuredShare': unmeasuredShare(run.stalls, run.startMs + 1_000 * script.warmUpS, run.startMs + plan.durationMs),
     'undo.failures': evidence.notUndone.length,
     ...overload(evidence, counted),
-    ...(evidence.volumes !== null && Object.fromEntries(Object.entries(evidence.volumes).map(([name, value]) => [`volumes.${name}`, value as number]))),
-    ...(evidence.run.watchers !== null && { 'watchers.events': evidence.run.watchers.events, 'watchers.reconnects': evidence.run.watchers.reconnects }),
+    ...(evidence.volumes !== null &&
+      Object.fromEntries(Object.entries(evidence.volumes).map(([name, value]) => [`volumes.${name}`, value as number]))),
+    ...(evidence.run.watchers !== null && {
+      'watchers.events': evidence.run.watchers.events,
+      'watchers.reconnects': evidence.run.watchers.reconnects,
+    }),
   };
   return {
     figures,
@@ -91,7 +104,10 @@ export function judge(evidence: Evidence): Verdict {
 }
 
 function notable(surviving: readonly Sample[], cutOff: readonly Sample[], evidence: Evidence): NotableOperation[] {
-  const failed = surviving.filter(({ ok }) => !ok).sort((a, b) => a.dueMs - b.dueMs).slice(0, FAILURES_SHOWN);
+  const failed = surviving
+    .filter(({ ok }) => !ok)
+    .sort((a, b) => a.dueMs - b.dueMs)
+    .slice(0, FAILURES_SHOWN);
   const slowest = cutOff.toSorted((a, b) => b.endMs - b.dueMs - (a.endMs - a.dueMs)).slice(0, SLOWEST_SHOWN);
   const { zones, run } = evidence;
   return [...failed, ...slowest].map((sample) => ({
@@ -101,11 +117,14 @@ function notable(surviving: readonly Sample[], cutOff: readonly Sample[], eviden
     dueS: Math.round(sample.dueMs - run.startMs) / 1_000,
     tookMs: Math.round(sample.endMs - sample.dueMs),
     ok: sample.ok,
-    trail: (sample.trail ?? []).map(({ gateway, said, sentMs, endMs }) => `${zones[gateway]} ${said ?? 'no answer'} in ${Math.round(endMs - sentMs)} ms`),
+    trail: (sample.trail ?? []).map(
+      ({ gateway, said, sentMs, endMs }) => `${zones[gateway]} ${said ?? 'no answer'} in ${Math.round(endMs - sentMs)} ms`,
+    ),
   }));
 }
 
-const whoOf = ({ device, zone }: Sample, { zones }: Evidence): string => (device === 'roaming' ? 'devices that fail over' : `clients of ${zones[zone]}`);
+const whoOf = ({ device, zone }: Sample, { zones }: Evidence): string =>
+  device === 'roaming' ? 'devices that fail over' : `clients of ${zones[zone]}`;
 
 function failuresIn(samples: readonly Sample[], evidence: Evidence): FailureCount[] {
   const counts = new Map<string, FailureCount>();
@@ -148,7 +167,17 @@ function claimsOf({ run }: Evidence): Claim[] {
     const achieved = readAchieved(answer.achieved);
     if (achieved === null) return [];
     const node = /node=([^;\s]+)/.exec(answer.servedBy)?.[1] ?? null;
-    return [{ id: `${answer.kind}-${index}`, startMs: answer.sentMs, endMs: answer.endMs, asked: answer.asked, allowed: answer.fallback, node, ...achieved }];
+    return [
+      {
+        id: `${answer.kind}-${index}`,
+        startMs: answer.sentMs,
+        endMs: answer.endMs,
+        asked: answer.asked,
+        allowed: answer.fallback,
+        node,
+        ...achieved,
+      },
+    ];
   });
 }
 
@@ -164,21 +193,36 @@ function overload({ spans, peakPerS }: Evidence, samples: readonly Sample[]): Re
 function faultsOfTheDrill(evidence: Evidence): string[] {
   const faults: string[] = [];
   const { run, zones, nodes, history, plan } = evidence;
-  const planned = Object.entries(plan.mix).filter(([, weight]) => weight > 0).map(([kind]) => kind);
-  for (const kind of planned) if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
-  for (const [gateway, zone] of zones.entries()) if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was answered through ${zone}`);
+  const planned = Object.entries(plan.mix)
+    .filter(([, weight]) => weight > 0)
+    .map(([kind]) => kind);
+  for (const kind of planned)
+    if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
+  for (const [gateway, zone] of zones.entries())
+    if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was answered through ${zone}`);
   const served = new Set(run.claims.map(({ servedBy }) => /node=([^;\s]+)/.exec(servedBy)?.[1]));
   for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
   // The session rules only judge operations that carried a token.
   for (const isRead of [true, false]) {
     const isPlanned = planned.some((kind) => kind !== 'home' && (kind === 'list') === isRead);
-    if (isPlanned && !history.some(({ kind, keptToken }) => keptToken && (kind === 'read') === isRead)) faults.push(`no ${isRead ? 'read' : 'write'} was answered with a Session-Token`);
+    if (isPlanned && !history.some(({ kind, keptToken }) => keptToken && (kind === 'read') === isRead))
+      faults.push(`no ${isRead ? 'read' : 'write'} was answered with a Session-Token`);
   }
   const unread = run.claims.filter(({ achieved }) => readAchieved(achieved) === null);
-  if (unread.length > 0) faults.push(`${unread.length} answers have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
+  if (unread.length > 0)
+    faults.push(`${unread.length} answers have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
   const loadedUntilMs = run.startMs + plan.durationMs;
-  for (const { what, healMs } of evidence.spans) if (healMs > loadedUntilMs + TIMERS_APART_MS) faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
-  for (const name of new Set(evidence.lapsed)) faults.push(`a fault ended too early at ${name}: the process restarted, or its lease was not renewed in time`);
-  if (!history.some((operation) => operation.kind === 'read' && operation.session.startsWith('afterwards') && operation.outcome === 'acknowledged')) faults.push('no list was read back');
+  for (const { what, healMs } of evidence.spans)
+    if (healMs > loadedUntilMs + TIMERS_APART_MS)
+      faults.push(`${what}: the load ended before the fault did; use a longer --duration, or durationS in a script`);
+  for (const name of new Set(evidence.lapsed))
+    faults.push(`a fault ended too early at ${name}: the process restarted, or its lease was not renewed in time`);
+  if (
+    !history.some(
+      (operation) =>
+        operation.kind === 'read' && operation.session.startsWith('afterwards') && operation.outcome === 'acknowledged',
+    )
+  )
+    faults.push('no list was read back');
   return faults;
 }

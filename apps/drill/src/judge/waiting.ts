@@ -4,7 +4,9 @@ import type { Sample } from '../load/sample.js';
 
 /** Duration of the slowest operation, ms; null without operations. */
 export function slowestMs(samples: readonly Sample[], stalls: readonly Stall[]): number | null {
-  return samples.length === 0 ? null : samples.reduce((worst, { dueMs, endMs }) => Math.max(worst, activeMs(dueMs, endMs, stalls)), 0);
+  return samples.length === 0
+    ? null
+    : samples.reduce((worst, { dueMs, endMs }) => Math.max(worst, activeMs(dueMs, endMs, stalls)), 0);
 }
 
 /** The longest time between the first and the last of consecutive failures, ms; null without operations. */

@@ -2,11 +2,28 @@ import { describe, expect, it } from 'vitest';
 import type { Sample } from '../load/sample.js';
 import { backWithinMs, unmeasuredShare, windowsOf, worstWindowMs, type WindowPolicy } from './windows.js';
 
-const sample = (dueMs: number, latencyMs = 5, ok = true): Sample => ({ kind: 'list', device: 'zone', zone: 0, dueMs, endMs: dueMs + latencyMs, ok, attempts: 1, status: ok ? 200 : null, code: null, degraded: false, level: 'QUORUM' });
+const sample = (dueMs: number, latencyMs = 5, ok = true): Sample => ({
+  kind: 'list',
+  device: 'zone',
+  zone: 0,
+  dueMs,
+  endMs: dueMs + latencyMs,
+  ok,
+  attempts: 1,
+  status: ok ? 200 : null,
+  code: null,
+  degraded: false,
+  level: 'QUORUM',
+});
 /** An operation every 4 ms: 25 per window. */
-const steady = (of: (dueMs: number) => Sample = sample, toMs = 2_000): Sample[] => Array.from({ length: toMs / 4 }, (_, index) => of(index * 4));
-const windows = (samples: readonly Sample[], more: Partial<WindowPolicy> = {}) => windowsOf(samples, { originMs: 0, fromMs: 0, toMs: 2_000, stalls: [], ...more });
-const failedIn = (fromMs: number, toMs: number) => (dueMs: number): Sample => sample(dueMs, 5, dueMs < fromMs || dueMs >= toMs);
+const steady = (of: (dueMs: number) => Sample = sample, toMs = 2_000): Sample[] =>
+  Array.from({ length: toMs / 4 }, (_, index) => of(index * 4));
+const windows = (samples: readonly Sample[], more: Partial<WindowPolicy> = {}) =>
+  windowsOf(samples, { originMs: 0, fromMs: 0, toMs: 2_000, stalls: [], ...more });
+const failedIn =
+  (fromMs: number, toMs: number) =>
+  (dueMs: number): Sample =>
+    sample(dueMs, 5, dueMs < fromMs || dueMs >= toMs);
 
 describe('windows', () => {
   it('last 100 ms and hold the operations due in them', () => {
@@ -16,7 +33,14 @@ describe('windows', () => {
   });
   it('are joined until they have twenty arrivals', () => {
     const few = Array.from({ length: 100 }, (_, index) => sample(index * 20));
-    expect(windows(few).map(({ startMs, endMs, due }) => [startMs, endMs, due]).slice(0, 2)).toEqual([[0, 400, 20], [400, 800, 20]]);
+    expect(
+      windows(few)
+        .map(({ startMs, endMs, due }) => [startMs, endMs, due])
+        .slice(0, 2),
+    ).toEqual([
+      [0, 400, 20],
+      [400, 800, 20],
+    ]);
   });
   it('count an operation when it was due, however late it was answered', () => {
     const all = windows(steady((dueMs) => sample(dueMs, dueMs === 400 ? 1_500 : 5)));
@@ -31,7 +55,10 @@ it('a window in which the generator stalled does not count as slow', () => {
 });
 
 describe('recovery', () => {
-  const slowIn = (fromMs: number, toMs: number) => (dueMs: number): Sample => sample(dueMs, dueMs >= fromMs && dueMs < toMs ? 50 : 5);
+  const slowIn =
+    (fromMs: number, toMs: number) =>
+    (dueMs: number): Sample =>
+      sample(dueMs, dueMs >= fromMs && dueMs < toMs ? 50 : 5);
   it('takes ten good windows in a row', () => {
     expect(backWithinMs(windows(steady(slowIn(300, 700))), 300, 6.5)).toBe(400);
     expect(backWithinMs(windows(steady(slowIn(0, 0))), 300, 6.5)).toBe(0);

@@ -32,7 +32,10 @@ export interface WindowPolicy {
   readonly leastDue?: number;
 }
 
-export function windowsOf(samples: readonly Timed[], { originMs, fromMs, toMs, stalls, leastDue = LEAST_DUE }: WindowPolicy): Window[] {
+export function windowsOf(
+  samples: readonly Timed[],
+  { originMs, fromMs, toMs, stalls, leastDue = LEAST_DUE }: WindowPolicy,
+): Window[] {
   const first = Math.ceil((fromMs - originMs) / WINDOW_MS - 1e-9);
   const last = Math.floor((toMs - originMs) / WINDOW_MS + 1e-9);
   const cells: Timed[][] = Array.from({ length: Math.max(0, last - first) }, () => []);
@@ -77,7 +80,8 @@ export function backWithinMs(windows: readonly Window[], sinceMs: number, limitM
   const after = windows.filter(({ endMs, isMeasured }) => endMs > sinceMs && isMeasured);
   for (let index = 0; index + STEADY_WINDOWS <= after.length; index++) {
     const row = after.slice(index, index + STEADY_WINDOWS);
-    if (row.every(({ p99Ms, due, succeeded }) => p99Ms <= limitMs && succeeded === due)) return Math.max(0, row[0]!.startMs - sinceMs);
+    if (row.every(({ p99Ms, due, succeeded }) => p99Ms <= limitMs && succeeded === due))
+      return Math.max(0, row[0]!.startMs - sinceMs);
   }
   return null;
 }

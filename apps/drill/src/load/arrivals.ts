@@ -26,7 +26,10 @@ export interface ArrivalPlan {
 export function* arrivals({ process, ratePerS, durationMs, steps = [] }: ArrivalPlan, random: Random): Generator<number> {
   let atMs = 0;
   for (;;) {
-    const factor = steps.reduce((product, step) => (step.fromMs <= atMs && atMs < step.toMs ? product * step.factor : product), 1);
+    const factor = steps.reduce(
+      (product, step) => (step.fromMs <= atMs && atMs < step.toMs ? product * step.factor : product),
+      1,
+    );
     const meanMs = 1_000 / (ratePerS * factor);
     atMs += process === 'uniform' ? meanMs : -Math.log(1 - random.fraction()) * meanMs;
     if (atMs >= durationMs) return;

@@ -11,7 +11,17 @@ function scene(script: (gateway: number, attempt: number) => Scripted, profile: 
   const recorder = new HistoryRecorder(() => clock.monotonicMs());
   const claims: ClaimedAnswer[] = [];
   const device = new Device(
-    { name: 'd', user: 'ann', kind: 'roaming', readLevel: 'QUORUM', writeLevel: 'QUORUM', fallback: null, keepsToken: false, home: 0, ...profile },
+    {
+      name: 'd',
+      user: 'ann',
+      kind: 'roaming',
+      readLevel: 'QUORUM',
+      writeLevel: 'QUORUM',
+      fallback: null,
+      keepsToken: false,
+      home: 0,
+      ...profile,
+    },
     { http, clock, recorder, gateways: 3, patience: DEFAULT_PATIENCE, onClaim: (claim) => claims.push(claim) },
   );
   const perform = (action: Action, dueMs = clock.monotonicMs()): Sample => {
@@ -45,19 +55,33 @@ describe('a roaming device', () => {
   });
 
   it('sends a slow read to another zone as well, and takes the first answer', () => {
-    const { http, perform } = scene((gateway) => (gateway === 0 ? answer(200, { afterMs: 151, body: '{"items":[{"filmId":"slow"}]}' }) : 'never'));
+    const { http, perform } = scene((gateway) =>
+      gateway === 0 ? answer(200, { afterMs: 151, body: '{"items":[{"filmId":"slow"}]}' }) : 'never',
+    );
     const sample = perform({ kind: 'list' });
     expect([sample.ok, sample.attempts, sample.endMs - sample.dueMs]).toEqual([true, 2, 151]);
     expect(http.sent.map(({ isCancelled }) => isCancelled)).toEqual([false, true]);
   });
 
   it('reports the answer to each attempt, but only for failed or slow operations', () => {
-    const refusing = scene((gateway) => (gateway === 2 ? answer(200, { afterMs: 70 }) : problem(503, 'STORE_QUORUM_UNAVAILABLE')));
+    const refusing = scene((gateway) =>
+      gateway === 2 ? answer(200, { afterMs: 70 }) : problem(503, 'STORE_QUORUM_UNAVAILABLE'),
+    );
     expect(refusing.perform(ADD)).toMatchObject({ ok: true, level: 'QUORUM' });
     expect(refusing.perform(ADD).trail).toBeUndefined();
-    const [late, failing] = [scene((gateway) => (gateway === 1 ? answer(200, { afterMs: 60 }) : 'never')), scene(() => problem(503, 'STORE_READ_ONLY'), { kind: 'zone', fallback: 'ONE' })];
-    expect(late.perform(ADD).trail).toMatchObject([{ gateway: 0, said: null, sentMs: 0, endMs: 150 }, { gateway: 1, said: '200', sentMs: 150 }]);
-    expect(failing.perform({ kind: 'list' })).toMatchObject({ ok: false, level: 'QUORUM, ONE', trail: [{ gateway: 0, said: '503 STORE_READ_ONLY' }] });
+    const [late, failing] = [
+      scene((gateway) => (gateway === 1 ? answer(200, { afterMs: 60 }) : 'never')),
+      scene(() => problem(503, 'STORE_READ_ONLY'), { kind: 'zone', fallback: 'ONE' }),
+    ];
+    expect(late.perform(ADD).trail).toMatchObject([
+      { gateway: 0, said: null, sentMs: 0, endMs: 150 },
+      { gateway: 1, said: '200', sentMs: 150 },
+    ]);
+    expect(failing.perform({ kind: 'list' })).toMatchObject({
+      ok: false,
+      level: 'QUORUM, ONE',
+      trail: [{ gateway: 0, said: '503 STORE_READ_ONLY' }],
+    });
   });
 
   it('measures latency from when an operation was due, not from when it was sent', () => {
@@ -91,14 +115,22 @@ describe('a write', () => {
     for (const first of [lost, 'never'] as const) {
       const { perform, recorded, http } = scene((_, attempt) => (attempt === 1 ? first : answer(200)));
       expect(perform(ADD)).toMatchObject({ ok: true, attempts: 2 });
-      expect(recorded()).toEqual([{ kind: 'add', outcome: 'unknown' }, { kind: 'add', outcome: 'acknowledged' }]);
+      expect(recorded()).toEqual([
+        { kind: 'add', outcome: 'unknown' },
+        { kind: 'add', outcome: 'acknowledged' },
+      ]);
       expect(http.sent[0]!.isCancelled).toBe(first === 'never');
     }
   });
 
   it('is refused if it was never sent or always refused, and unknown if it may have taken effect', () => {
     expect(scene(() => refused, { kind: 'zone' }).recorded()).toEqual([]);
-    for (const [script, outcome] of [[refused, 'refused'], [lost, 'unknown'], [problem(503, 'STORE_WRITE_UNCERTAIN', { 'retry-token': 't' }), 'unknown'], [problem(409, 'LIST_FULL'), 'refused']] as const) {
+    for (const [script, outcome] of [
+      [refused, 'refused'],
+      [lost, 'unknown'],
+      [problem(503, 'STORE_WRITE_UNCERTAIN', { 'retry-token': 't' }), 'unknown'],
+      [problem(409, 'LIST_FULL'), 'refused'],
+    ] as const) {
       const { perform, recorded } = scene(() => script, { kind: 'zone' });
       perform(ADD);
       expect(recorded()).toEqual([{ kind: 'add', outcome }]);
@@ -109,7 +141,11 @@ describe('a write', () => {
     const { perform } = scene(() => problem(404, 'ITEM_NOT_FOUND'));
     expect(perform({ kind: 'move', film: 'x' })).toMatchObject({ ok: true, attempts: 1, status: 404 });
     expect(perform({ kind: 'remove', film: 'x' })).toMatchObject({ ok: false, attempts: 1, status: 404 });
-    expect(scene(() => problem(400, 'SESSION_TOKEN_INVALID')).perform({ kind: 'list' })).toMatchObject({ ok: false, attempts: 1, code: 'SESSION_TOKEN_INVALID' });
+    expect(scene(() => problem(400, 'SESSION_TOKEN_INVALID')).perform({ kind: 'list' })).toMatchObject({
+      ok: false,
+      attempts: 1,
+      code: 'SESSION_TOKEN_INVALID',
+    });
   });
 });
 
@@ -124,22 +160,44 @@ describe('a zone client', () => {
 });
 
 describe('the recorded history', () => {
-  const given = { headers: { 'session-token': 's1', 'consistency-achieved': 'session; replicas=1/3; zones=zone-a; fallback=no; token-ahead=no', 'served-by': 'zone=zone-a; gateway=g; node=a1' } };
+  const given = {
+    headers: {
+      'session-token': 's1',
+      'consistency-achieved': 'session; replicas=1/3; zones=zone-a; fallback=no; token-ahead=no',
+      'served-by': 'zone=zone-a; gateway=g; node=a1',
+    },
+  };
 
   it('shows whether the session token was sent back and honoured', () => {
-    const { http, perform, recorder, claims } = scene(() => answer(200, given), { keepsToken: true, readLevel: 'SESSION', writeLevel: 'SESSION' });
+    const { http, perform, recorder, claims } = scene(() => answer(200, given), {
+      keepsToken: true,
+      readLevel: 'SESSION',
+      writeLevel: 'SESSION',
+    });
     perform(ADD);
     perform({ kind: 'list' });
     expect(http.sent.map(({ request }) => request.headers['session-token'])).toEqual([undefined, 's1']);
     expect(recorder.operations.map(({ keptToken }) => keptToken)).toEqual([true, true]);
-    expect(claims[1]).toMatchObject({ kind: 'list', asked: 'SESSION', fallback: null, gateway: 1, servedBy: 'zone=zone-a; gateway=g; node=a1' });
-    const ahead = scene(() => answer(200, { headers: { 'session-token': 's', 'consistency-achieved': 'session; token-ahead=yes' } }), { keepsToken: true });
+    expect(claims[1]).toMatchObject({
+      kind: 'list',
+      asked: 'SESSION',
+      fallback: null,
+      gateway: 1,
+      servedBy: 'zone=zone-a; gateway=g; node=a1',
+    });
+    const ahead = scene(
+      () => answer(200, { headers: { 'session-token': 's', 'consistency-achieved': 'session; token-ahead=yes' } }),
+      { keepsToken: true },
+    );
     ahead.perform(ADD);
     expect(ahead.recorder.operations[0]).toMatchObject({ keptToken: false });
   });
 
   it('gives a read the level that it fell back to', () => {
-    const fell = { headers: { 'consistency-achieved': 'one; replicas=1/3; zones=zone-a; fallback=yes; token-ahead=no' }, body: '{"items":[{"filmId":"x"},{"filmId":"y"}]}' };
+    const fell = {
+      headers: { 'consistency-achieved': 'one; replicas=1/3; zones=zone-a; fallback=yes; token-ahead=no' },
+      body: '{"items":[{"filmId":"x"},{"filmId":"y"}]}',
+    };
     const { http, perform, recorder } = scene(() => answer(200, fell), { fallback: 'ONE' });
     perform({ kind: 'list' });
     expect(http.sent[0]!.request.headers['consistency']).toBe('quorum, one');

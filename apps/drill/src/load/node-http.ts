@@ -9,7 +9,10 @@ export class NodeHttp implements HttpPort {
   readonly #urls: readonly URL[];
 
   /** @param token of a service, if the gateways want one */
-  constructor(gateways: readonly string[], private readonly token?: string) {
+  constructor(
+    gateways: readonly string[],
+    private readonly token?: string,
+  ) {
     this.#urls = gateways.map((url) => new URL(url));
     this.#agents = gateways.map(() => new Agent({ keepAlive: true, maxSockets: SOCKETS_MAX, scheduling: 'lifo' }));
   }
@@ -29,12 +32,24 @@ export class NodeHttp implements HttpPort {
       port,
       method,
       path,
-      headers: { ...headers, ...bearing(this.token), ...(body !== undefined && { 'content-type': 'application/json' }), ...(method !== 'GET' && { 'content-length': length }) },
+      headers: {
+        ...headers,
+        ...bearing(this.token),
+        ...(body !== undefined && { 'content-type': 'application/json' }),
+        ...(method !== 'GET' && { 'content-length': length }),
+      },
     });
     outgoing.on('response', (answer) => {
       const chunks: Buffer[] = [];
       answer.on('data', (chunk: Buffer) => chunks.push(chunk));
-      answer.on('end', () => end({ kind: 'answer', status: answer.statusCode!, headers: answer.headers as Record<string, string | undefined>, body: Buffer.concat(chunks).toString() }));
+      answer.on('end', () =>
+        end({
+          kind: 'answer',
+          status: answer.statusCode!,
+          headers: answer.headers as Record<string, string | undefined>,
+          body: Buffer.concat(chunks).toString(),
+        }),
+      );
       answer.on('error', () => end({ kind: 'lost' }));
       answer.on('close', () => end({ kind: 'lost' }));
     });
@@ -47,4 +62,5 @@ export class NodeHttp implements HttpPort {
   }
 }
 
-export const bearing = (token: string | undefined): { readonly authorization?: string } => (token ? { authorization: `Bearer ${token}` } : {});
+export const bearing = (token: string | undefined): { readonly authorization?: string } =>
+  token ? { authorization: `Bearer ${token}` } : {};

@@ -11,8 +11,20 @@ import { Population } from './population.js';
 import type { Sample } from './sample.js';
 
 const PLAN: LoadPlan = {
-  seed: 1, gateways: ['a', 'b', 'c'], userPrefix: 'u-', users: 20, skew: 0.8, listSize: 5, mix: DEFAULT_MIX, roamingShare: 0.5, readBackShare: 0.3, patience: DEFAULT_PATIENCE,
-  watchersPerZone: 0, process: 'poisson', ratePerS: 200, durationMs: 5_000,
+  seed: 1,
+  gateways: ['a', 'b', 'c'],
+  userPrefix: 'u-',
+  users: 20,
+  skew: 0.8,
+  listSize: 5,
+  mix: DEFAULT_MIX,
+  roamingShare: 0.5,
+  readBackShare: 0.3,
+  patience: DEFAULT_PATIENCE,
+  watchersPerZone: 0,
+  process: 'poisson',
+  ratePerS: 200,
+  durationMs: 5_000,
 };
 
 function ran(script: (gateway: number, atMs: number) => Scripted, plan: Partial<LoadPlan> = {}) {
@@ -21,7 +33,11 @@ function ran(script: (gateway: number, atMs: number) => Scripted, plan: Partial<
   const http = new ScriptedHttp(clock, (gateway, _, atMs) => script(gateway, atMs));
   const recorder = new HistoryRecorder(() => clock.monotonicMs());
   const all = { ...PLAN, ...plan };
-  const population = new Population(all, { http, clock, recorder, gateways: 3, patience: all.patience, onClaim: () => {} }, random);
+  const population = new Population(
+    all,
+    { http, clock, recorder, gateways: 3, patience: all.patience, onClaim: () => {} },
+    random,
+  );
   const samples: Sample[] = [];
   const loop = new OpenLoop({ plan: all, population, clock, random, onSample: (sample) => samples.push(sample) });
   let isDone = false;
@@ -34,7 +50,10 @@ function ran(script: (gateway: number, atMs: number) => Scripted, plan: Partial<
 describe('an open loop', () => {
   it('keeps its rate whatever the answers, and measures latency from when requests were due', () => {
     const well = ran(() => answer(200));
-    const stalled = ran((_, atMs) => answer(200, { afterMs: atMs > 1_000 && atMs < 2_000 ? 2_000 - atMs : 2 }), { roamingShare: 0, readBackShare: 0 });
+    const stalled = ran((_, atMs) => answer(200, { afterMs: atMs > 1_000 && atMs < 2_000 ? 2_000 - atMs : 2 }), {
+      roamingShare: 0,
+      readBackShare: 0,
+    });
     expect(well.loop.sent).toBeGreaterThan(900);
     expect(Math.abs(stalled.loop.sent - well.loop.sent)).toBeLessThan(100);
     const hit = stalled.samples.filter(({ dueMs }) => dueMs > 1_000 && dueMs < 2_000);
@@ -44,14 +63,20 @@ describe('an open loop', () => {
   });
 
   it('reads an add of a roaming device back through the next zone, in the same session', () => {
-    const { recorder, http } = ran(() => answer(200), { mix: { list: 0, add: 1, remove: 0, move: 0, home: 0 }, roamingShare: 1, readBackShare: 1, ratePerS: 20 });
+    const { recorder, http } = ran(() => answer(200), {
+      mix: { list: 0, add: 1, remove: 0, move: 0, home: 0 },
+      roamingShare: 1,
+      readBackShare: 1,
+      ratePerS: 20,
+    });
     const adds = recorder.operations.filter(({ kind }) => kind === 'add');
     expect(recorder.operations.filter(({ kind }) => kind === 'read')).toHaveLength(adds.length);
     for (const [index, { session, user, endMs }] of adds.entries()) {
       const read = recorder.operations.find((one) => one.kind === 'read' && one.session === session && one.startMs >= endMs!);
       expect([index, read?.user]).toEqual([index, user]);
     }
-    for (let index = 0; index + 1 < 20; index += 2) expect(http.sent[index + 1]!.gateway).toBe((http.sent[index]!.gateway + 1) % 3);
+    for (let index = 0; index + 1 < 20; index += 2)
+      expect(http.sent[index + 1]!.gateway).toBe((http.sent[index]!.gateway + 1) % 3);
   });
 
   it('gives a device one operation at a time', () => {
@@ -63,14 +88,26 @@ describe('an open loop', () => {
   });
 
   it('sends the same requests at the same times for the same seed, however fast the answers', () => {
-    const asked = (afterMs: number) => ran(() => answer(200, { afterMs }), { roamingShare: 0 }).http.sent.map(({ atMs, request }) => [atMs, request.method, request.path]);
+    const asked = (afterMs: number) =>
+      ran(() => answer(200, { afterMs }), { roamingShare: 0 }).http.sent.map(({ atMs, request }) => [
+        atMs,
+        request.method,
+        request.path,
+      ]);
     expect(asked(2).length).toBeGreaterThan(900);
     expect(asked(90)).toEqual(asked(2));
   });
 
   it('never lets a list grow beyond a page', () => {
-    const { recorder } = ran(() => answer(200), { users: 1, listSize: 200, mix: { list: 0, add: 1, remove: 0, move: 0, home: 0 }, ratePerS: 400 });
-    const films = new Set(recorder.operations.flatMap((operation) => (operation.kind === 'add' && operation.user === 'u-0' ? [operation.film] : [])));
+    const { recorder } = ran(() => answer(200), {
+      users: 1,
+      listSize: 200,
+      mix: { list: 0, add: 1, remove: 0, move: 0, home: 0 },
+      ratePerS: 400,
+    });
+    const films = new Set(
+      recorder.operations.flatMap((operation) => (operation.kind === 'add' && operation.user === 'u-0' ? [operation.film] : [])),
+    );
     expect([...films].filter((film) => film.startsWith('kept-'))).toHaveLength(PAGE - 400);
     expect(films.size).toBeLessThanOrEqual(PAGE);
   });
@@ -102,7 +139,11 @@ it('a closed loop keeps a fixed number in flight, and reports how many succeeded
 it('the stall detector reports when the event loop was late', () => {
   const clock = new SimClock();
   let lateMs = 0;
-  const late = { wallMs: () => 0, monotonicMs: () => clock.monotonicMs(), after: (ms: number, task: () => void) => clock.after(ms + lateMs, task) };
+  const late = {
+    wallMs: () => 0,
+    monotonicMs: () => clock.monotonicMs(),
+    after: (ms: number, task: () => void) => clock.after(ms + lateMs, task),
+  };
   const meter = new StallDetector(late);
   meter.start();
   clock.advance(50);

@@ -27,7 +27,13 @@ const LEVEL_PROFILES: readonly LevelProfile[] = [
   { weight: 10, readLevel: 'ONE', writeLevel: 'QUORUM', fallback: null, keepsToken: false },
   { weight: 10, readLevel: 'QUORUM', writeLevel: 'QUORUM', fallback: 'ONE', keepsToken: false },
 ];
-const LINEARIZABLE: LevelProfile = { weight: 1, readLevel: 'LINEARIZABLE', writeLevel: 'LINEARIZABLE', fallback: null, keepsToken: false };
+const LINEARIZABLE: LevelProfile = {
+  weight: 1,
+  readLevel: 'LINEARIZABLE',
+  writeLevel: 'LINEARIZABLE',
+  fallback: null,
+  keepsToken: false,
+};
 
 export interface Turn {
   readonly device: Device;
@@ -92,7 +98,10 @@ type Names = Pick<LoadPlan, 'userPrefix' | 'hasLinearizable'>;
 export const userName = ({ userPrefix }: Names, index: number): string => `${userPrefix}${index}`;
 export const filmName = (index: number): string => `film-${index}`;
 /** All users: first those used at LINEARIZABLE, then by descending activity. */
-export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [...linearizableUsers(plan), ...Array.from({ length: plan.users }, (_, index) => userName(plan, index))];
+export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
+  ...linearizableUsers(plan),
+  ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),
+];
 export const linearizableUsers = ({ userPrefix, hasLinearizable = true }: Names): string[] =>
   Array.from({ length: hasLinearizable ? LINEARIZABLE_USERS : 0 }, (_, index) => `${userPrefix}one-${index}`);
 

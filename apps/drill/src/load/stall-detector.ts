@@ -12,7 +12,10 @@ export interface Stall {
 
 /** Length of a time span without the generator's stalls, ms. */
 export function activeMs(fromMs: number, toMs: number, stalls: readonly Stall[]): number {
-  return stalls.reduce((leftMs, stall) => leftMs - Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)), toMs - fromMs);
+  return stalls.reduce(
+    (leftMs, stall) => leftMs - Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),
+    toMs - fromMs,
+  );
 }
 
 export class StallDetector {

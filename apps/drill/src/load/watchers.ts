@@ -16,7 +16,10 @@ export class Watchers {
   #isOver = false;
   readonly #requests = new Set<ClientRequest>();
 
-  constructor(private readonly urls: readonly string[], private readonly token?: string) {}
+  constructor(
+    private readonly urls: readonly string[],
+    private readonly token?: string,
+  ) {}
 
   start(): void {
     for (const url of this.urls) this.#watch(url);
@@ -54,7 +57,14 @@ export class Watchers {
       response.on('close', reconnect);
       response.on('error', reconnect);
     };
-    const request = get(url, { agent: false, headers: { accept: 'text/event-stream', ...bearing(this.token), ...(last !== undefined && { 'last-event-id': last }) } }, read);
+    const request = get(
+      url,
+      {
+        agent: false,
+        headers: { accept: 'text/event-stream', ...bearing(this.token), ...(last !== undefined && { 'last-event-id': last }) },
+      },
+      read,
+    );
     request.on('error', reconnect);
     this.#requests.add(request);
   }

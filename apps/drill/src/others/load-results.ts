@@ -16,7 +16,8 @@ export interface OtherRequest {
   readonly ok: boolean;
 }
 
-const EXPECTED = 'expected what k6 writes with --out json=FILE or --out csv=FILE, or the results of JMeter in CSV with column names';
+const EXPECTED =
+  'expected what k6 writes with --out json=FILE or --out csv=FILE, or the results of JMeter in CSV with column names';
 
 /** @throws CommandError with the line, if the file cannot be read or is something else */
 export async function readResults(file: string, isWanted: (request: OtherRequest) => boolean): Promise<OtherRequest[]> {
@@ -41,10 +42,15 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
 
 function requestsIn(file: string, head: string, lines: AsyncIterator<string>): AsyncGenerator<OtherRequest> {
   if (head.startsWith('{')) return fromJson(file, head, lines);
-  if (head.startsWith('<')) throw new CommandError(`${file} is XML: let JMeter save CSV (jmeter.save.saveservice.output_format=csv)`);
+  if (head.startsWith('<'))
+    throw new CommandError(`${file} is XML: let JMeter save CSV (jmeter.save.saveservice.output_format=csv)`);
   const delimiter = [',', ';', '\t', '|'].toSorted((a, b) => head.split(b).length - head.split(a).length)[0]!;
   const columns = head.split(delimiter).map((name) => name.trim().replace(/^"|"$/g, ''));
-  const rowOf = columns.includes('metric_name') ? fromK6Row : columns.includes('timeStamp') && columns.includes('elapsed') ? fromJMeterRow : null;
+  const rowOf = columns.includes('metric_name')
+    ? fromK6Row
+    : columns.includes('timeStamp') && columns.includes('elapsed')
+      ? fromJMeterRow
+      : null;
   if (rowOf === null) throw new CommandError(`${file} begins with ${JSON.stringify(head.slice(0, 80))}: ${EXPECTED}`);
   return fromCsv(file, { delimiter, columns, rowOf }, lines);
 }
@@ -57,13 +63,14 @@ interface K6Point {
 
 async function* fromJson(file: string, head: string, lines: AsyncIterator<string>): AsyncGenerator<OtherRequest> {
   let number = 0;
-  for (let line = head; ; ) {
+  for (let line = head; ;) {
     number++;
     // Most lines are other metrics, and need no parsing.
     if (line.includes('"http_req_duration"') && line.includes('"Point"')) {
       const { data } = parsedPoint(file, line, number);
       const endMs = Date.parse(data?.time ?? '');
-      if (Number.isNaN(endMs) || typeof data?.value !== 'number') throw new CommandError(`${file}, line ${number}: a request without time and value`);
+      if (Number.isNaN(endMs) || typeof data?.value !== 'number')
+        throw new CommandError(`${file}, line ${number}: a request without time and value`);
       yield { startMs: endMs - data.value, endMs, ok: data.tags?.['expected_response'] !== 'false' };
     }
     const next = await lines.next();
@@ -89,14 +96,21 @@ interface Table {
   readonly rowOf: (row: Row) => OtherRequest | null;
 }
 
-async function* fromCsv(file: string, { delimiter, columns, rowOf }: Table, lines: AsyncIterator<string>): AsyncGenerator<OtherRequest> {
+async function* fromCsv(
+  file: string,
+  { delimiter, columns, rowOf }: Table,
+  lines: AsyncIterator<string>,
+): AsyncGenerator<OtherRequest> {
   const text = Readable.from(withLineEnds(lines));
-  const rows = text.pipe(parse({ delimiter, columns: [...columns], relax_column_count: true, relax_quotes: true, skip_empty_lines: true, info: true }));
+  const rows = text.pipe(
+    parse({ delimiter, columns: [...columns], relax_column_count: true, relax_quotes: true, skip_empty_lines: true, info: true }),
+  );
   text.on('error', (error) => rows.destroy(error));
   for await (const { record, info } of rows as AsyncIterable<{ record: Row; info: { lines: number } }>) {
     const request = rowOf(record);
     if (request === null) continue;
-    if (Number.isNaN(request.startMs + request.endMs)) throw new CommandError(`${file}, line ${info.lines + 1}: a request without time and duration`);
+    if (Number.isNaN(request.startMs + request.endMs))
+      throw new CommandError(`${file}, line ${info.lines + 1}: a request without time and duration`);
     yield request;
   }
 }
@@ -105,7 +119,12 @@ async function* withLineEnds(lines: AsyncIterator<string>): AsyncGenerator<strin
   for (let next = await lines.next(); next.done !== true; next = await lines.next()) yield `${next.value}\n`;
 }
 
-function fromK6Row({ metric_name: metric, timestamp, metric_value: value, expected_response: isExpected }: Row): OtherRequest | null {
+function fromK6Row({
+  metric_name: metric,
+  timestamp,
+  metric_value: value,
+  expected_response: isExpected,
+}: Row): OtherRequest | null {
   if (metric !== 'http_req_duration') return null;
   const endMs = timeOf(timestamp);
   return { startMs: endMs - numberOf(value), endMs, ok: isExpected !== 'false' };

@@ -16,9 +16,13 @@ const read = (content: string | Buffer, name = 'results'): Promise<OtherRequest[
   return readResults(file, () => true);
 };
 const START_MS = Date.parse('2026-12-24T18:00:00.500Z');
-const TWO = [{ startMs: START_MS, endMs: START_MS + 20, ok: true }, { startMs: START_MS + 480, endMs: START_MS + 500, ok: false }];
+const TWO = [
+  { startMs: START_MS, endMs: START_MS + 20, ok: true },
+  { startMs: START_MS + 480, endMs: START_MS + 500, ok: false },
+];
 
-const point = (metric: string, time: string, tags: object) => JSON.stringify({ metric, type: 'Point', data: { time, value: 20, tags } });
+const point = (metric: string, time: string, tags: object) =>
+  JSON.stringify({ metric, type: 'Point', data: { time, value: 20, tags } });
 const K6_JSON = [
   JSON.stringify({ type: 'Metric', data: { name: 'http_req_duration', type: 'trend' }, metric: 'http_req_duration' }),
   point('http_req_duration', '2026-12-24T19:00:00.520+01:00', { expected_response: 'true', status: '200' }),
@@ -43,7 +47,10 @@ describe('results', () => {
     ['k6 as CSV', K6_CSV],
     ['JMeter as CSV', JTL],
     ['JMeter, saved by a spreadsheet', `\uFEFF\r\n${JTL.replaceAll(/(?<!Service),/g, ';').replaceAll('\n', '\r\n')}`],
-    ['JMeter, with dates', JTL.replace('1798135200500', '2026-12-24T18:00:00.500Z').replace('1798135200980', '2026-12-24T18:00:00.980Z')],
+    [
+      'JMeter, with dates',
+      JTL.replace('1798135200500', '2026-12-24T18:00:00.500Z').replace('1798135200980', '2026-12-24T18:00:00.980Z'),
+    ],
   ])('%s', async (_, content, name) => expect(await read(content, name)).toEqual(TWO));
 
   it.each<[string, string, RegExp]>([
@@ -53,7 +60,8 @@ describe('results', () => {
     ['JMeter without a duration', JTL.replace(',20,', ',,'), /results, line 2: a request without time and duration/],
     ['damaged JSON', `${K6_JSON}\n{"metric":"http_req_duration","type":"Point"`, /results, line 5 is not valid JSON/],
   ])('%s is refused, with the place', async (_, content, message) => expect(read(content)).rejects.toThrow(message));
-  it('that do not exist are refused', async () => expect(readResults(path.join(directory, 'none'), () => true)).rejects.toThrow(/none cannot be read: ENOENT/));
+  it('that do not exist are refused', async () =>
+    expect(readResults(path.join(directory, 'none'), () => true)).rejects.toThrow(/none cannot be read: ENOENT/));
 });
 
 describe('a report takes them in', () => {
@@ -73,11 +81,20 @@ describe('a report takes them in', () => {
         ],
       },
     ]);
-    expect(report.series.at(-1)).toMatchObject({ population: 'k6.json', points: expect.toSatisfy((points: unknown[]) => points.length === 200) });
+    expect(report.series.at(-1)).toMatchObject({
+      population: 'k6.json',
+      points: expect.toSatisfy((points: unknown[]) => points.length === 200),
+    });
     expect(withOtherLoad(report, 'k6.json', requests)).toEqual(report);
   });
   it('but not requests of another time', () => {
     const report = madeUpReport();
-    expect(withOtherLoad(report, 'k6.json', requests.map((request) => ({ ...request, startMs: request.startMs - 3_600_000 })))).toBe(report);
+    expect(
+      withOtherLoad(
+        report,
+        'k6.json',
+        requests.map((request) => ({ ...request, startMs: request.startMs - 3_600_000 })),
+      ),
+    ).toBe(report);
   });
 });

@@ -21,14 +21,29 @@ export function withOtherLoad(report: DrillReport, name: string, requests: reado
   const faultToMs = run.fromMs + 1_000 * Math.max(...report.bands.map(({ toS }) => toS));
   const part = (when: string, of: readonly OtherRequest[]): OtherLoad['parts'][number] => {
     const latencies = of.map(({ startMs, endMs }) => endMs - startMs).sort((a, b) => a - b);
-    return { when, requests: of.length, failed: of.filter(({ ok }) => !ok).length, p50Ms: percentile(latencies, 50), p99Ms: percentile(latencies, 99) };
+    return {
+      when,
+      requests: of.length,
+      failed: of.filter(({ ok }) => !ok).length,
+      p50Ms: percentile(latencies, 50),
+      p99Ms: percentile(latencies, 99),
+    };
   };
   const load: OtherLoad = {
     name,
     parts: [
-      part('before the fault', ofRun.filter(({ startMs }) => startMs < faultFromMs)),
-      part('during the fault', ofRun.filter(({ startMs }) => startMs >= faultFromMs && startMs < faultToMs)),
-      part('after the fault', ofRun.filter(({ startMs }) => startMs >= faultToMs)),
+      part(
+        'before the fault',
+        ofRun.filter(({ startMs }) => startMs < faultFromMs),
+      ),
+      part(
+        'during the fault',
+        ofRun.filter(({ startMs }) => startMs >= faultFromMs && startMs < faultToMs),
+      ),
+      part(
+        'after the fault',
+        ofRun.filter(({ startMs }) => startMs >= faultToMs),
+      ),
     ].filter((one) => one.requests > 0),
   };
   const series = seriesOf(name, samples, { startMs: run.fromMs, endMs: run.toMs, stalls: [] });

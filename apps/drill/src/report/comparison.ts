@@ -44,7 +44,12 @@ function comparisonOf(a: StoredReport, b: StoredReport): Comparison {
     .filter((name) => name in a.figures || name in b.figures)
     .map((name) => {
       const [left, right] = [a.figures[name] ?? null, b.figures[name] ?? null];
-      return row(name, numberText(left), numberText(right), left !== null && right !== null && left > 0 ? (right / left).toFixed(2) : '');
+      return row(
+        name,
+        numberText(left),
+        numberText(right),
+        left !== null && right !== null && left > 0 ? (right / left).toFixed(2) : '',
+      );
     });
   return { drill: a.drill, a, b, conditions, figures: [row('outcome', a.outcome, b.outcome), ...figures] };
 }
@@ -62,8 +67,10 @@ export function comparisonPage(comparisons: readonly Comparison[]): string {
 
 function sectionOf({ drill, a, b, conditions, figures }: Comparison): string[] {
   const heads = ['', 'A', 'B', 'B / A'];
-  const cells = (rows: readonly Row[]): string[][] => rows.map((one) => [textCell(one.name), numberCell(escaped(one.a)), numberCell(escaped(one.b)), numberCell(one.times)]);
-  const column = (name: string, report: StoredReport): string => `<div><h3>${name}: ${escaped(report.environment.date)}</h3>${plotsOf(report).join('')}</div>`;
+  const cells = (rows: readonly Row[]): string[][] =>
+    rows.map((one) => [textCell(one.name), numberCell(escaped(one.a)), numberCell(escaped(one.b)), numberCell(one.times)]);
+  const column = (name: string, report: StoredReport): string =>
+    `<div><h3>${name}: ${escaped(report.environment.date)}</h3>${plotsOf(report).join('')}</div>`;
   return [
     `<h2>${escaped(drill)}</h2>`,
     ...(conditions.length === 0 ? [] : ['<h3>What was different</h3>', table(heads, cells(conditions))]),

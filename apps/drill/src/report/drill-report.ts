@@ -42,7 +42,15 @@ export interface DrillReport extends Verdict {
   /** When the load began, by this machine's clock, in ISO 8601. Absent in reports of earlier releases. */
   readonly startedAt?: string;
   readonly script: DrillScript;
-  readonly load: { readonly ratePerS: number; readonly arrivals: string; readonly seed: number; readonly users: number; readonly listSize: number; readonly mix: object; readonly peakPerS: number | null };
+  readonly load: {
+    readonly ratePerS: number;
+    readonly arrivals: string;
+    readonly seed: number;
+    readonly users: number;
+    readonly listSize: number;
+    readonly mix: object;
+    readonly peakPerS: number | null;
+  };
   readonly goals: readonly Judged[];
   /** Faults; times in seconds from the start of the run. */
   readonly bands: readonly { readonly what: string; readonly fromS: number; readonly toS: number }[];
@@ -54,16 +62,35 @@ export interface DrillReport extends Verdict {
 export interface OtherLoad {
   /** The file with its results. */
   readonly name: string;
-  readonly parts: readonly { readonly when: string; readonly requests: number; readonly failed: number; readonly p50Ms: number; readonly p99Ms: number }[];
+  readonly parts: readonly {
+    readonly when: string;
+    readonly requests: number;
+    readonly failed: number;
+    readonly p50Ms: number;
+    readonly p99Ms: number;
+  }[];
 }
 
 export interface Series {
   readonly population: string;
-  readonly points: readonly { readonly s: number; readonly due: number; readonly failed: number; readonly p50Ms: number; readonly p99Ms: number; readonly isMeasured: boolean }[];
+  readonly points: readonly {
+    readonly s: number;
+    readonly due: number;
+    readonly failed: number;
+    readonly p50Ms: number;
+    readonly p99Ms: number;
+    readonly isMeasured: boolean;
+  }[];
 }
 
 /** @param startedAtMs when the load began, in ms since 1970 */
-export function reportOf(evidence: Evidence, verdict: Verdict, goals: readonly Judged[], environment: DrillEnvironment, startedAtMs: number): DrillReport {
+export function reportOf(
+  evidence: Evidence,
+  verdict: Verdict,
+  goals: readonly Judged[],
+  environment: DrillEnvironment,
+  startedAtMs: number,
+): DrillReport {
   const { script, plan, run, spans } = evidence;
   const answers = answersOf(verdict.faultsOfTheDrill, goals);
   const seconds = (ms: number): number => Math.round((ms - run.startMs) / 10) / 100;
@@ -76,7 +103,15 @@ export function reportOf(evidence: Evidence, verdict: Verdict, goals: readonly J
     environment,
     startedAt: new Date(startedAtMs).toISOString(),
     script,
-    load: { ratePerS: plan.ratePerS, arrivals: plan.process, seed: plan.seed, users: plan.users, listSize: plan.listSize, mix: plan.mix, peakPerS: evidence.peakPerS },
+    load: {
+      ratePerS: plan.ratePerS,
+      arrivals: plan.process,
+      seed: plan.seed,
+      users: plan.users,
+      listSize: plan.listSize,
+      mix: plan.mix,
+      peakPerS: evidence.peakPerS,
+    },
     goals,
     ...verdict,
     bands: spans.map(({ what, startMs, healMs }) => ({ what, fromS: seconds(startMs), toS: seconds(healMs) })),
@@ -86,7 +121,8 @@ export function reportOf(evidence: Evidence, verdict: Verdict, goals: readonly J
 
 /** What was broken is broken, however little the run covered. Nothing else counts then. */
 function answersOf(faultsOfTheDrill: readonly string[], goals: readonly Judged[]): Answers {
-  const resultsOf = (ofPromises: boolean): string[] => goals.filter(({ figure }) => isPromise(figure) === ofPromises).map(({ result }) => result);
+  const resultsOf = (ofPromises: boolean): string[] =>
+    goals.filter(({ figure }) => isPromise(figure) === ofPromises).map(({ result }) => result);
   const [promises, service] = [resultsOf(true), resultsOf(false)];
   const isCovered = faultsOfTheDrill.length === 0;
   return {
@@ -102,7 +138,8 @@ function outcomeOf({ promises, service }: Answers): Outcome {
 
 function allSeries({ run, plan, zones }: Evidence): Series[] {
   const span = { startMs: run.startMs, endMs: run.startMs + plan.durationMs, stalls: run.stalls };
-  const of = (population: string, isOne: (sample: Sample) => boolean): Series => seriesOf(population, run.samples.filter(isOne), span);
+  const of = (population: string, isOne: (sample: Sample) => boolean): Series =>
+    seriesOf(population, run.samples.filter(isOne), span);
   return [
     of('devices that fail over', ({ device }) => device === 'roaming'),
     ...zones.map((name, index) => of(`clients of ${name}`, ({ device, zone }) => device === 'zone' && zone === index)),
@@ -116,7 +153,11 @@ export interface SeriesSpan {
 }
 
 /** A point for each 100 ms that had operations. */
-export function seriesOf(population: string, samples: readonly Timed[], { startMs: originMs, endMs, stalls }: SeriesSpan): Series {
+export function seriesOf(
+  population: string,
+  samples: readonly Timed[],
+  { startMs: originMs, endMs, stalls }: SeriesSpan,
+): Series {
   const windows = windowsOf(samples, { originMs, fromMs: originMs, toMs: endMs, stalls, leastDue: 1 });
   return {
     population,

@@ -34,14 +34,22 @@ export function plotOf({ title, unit, from, to, lines, bands, isLogarithmic = fa
   const x = (time: number): number => share(time) * WIDTH;
   const y = (value: number): number => HEIGHT * (1 - scale.share(value));
   const drawing = [
-    ...bands.map(({ from: start, to: end }) => `<rect class="band" x="${px(x(start))}" y="0" width="${px(Math.max(1, x(end) - x(start)))}" height="${HEIGHT}"/>`),
+    ...bands.map(
+      ({ from: start, to: end }) =>
+        `<rect class="band" x="${px(x(start))}" y="0" width="${px(Math.max(1, x(end) - x(start)))}" height="${HEIGHT}"/>`,
+    ),
     ...scale.ticks.map((tick) => `<path class="grid" d="M0 ${px(y(tick))}H${WIDTH}"/>`),
-    ...lines.map(({ name, colour, points }) => `<path class="line c${colour}" d="${pathOf(points, x, y)}"><title>${escaped(name)}</title></path>`),
+    ...lines.map(
+      ({ name, colour, points }) =>
+        `<path class="line c${colour}" d="${pathOf(points, x, y)}"><title>${escaped(name)}</title></path>`,
+    ),
   ];
   const labels = [
     ...scale.ticks.map((tick) => `<span class="value" style="top:${percent(1 - scale.share(tick))}">${short(tick)}</span>`),
     ...ticksOfTime(from, to).map((tick) => `<span class="time" style="left:${percent(share(tick))}">${tick} s</span>`),
-    ...labelledBands(bands).map(({ name, from: start }) => `<span class="what" style="left:${percent(share(start))}">${escaped(name)}</span>`),
+    ...labelledBands(bands).map(
+      ({ name, from: start }) => `<span class="what" style="left:${percent(share(start))}">${escaped(name)}</span>`,
+    ),
   ];
   const key = lines.map(({ name, colour }) => `<li class="c${colour}">${escaped(name)}</li>`);
   return [
@@ -53,7 +61,8 @@ export function plotOf({ title, unit, from, to, lines, bands, isLogarithmic = fa
 const percent = (share: number): string => `${px(100 * share)}%`;
 
 /** A fault that comes and goes is labelled once. */
-const labelledBands = (bands: readonly Band[]): readonly Band[] => bands.filter(({ name }, index) => bands.findIndex((band) => band.name === name) === index);
+const labelledBands = (bands: readonly Band[]): readonly Band[] =>
+  bands.filter(({ name }, index) => bands.findIndex((band) => band.name === name) === index);
 
 interface Scale {
   readonly ticks: readonly number[];
@@ -66,9 +75,19 @@ function scaleOf(values: readonly number[], isLogarithmic: boolean): Scale {
   if (!isLogarithmic) {
     const step = niceStep(most / 4);
     const top = Math.ceil(most / step) * step;
-    return { ticks: Array.from({ length: Math.round(top / step) + 1 }, (_, index) => index * step), share: (value) => value / top };
+    return {
+      ticks: Array.from({ length: Math.round(top / step) + 1 }, (_, index) => index * step),
+      share: (value) => value / top,
+    };
   }
-  const low = Math.floor(Math.log10(Math.max(0.1, values.reduce((a, b) => Math.min(a, b), most))));
+  const low = Math.floor(
+    Math.log10(
+      Math.max(
+        0.1,
+        values.reduce((a, b) => Math.min(a, b), most),
+      ),
+    ),
+  );
   const high = Math.max(low + 1, Math.ceil(Math.log10(most)));
   return {
     ticks: Array.from({ length: high - low + 1 }, (_, index) => 10 ** (low + index)),
@@ -85,7 +104,10 @@ function niceStep(least: number): number {
 function ticksOfTime(from: number, to: number): number[] {
   const step = niceStep((to - from) / 12);
   const first = Math.ceil(from / step) * step;
-  return Array.from({ length: Math.floor((to - first) / step) + 1 }, (_, index) => Math.round((first + index * step) * 100) / 100);
+  return Array.from(
+    { length: Math.floor((to - first) / step) + 1 },
+    (_, index) => Math.round((first + index * step) * 100) / 100,
+  );
 }
 
 function pathOf(points: Line['points'], x: (time: number) => number, y: (value: number) => number): string {

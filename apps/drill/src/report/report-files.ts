@@ -14,10 +14,19 @@ import type { DrillReport } from './drill-report.js';
 const OWN_FILE = /-\d{8}-\d{6}\.json$/;
 
 /** @param name of the drill, or "all"   @returns the name of the files of a run that began at `date`, in UTC, without an ending */
-export const reportName = (name: string, date: Date): string => `${name}-${date.toISOString().replace(/\D/g, '').replace(/^(\d{8})(\d{6}).*/, '$1-$2')}`;
+export const reportName = (name: string, date: Date): string =>
+  `${name}-${date
+    .toISOString()
+    .replace(/\D/g, '')
+    .replace(/^(\d{8})(\d{6}).*/, '$1-$2')}`;
 
 /** Writes the reports of one run as JSON and as a page. @param content one report, or all of them   @returns the path of the page */
-export function writeReport(directory: string, { name, latest }: { readonly name: string; readonly latest: string }, content: DrillReport | readonly DrillReport[], page: string): string {
+export function writeReport(
+  directory: string,
+  { name, latest }: { readonly name: string; readonly latest: string },
+  content: DrillReport | readonly DrillReport[],
+  page: string,
+): string {
   mkdirSync(directory, { recursive: true });
   const file = (base: string, ending: string): string => path.join(directory, `${base}.${ending}`);
   writeFileSync(file(name, 'json'), `${JSON.stringify(content, null, 1)}\n`);
@@ -47,14 +56,31 @@ const Stored = z.object({
   figures: z.record(z.string(), measured),
   script: z.object({ durationS: z.number() }),
   bands: z.array(z.object({ what: z.string(), fromS: z.number(), toS: z.number() })),
-  series: z.array(z.object({ population: z.string(), points: z.array(z.object({ s: z.number(), due: z.number(), failed: z.number(), p50Ms: z.number(), p99Ms: z.number(), isMeasured: z.boolean() })) })),
+  series: z.array(
+    z.object({
+      population: z.string(),
+      points: z.array(
+        z.object({
+          s: z.number(),
+          due: z.number(),
+          failed: z.number(),
+          p50Ms: z.number(),
+          p99Ms: z.number(),
+          isMeasured: z.boolean(),
+        }),
+      ),
+    }),
+  ),
 });
 export type StoredReport = z.output<typeof Stored>;
 
 /** @param file the JSON or the page of a run   @throws CommandError if it has no report */
 export function readReports(file: string): readonly StoredReport[] {
   const [json, content] = readJson(file);
-  const read = z.array(Stored).min(1).safeParse(Array.isArray(content) ? content : [content]);
+  const read = z
+    .array(Stored)
+    .min(1)
+    .safeParse(Array.isArray(content) ? content : [content]);
   if (!read.success) throw new CommandError(`${json} is no report of a drill`);
   return read.data;
 }
@@ -83,6 +109,9 @@ export function lastRuns(directory: string, count: number): string[] {
     // Nothing has run yet.
   }
   const files = names.map((name) => path.join(directory, name)).sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs);
-  if (files.length < count) throw new CommandError(`${directory} has reports of ${files.length} runs, and this needs ${count}: name the files, or the directory with --report`);
+  if (files.length < count)
+    throw new CommandError(
+      `${directory} has reports of ${files.length} runs, and this needs ${count}: name the files, or the directory with --report`,
+    );
   return files.slice(-count);
 }

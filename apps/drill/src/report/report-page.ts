@@ -41,7 +41,21 @@ function summary(reports: readonly DrillReport[]): string {
 }
 
 function section(report: DrillReport): string {
-  const { drill, about, outcome, answers, goals, figures, violations, faultsOfTheDrill, failures, operations, bands, load, others = [] } = report;
+  const {
+    drill,
+    about,
+    outcome,
+    answers,
+    goals,
+    figures,
+    violations,
+    faultsOfTheDrill,
+    failures,
+    operations,
+    bands,
+    load,
+    others = [],
+  } = report;
   const texts = answerTexts(report);
   const peak = load.peakPerS === null ? '' : `, with a measured peak of ${Math.round(load.peakPerS)}`;
   return [
@@ -55,12 +69,22 @@ function section(report: DrillReport): string {
     goalTable(goals),
     ...others.flatMap(({ name, parts }) => [`<h3>Load of ${escaped(name)}</h3>`, otherTable(parts)]),
     '<h3>Faults</h3>',
-    table(['fault', 'from', 'to'], bands.map(({ what, fromS, toS }) => [textCell(what), secondsCell(fromS), secondsCell(toS)])),
-    ...(violations.length === 0 ? [] : ['<h3>Broken promises</h3>', `<pre>${violations.map(({ rule, what }) => escaped(`${rule}: ${what}`)).join('\n')}</pre>`]),
+    table(
+      ['fault', 'from', 'to'],
+      bands.map(({ what, fromS, toS }) => [textCell(what), secondsCell(fromS), secondsCell(toS)]),
+    ),
+    ...(violations.length === 0
+      ? []
+      : ['<h3>Broken promises</h3>', `<pre>${violations.map(({ rule, what }) => escaped(`${rule}: ${what}`)).join('\n')}</pre>`]),
     ...(failures.length === 0 ? [] : ['<h3>Failed operations</h3>', failureTable(failures)]),
-    ...(operations.length === 0 ? [] : [`<details><summary>Attempts of failed or slow operations</summary>${operationTable(operations)}</details>`]),
+    ...(operations.length === 0
+      ? []
+      : [`<details><summary>Attempts of failed or slow operations</summary>${operationTable(operations)}</details>`]),
     '<details><summary>All figures</summary>',
-    table([], Object.entries(figures).map(([name, value]) => [textCell(name), numberCell(numberText(value))])),
+    table(
+      [],
+      Object.entries(figures).map(([name, value]) => [textCell(name), numberCell(numberText(value))]),
+    ),
     '</details>',
   ].join('\n');
 }
@@ -68,13 +92,21 @@ function section(report: DrillReport): string {
 const goalTable = (goals: DrillReport['goals']): string =>
   table(
     ['figure', 'measured', 'target', ''],
-    goals.map((goal) => [textCell(goal.figure), numberCell(measuredText(goal)), textCell(goal.target), outcomeCell(cssOf(goal.result), resultText(goal))]),
+    goals.map((goal) => [
+      textCell(goal.figure),
+      numberCell(measuredText(goal)),
+      textCell(goal.target),
+      outcomeCell(cssOf(goal.result), resultText(goal)),
+    ]),
   );
 
 const otherTable = (parts: OtherLoad['parts']): string =>
   table(
     ['', 'requests', 'failed', 'p50 ms', 'p99 ms'],
-    parts.map(({ when, requests, failed, p50Ms, p99Ms }) => [textCell(when), ...[requests, failed, p50Ms, p99Ms].map((value) => numberCell(numberText(value)))]),
+    parts.map(({ when, requests, failed, p50Ms, p99Ms }) => [
+      textCell(when),
+      ...[requests, failed, p50Ms, p99Ms].map((value) => numberCell(numberText(value))),
+    ]),
   );
 
 const failureTable = (failures: DrillReport['failures']): string =>
@@ -100,15 +132,33 @@ interface Plotted {
 }
 
 export function plotsOf({ series, bands, script }: Plotted): string[] {
-  const shared = { from: 0, to: script.durationS, bands: bands.map(({ what, fromS, toS }): Band => ({ name: what, from: fromS, to: toS })) };
+  const shared = {
+    from: 0,
+    to: script.durationS,
+    bands: bands.map(({ what, fromS, toS }): Band => ({ name: what, from: fromS, to: toS })),
+  };
   const lines = (valueOf: (point: Series['points'][number]) => number | null): Line[] =>
-    series.map(({ population, points }, colour) => ({ name: population, colour: colour % 6, points: points.map((point) => [point.s, valueOf(point)]) }));
+    series.map(({ population, points }, colour) => ({
+      name: population,
+      colour: colour % 6,
+      points: points.map((point) => [point.s, valueOf(point)]),
+    }));
   const latency = { unit: 'ms, logarithmic; gaps: not measured', isLogarithmic: true };
   const rate = { unit: 'per second, by due time' };
   return [
     plotOf({ ...shared, ...rate, title: 'Successful operations', lines: lines(({ due, failed }) => 10 * (due - failed)) }),
-    plotOf({ ...shared, ...latency, title: 'p99 latency', lines: lines(({ p99Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p99Ms) : null)) }),
-    plotOf({ ...shared, ...latency, title: 'Median latency', lines: lines(({ p50Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p50Ms) : null)) }),
+    plotOf({
+      ...shared,
+      ...latency,
+      title: 'p99 latency',
+      lines: lines(({ p99Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p99Ms) : null)),
+    }),
+    plotOf({
+      ...shared,
+      ...latency,
+      title: 'Median latency',
+      lines: lines(({ p50Ms, isMeasured }) => (isMeasured ? Math.max(0.1, p50Ms) : null)),
+    }),
     plotOf({ ...shared, ...rate, title: 'Failed operations', lines: lines(({ failed }) => 10 * failed) }),
   ];
 }

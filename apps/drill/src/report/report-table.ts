@@ -3,8 +3,24 @@ import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
 
 export const KEY_FIGURES = [
-  'operations', 'operations.failed', 'device.failed', 'device.slowestMs', 'device.longestDarkMs', 'survivors.failed', 'survivors.slowestMs', 'survivors.baselineWindowMs', 'survivors.worstWindowMs',
-  'survivors.backWithinMs', 'cutOff.slowestPageMs', 'reads.one.stale', 'divergence.settledAfterMs', 'volumes.hedges', 'volumes.failovers', 'volumes.hintsStored', 'overload.goodputTimesPeak', 'generator.unmeasuredShare',
+  'operations',
+  'operations.failed',
+  'device.failed',
+  'device.slowestMs',
+  'device.longestDarkMs',
+  'survivors.failed',
+  'survivors.slowestMs',
+  'survivors.baselineWindowMs',
+  'survivors.worstWindowMs',
+  'survivors.backWithinMs',
+  'cutOff.slowestPageMs',
+  'reads.one.stale',
+  'divergence.settledAfterMs',
+  'volumes.hedges',
+  'volumes.failovers',
+  'volumes.hintsStored',
+  'overload.goodputTimesPeak',
+  'generator.unmeasuredShare',
 ];
 
 export function numberText(value: number | null): string {
@@ -24,7 +40,10 @@ export const resultText = ({ result }: Judged): string => ({ pass: 'pass', misse
 const KEPT = 'kept: no acknowledged add was lost, and no removed film came back';
 
 /** The two answers of a drill, each with its reason in a few words. */
-export function answerTexts({ answers: { promises: kept, service }, goals, figures }: DrillReport): { promises: string; service: string } {
+export function answerTexts({ answers: { promises: kept, service }, goals, figures }: DrillReport): {
+  promises: string;
+  service: string;
+} {
   const promises = kept === 'kept' ? KEPT : kept;
   const open = goals.filter(({ result, worst }) => result === 'open' && worst !== undefined).map(({ figure }) => figure);
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;
@@ -36,7 +55,12 @@ export function answerTexts({ answers: { promises: kept, service }, goals, figur
 
 export function tableOf(rows: readonly (readonly string[])[]): string[] {
   const widths = rows.reduce<number[]>((most, row) => row.map((cell, index) => Math.max(most[index] ?? 0, cell.length)), []);
-  return rows.map((row) => row.map((cell, index) => cell.padEnd(widths[index]!)).join('  ').trimEnd());
+  return rows.map((row) =>
+    row
+      .map((cell, index) => cell.padEnd(widths[index]!))
+      .join('  ')
+      .trimEnd(),
+  );
 }
 
 export function linesOf(report: DrillReport): string[] {
@@ -49,7 +73,10 @@ export function linesOf(report: DrillReport): string[] {
   });
   return [
     '',
-    ...tableOf([['goal', 'measured', 'target', ''], ...goals.map((goal) => [goal.figure, measuredText(goal), goal.target, resultText(goal)])]),
+    ...tableOf([
+      ['goal', 'measured', 'target', ''],
+      ...goals.map((goal) => [goal.figure, measuredText(goal), goal.target, resultText(goal)]),
+    ]),
     '',
     ...tableOf(shown),
     ...(failed.length === 0 ? [] : ['', 'most frequent failures', ...tableOf(failed)]),
@@ -65,14 +92,32 @@ export function linesOf(report: DrillReport): string[] {
 
 /** What another tool saw, before, during and after the fault. */
 export const linesOfOther = ({ name, parts }: OtherLoad): string[] =>
-  tableOf([[name, 'requests', 'failed', 'p50 ms', 'p99 ms'], ...parts.map(({ when, requests, failed, p50Ms, p99Ms }) => [when, ...[requests, failed, p50Ms, p99Ms].map(numberText)])]);
+  tableOf([
+    [name, 'requests', 'failed', 'p50 ms', 'p99 ms'],
+    ...parts.map(({ when, requests, failed, p50Ms, p99Ms }) => [when, ...[requests, failed, p50Ms, p99Ms].map(numberText)]),
+  ]);
 
 /** The summary of several drills: a row per goal, then a row per drill. */
 export function linesOfAll(reports: readonly DrillReport[]): string[] {
   return [
     '',
-    ...tableOf([['drill', 'goal', 'measured', 'target', ''], ...reports.flatMap(({ drill, goals }) => goals.map((goal) => [drill, goal.figure, measuredText(goal), goal.target, resultText(goal)]))]),
+    ...tableOf([
+      ['drill', 'goal', 'measured', 'target', ''],
+      ...reports.flatMap(({ drill, goals }) =>
+        goals.map((goal) => [drill, goal.figure, measuredText(goal), goal.target, resultText(goal)]),
+      ),
+    ]),
     '',
-    ...tableOf([['drill', 'outcome', 'promises', 'service', 'goals met', ''], ...reports.map(({ drill, outcome, answers, goals, faultsOfTheDrill }) => [drill, outcome, answers.promises, answers.service, `${goals.filter(({ passed }) => passed).length}/${goals.length}`, faultsOfTheDrill.join('; ')])]),
+    ...tableOf([
+      ['drill', 'outcome', 'promises', 'service', 'goals met', ''],
+      ...reports.map(({ drill, outcome, answers, goals, faultsOfTheDrill }) => [
+        drill,
+        outcome,
+        answers.promises,
+        answers.service,
+        `${goals.filter(({ passed }) => passed).length}/${goals.length}`,
+        faultsOfTheDrill.join('; '),
+      ]),
+    ]),
   ];
 }

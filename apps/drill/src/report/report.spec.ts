@@ -10,7 +10,14 @@ import { pageOf } from './report-page.js';
 import { linesOf, linesOfAll } from './report-table.js';
 
 const report = madeUpReport;
-const broken = () => report({ samples: quietSamples().map((sample) => (sample.device === 'roaming' && sample.dueMs === START_MS + 11_000 ? { ...sample, ok: false, endMs: sample.dueMs + 777 } : sample)) });
+const broken = () =>
+  report({
+    samples: quietSamples().map((sample) =>
+      sample.device === 'roaming' && sample.dueMs === START_MS + 11_000
+        ? { ...sample, ok: false, endMs: sample.dueMs + 777 }
+        : sample,
+    ),
+  });
 
 describe('a report', () => {
   it('passes, fails, or is not measured', () => {
@@ -22,16 +29,31 @@ describe('a report', () => {
     expect(report().answers).toEqual({ promises: 'kept', service: 'good' });
     expect(broken().answers).toEqual({ promises: 'kept', service: 'bad' });
     expect(report({ run: { claims: [] } }).answers).toEqual({ promises: 'not checked', service: 'not measured' });
-    const late = report({ samples: quietSamples(({ dueMs }) => (dueMs === START_MS + 11_000 ? 500 : 4)), run: { stalls: [{ fromMs: START_MS + 11_000, toMs: START_MS + 11_400 }] } });
+    const late = report({
+      samples: quietSamples(({ dueMs }) => (dueMs === START_MS + 11_000 ? 500 : 4)),
+      run: { stalls: [{ fromMs: START_MS + 11_000, toMs: START_MS + 11_400 }] },
+    });
     expect(late).toMatchObject({ answers: { promises: 'kept', service: 'not measured' }, outcome: 'not measured' });
-    expect(linesOf(late)).toEqual(expect.arrayContaining([expect.stringMatching(/^device\.slowestMs\s+100 to 500\s+<= 300\s+not measured$/), expect.stringMatching(/^service: not measured, because the load generator was late in 2\.\d% of the run, which leaves device\.slowestMs open/)]));
+    expect(linesOf(late)).toEqual(
+      expect.arrayContaining([
+        expect.stringMatching(/^device\.slowestMs\s+100 to 500\s+<= 300\s+not measured$/),
+        expect.stringMatching(
+          /^service: not measured, because the load generator was late in 2\.\d% of the run, which leaves device\.slowestMs open/,
+        ),
+      ]),
+    );
   });
   it('fails when a promise was broken, even if the rest was not measured', () => {
     expect(report({ run: { claims: [] }, more: { lists: [{ user: 'ann', films: [['x'], [], ['x']] }] } }).outcome).toBe('failed');
   });
   it('has a point per 100 ms for each population, and the time of each fault', () => {
     const { series, bands } = broken();
-    expect(series.map(({ population }) => population)).toEqual(['devices that fail over', 'clients of zone-a', 'clients of zone-b', 'clients of zone-c']);
+    expect(series.map(({ population }) => population)).toEqual([
+      'devices that fail over',
+      'clients of zone-a',
+      'clients of zone-b',
+      'clients of zone-c',
+    ]);
     expect(series[0]!.points).toHaveLength(200);
     expect(series[0]!.points[110]).toMatchObject({ s: 11, due: 20, failed: 1, p99Ms: 777 });
     expect(bands).toEqual([{ what: 'kill', fromS: 10, toS: 14 }]);
@@ -45,7 +67,15 @@ describe('the page', () => {
     expect(page).toContain('prefers-color-scheme:dark');
     expect(page.match(/<svg/g)).toHaveLength(4);
     expect(page.match(/class="band"/g)).toHaveLength(4);
-    for (const text of ['device.slowestMs</td><td class="n">777', 'MISSED', 'abc1234', 'some &#60;cpu&#62;', 'npm run drill -- zone-kill --seed 1', 'kill</td><td class="n">10.0 s']) expect(page).toContain(text);
+    for (const text of [
+      'device.slowestMs</td><td class="n">777',
+      'MISSED',
+      'abc1234',
+      'some &#60;cpu&#62;',
+      'npm run drill -- zone-kill --seed 1',
+      'kill</td><td class="n">10.0 s',
+    ])
+      expect(page).toContain(text);
   });
   it('starts with a summary when there are several drills', () => {
     const page = pageOf([report(), { ...broken(), drill: 'node-kill' }]);
@@ -56,28 +86,89 @@ describe('the page', () => {
 
 it('the terminal shows goals and outcome as rows', () => {
   const lines = linesOf(broken());
-  expect(lines).toEqual(expect.arrayContaining([expect.stringMatching(/^device\.slowestMs\s+777\s+<= 300\s+MISSED$/), expect.stringMatching(/^device\.failed\s+1\s+<= 0\s+MISSED$/), 'zone-kill: failed']));
+  expect(lines).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^device\.slowestMs\s+777\s+<= 300\s+MISSED$/),
+      expect.stringMatching(/^device\.failed\s+1\s+<= 0\s+MISSED$/),
+      'zone-kill: failed',
+    ]),
+  );
   const all = linesOfAll([report(), broken()]);
-  expect(all).toEqual(expect.arrayContaining([expect.stringMatching(/^zone-kill\s+device\.failed\s+0\s+<= 0\s+pass$/), expect.stringMatching(/^zone-kill\s+failed\s+kept\s+bad\s+\d+\/\d+$/)]));
+  expect(all).toEqual(
+    expect.arrayContaining([
+      expect.stringMatching(/^zone-kill\s+device\.failed\s+0\s+<= 0\s+pass$/),
+      expect.stringMatching(/^zone-kill\s+failed\s+kept\s+bad\s+\d+\/\d+$/),
+    ]),
+  );
 });
 
 describe('a plot', () => {
-  const plot = { title: 'T', unit: 'ms', from: 0, to: 10, bands: [{ name: 'cut', from: 2, to: 4 }, { name: 'cut', from: 6, to: 8 }] };
+  const plot = {
+    title: 'T',
+    unit: 'ms',
+    from: 0,
+    to: 10,
+    bands: [
+      { name: 'cut', from: 2, to: 4 },
+      { name: 'cut', from: 6, to: 8 },
+    ],
+  };
   it('draws time from left to right and values from the bottom up, with a gap for null values', () => {
-    const html = plotOf({ ...plot, lines: [{ name: 'a', colour: 1, points: [[0, 0], [5, 4], [6, null], [10, 2]] }] });
+    const html = plotOf({
+      ...plot,
+      lines: [
+        {
+          name: 'a',
+          colour: 1,
+          points: [
+            [0, 0],
+            [5, 4],
+            [6, null],
+            [10, 2],
+          ],
+        },
+      ],
+    });
     expect(html).toContain('class="line c1" d="M0 200L500 0M1000 100"');
     expect(html).toContain('class="band" x="200" y="0" width="200"');
   });
   it('labels each line, each fault once, and both scales', () => {
-    const html = plotOf({ ...plot, lines: [{ name: 'a <b>', colour: 1, points: [[0, 0], [5, 4]] }] });
+    const html = plotOf({
+      ...plot,
+      lines: [
+        {
+          name: 'a <b>',
+          colour: 1,
+          points: [
+            [0, 0],
+            [5, 4],
+          ],
+        },
+      ],
+    });
     expect(html).toContain('<li class="c1">a &#60;b&#62;</li>');
     expect(html.match(/<span class="what"[^>]*>cut</g)).toHaveLength(1);
     expect(html).toContain('<span class="value" style="top:0%">4</span>');
     expect(html).toContain('<span class="time" style="left:50%">5 s</span>');
   });
-  it('can be empty', () => expect(plotOf({ ...plot, lines: [{ name: 'a', colour: 0, points: [] }] })).toMatch(/^<figure.*<\/figure>$/));
+  it('can be empty', () =>
+    expect(plotOf({ ...plot, lines: [{ name: 'a', colour: 0, points: [] }] })).toMatch(/^<figure.*<\/figure>$/));
   it('can have a logarithmic axis', () => {
-    const html = plotOf({ ...plot, isLogarithmic: true, lines: [{ name: 'a', colour: 0, points: [[0, 1], [5, 10], [10, 100]] }] });
+    const html = plotOf({
+      ...plot,
+      isLogarithmic: true,
+      lines: [
+        {
+          name: 'a',
+          colour: 0,
+          points: [
+            [0, 1],
+            [5, 10],
+            [10, 100],
+          ],
+        },
+      ],
+    });
     expect(html).toContain('d="M0 200L500 100L1000 0"');
   });
 });
@@ -85,16 +176,27 @@ describe('a plot', () => {
 describe('report files', () => {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-reports-'));
   afterAll(() => rmSync(directory, { recursive: true }));
-  const write = (at: string, content: ReturnType<typeof report>) => writeReport(directory, { name: reportName('zone-kill', new Date(at)), latest: 'zone-kill' }, content, pageOf([content]));
+  const write = (at: string, content: ReturnType<typeof report>) =>
+    writeReport(directory, { name: reportName('zone-kill', new Date(at)), latest: 'zone-kill' }, content, pageOf([content]));
 
   it('keep every run, and the newest under a name of its own', () => {
     expect(() => lastRuns(directory, 2)).toThrow('has reports of 0 runs, and this needs 2');
     const first = write('2026-12-24T18:00:00Z', report());
     const second = write('2026-12-24T18:00:01Z', broken());
     utimesSync(first.replace('.html', '.json'), 1, 1);
-    expect(readdirSync(directory).toSorted()).toEqual(['zone-kill-20261224-180000.html', 'zone-kill-20261224-180000.json', 'zone-kill-20261224-180001.html', 'zone-kill-20261224-180001.json', 'zone-kill.html', 'zone-kill.json']);
+    expect(readdirSync(directory).toSorted()).toEqual([
+      'zone-kill-20261224-180000.html',
+      'zone-kill-20261224-180000.json',
+      'zone-kill-20261224-180001.html',
+      'zone-kill-20261224-180001.json',
+      'zone-kill.html',
+      'zone-kill.json',
+    ]);
     expect(readReports(path.join(directory, 'zone-kill.json'))).toEqual(readReports(second));
-    expect(lastRuns(directory, 2).map((file) => path.basename(file))).toEqual(['zone-kill-20261224-180000.json', 'zone-kill-20261224-180001.json']);
+    expect(lastRuns(directory, 2).map((file) => path.basename(file))).toEqual([
+      'zone-kill-20261224-180000.json',
+      'zone-kill-20261224-180001.json',
+    ]);
   });
   it('that are no reports are refused by name', () => {
     writeFileSync(path.join(directory, 'other.json'), '{"a": 1}');
@@ -106,7 +208,13 @@ describe('report files', () => {
     const faster = newer!.map((one) => ({ ...one, load: { ...one.load, ratePerS: 800 } }));
     const comparisons = comparisonsOf(older!, faster);
     const lines = linesOfComparison(comparisons[0]!);
-    expect(lines).toEqual(expect.arrayContaining([expect.stringMatching(/^requests per second\s+400\s+800$/), expect.stringMatching(/^outcome\s+passed\s+failed$/), expect.stringMatching(/^device\.slowestMs\s+4\s+777\s+194\.25$/)]));
+    expect(lines).toEqual(
+      expect.arrayContaining([
+        expect.stringMatching(/^requests per second\s+400\s+800$/),
+        expect.stringMatching(/^outcome\s+passed\s+failed$/),
+        expect.stringMatching(/^device\.slowestMs\s+4\s+777\s+194\.25$/),
+      ]),
+    );
     expect(lines.join()).not.toMatch(/seed/);
     expect(comparisonPage(comparisons).match(/<svg/g)).toHaveLength(8);
   });

@@ -8,7 +8,13 @@ const step = (fault: object, more: object = {}): object => ({ steps: [{ atS: 10,
 
 describe('a script', () => {
   it('gets default values', () => {
-    expect(reading(step({ kind: 'cut', target: 'b1' }))()).toEqual({ name: 'mine', about: '', warmUpS: 3, durationS: 30, steps: [{ atS: 10, forS: 8, fault: { kind: 'cut', target: 'b1', way: 'both' } }] });
+    expect(reading(step({ kind: 'cut', target: 'b1' }))()).toEqual({
+      name: 'mine',
+      about: '',
+      warmUpS: 3,
+      durationS: 30,
+      steps: [{ atS: 10, forS: 8, fault: { kind: 'cut', target: 'b1', way: 'both' } }],
+    });
   });
   it.each<[over: object, message: RegExp]>([
     [{ name: 'Mine!' }, /^mine\.json: name: lower-case letters/],
@@ -21,7 +27,10 @@ describe('a script', () => {
     [step({ kind: 'kill', target: 'zone-b' }, { atS: 3 }), /steps: the first step begins at 3 s/],
     [{ durationMs: 1 }, /durationMs/],
   ])('with a mistake is refused, with its place: %o', (over, message) => expect(reading(over)).toThrow(message));
-  it('that is not JSON is refused, with the line', () => expect(() => readScript(Buffer.from('{\n  // mine\n}'), 'x.json')).toThrow(/^x\.json is not valid JSON: .* \(line 2 column 3\)/));
+  it('that is not JSON is refused, with the line', () =>
+    expect(() => readScript(Buffer.from('{\n  // mine\n}'), 'x.json')).toThrow(
+      /^x\.json is not valid JSON: .* \(line 2 column 3\)/,
+    ));
 
   it('may be as Windows saves it, with a byte order mark, but not in UTF-16', () => {
     const text = `\ufeff${JSON.stringify(SCRIPT, null, 2).replaceAll('\n', '\r\n')}`;

@@ -59,7 +59,11 @@ const Script = z
       if (atS + forS > durationS) refuse(['steps', index], `ends at ${atS + forS} s, after the run (durationS ${durationS})`);
     }
     const firstS = Math.min(...steps.map(({ atS }) => atS));
-    if (firstS < warmUpS + BASELINE_LEAST_S) refuse(['steps'], `the first step begins at ${firstS} s: too early for the warm-up (warmUpS ${warmUpS}) and a baseline of ${BASELINE_LEAST_S} s`);
+    if (firstS < warmUpS + BASELINE_LEAST_S)
+      refuse(
+        ['steps'],
+        `the first step begins at ${firstS} s: too early for the warm-up (warmUpS ${warmUpS}) and a baseline of ${BASELINE_LEAST_S} s`,
+      );
   });
 export type DrillScript = z.output<typeof Script>;
 

@@ -29,23 +29,54 @@ interface NamedDrill {
 }
 
 const NAMED = {
-  'zone-kill': { about: 'every process of a zone is killed, and later restarted', fault: ({ zone }) => ({ kind: 'kill', target: zone }) },
-  'zone-partition': { about: 'a zone is cut off from the others, while devices still reach its gateway', fault: ({ zone }) => ({ kind: 'cut', target: zone, way: 'both' }) },
-  'zone-partition-one-way': { about: 'a zone can receive, but not send', fault: ({ zone }) => ({ kind: 'cut', target: zone, way: 'out' }) },
-  'zone-slow': { about: 'messages from a zone take about ten times longer', fault: ({ zone }) => ({ kind: 'slow', target: zone, delayMs: TEN_TIMES_SLOW_MS, jitterMs: TEN_TIMES_SLOW_MS }) },
-  'zone-pause': { about: 'every process of a zone hangs (SIGSTOP), its connections stay open', fault: ({ zone }) => ({ kind: 'pause', target: zone }) },
-  'gateway-kill': { about: 'the gateway of a zone is killed, but no store node', fault: ({ gateway }) => ({ kind: 'kill', target: gateway }) },
+  'zone-kill': {
+    about: 'every process of a zone is killed, and later restarted',
+    fault: ({ zone }) => ({ kind: 'kill', target: zone }),
+  },
+  'zone-partition': {
+    about: 'a zone is cut off from the others, while devices still reach its gateway',
+    fault: ({ zone }) => ({ kind: 'cut', target: zone, way: 'both' }),
+  },
+  'zone-partition-one-way': {
+    about: 'a zone can receive, but not send',
+    fault: ({ zone }) => ({ kind: 'cut', target: zone, way: 'out' }),
+  },
+  'zone-slow': {
+    about: 'messages from a zone take about ten times longer',
+    fault: ({ zone }) => ({ kind: 'slow', target: zone, delayMs: TEN_TIMES_SLOW_MS, jitterMs: TEN_TIMES_SLOW_MS }),
+  },
+  'zone-pause': {
+    about: 'every process of a zone hangs (SIGSTOP), its connections stay open',
+    fault: ({ zone }) => ({ kind: 'pause', target: zone }),
+  },
+  'gateway-kill': {
+    about: 'the gateway of a zone is killed, but no store node',
+    fault: ({ gateway }) => ({ kind: 'kill', target: gateway }),
+  },
   'node-kill': { about: 'one store node is killed, and later restarted', fault: ({ node }) => ({ kind: 'kill', target: node }) },
-  'rolling-restart': { about: 'every process is stopped and restarted, one after the other', fault: () => ({ kind: 'rolling-restart', target: 'all' }) },
+  'rolling-restart': {
+    about: 'every process is stopped and restarted, one after the other',
+    fault: () => ({ kind: 'rolling-restart', target: 'all' }),
+  },
   'disk-full': { about: 'the disk of one store node is full', fault: ({ node }) => ({ kind: 'disk-full', target: node }) },
-  'clock-skew': { about: 'the clocks of a zone are an hour ahead', fault: ({ zone }) => ({ kind: 'clock-skew', target: zone, skewMs: AN_HOUR_MS }) },
+  'clock-skew': {
+    about: 'the clocks of a zone are an hour ahead',
+    fault: ({ zone }) => ({ kind: 'clock-skew', target: zone, skewMs: AN_HOUR_MS }),
+  },
   flapping: {
     about: 'a zone is cut off for one second out of every two',
     fault: ({ zone }) => ({ kind: 'cut', target: zone, way: 'both' }),
     steps: ({ zone }, { warmUpS, baselineS, faultS }) =>
-      Array.from({ length: Math.floor(faultS / 2) }, (_, index) => ({ atS: warmUpS + baselineS + 2 * index, forS: 1, fault: { kind: 'cut', target: zone, way: 'both' } as const })),
+      Array.from({ length: Math.floor(faultS / 2) }, (_, index) => ({
+        atS: warmUpS + baselineS + 2 * index,
+        forS: 1,
+        fault: { kind: 'cut', target: zone, way: 'both' } as const,
+      })),
   },
-  'lossy-link': { about: '2% of the messages between a zone and the others are lost and sent again by TCP', fault: ({ zone }) => ({ kind: 'lossy', target: zone, delayMs: 1, loss: 0.02 }) },
+  'lossy-link': {
+    about: '2% of the messages between a zone and the others are lost and sent again by TCP',
+    fault: ({ zone }) => ({ kind: 'lossy', target: zone, delayMs: 1, loss: 0.02 }),
+  },
   overload: { about: 'five times the load, more than the cluster can serve', fault: () => ({ kind: 'load', factor: 5 }) },
 } as const satisfies Record<string, NamedDrill>;
 
@@ -60,5 +91,11 @@ export function namedDrill(name: DrillName, targets: DrillTargets, times: DrillT
   // Restarting every process takes a while, however short the other phases are.
   const forS = name === 'rolling-restart' ? Math.max(times.faultS, 30) : times.faultS;
   const one: Step = { atS, forS, fault: fault(targets) };
-  return { name, about, warmUpS, durationS: atS + forS + afterS, steps: steps === undefined ? [one] : [...steps(targets, times)] };
+  return {
+    name,
+    about,
+    warmUpS,
+    durationS: atS + forS + afterS,
+    steps: steps === undefined ? [one] : [...steps(targets, times)],
+  };
 }

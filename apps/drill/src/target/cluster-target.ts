@@ -19,7 +19,14 @@ const Process = z.object({
   state: z.string(),
 });
 export type ClusterProcess = z.output<typeof Process>;
-const Status = z.object({ supervisor: z.object({ auth: z.boolean().optional() }).nullish(), clusterId: z.string(), zones: z.number(), nodesPerZone: z.number(), engine: z.string().optional(), processes: z.array(Process) });
+const Status = z.object({
+  supervisor: z.object({ auth: z.boolean().optional() }).nullish(),
+  clusterId: z.string(),
+  zones: z.number(),
+  nodesPerZone: z.number(),
+  engine: z.string().optional(),
+  processes: z.array(Process),
+});
 export type ClusterStatus = z.output<typeof Status>;
 const Outcomes = z.array(z.object({ name: z.string(), done: z.boolean(), text: z.string() }));
 
@@ -30,7 +37,8 @@ const ADMIN_TIMEOUT_MS = 5_000;
 export class ClusterTarget {
   /** @param directory absolute path */
   constructor(readonly directory: string) {
-    if (!existsSync(path.join(directory, 'cluster.json'))) throw new CommandError(`${directory} is not the data directory of a running cluster: it has no cluster.json`);
+    if (!existsSync(path.join(directory, 'cluster.json')))
+      throw new CommandError(`${directory} is not the data directory of a running cluster: it has no cluster.json`);
   }
 
   /** @throws CommandError when the supervisor does not answer */
@@ -40,18 +48,25 @@ export class ClusterTarget {
 
   /** A token with which the load may act for every user. */
   async token(): Promise<string> {
-    return z.object({ token: z.string() }).parse(await this.#supervisor('POST', '/token', { user: 'drill', role: 'service' })).token;
+    return z.object({ token: z.string() }).parse(await this.#supervisor('POST', '/token', { user: 'drill', role: 'service' }))
+      .token;
   }
 
   /** @throws CommandError when the supervisor refuses or fails */
   async act(action: SupervisorAction, target: string): Promise<void> {
     const outcomes = Outcomes.parse(await this.#supervisor('POST', `/${action}`, { target }));
     const failed = outcomes.filter(({ done }) => !done);
-    if (failed.length > 0) throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
+    if (failed.length > 0)
+      throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
   }
 
   /** Calls the admin port of a process. @throws Error when it does not answer, CommandError when it refuses */
-  async admin(method: string, { name, adminPort }: Pick<ClusterProcess, 'name' | 'adminPort'>, call: string, body?: object): Promise<unknown> {
+  async admin(
+    method: string,
+    { name, adminPort }: Pick<ClusterProcess, 'name' | 'adminPort'>,
+    call: string,
+    body?: object,
+  ): Promise<unknown> {
     const token = readFileSync(path.join(this.directory, 'admin.token'), 'utf8').trim();
     const response = await fetch(`http://127.0.0.1:${adminPort}/admin/${call}`, {
       method,
@@ -69,17 +84,22 @@ export class ClusterTarget {
     const relative = path.relative(process.cwd(), socket);
     return new Promise((resolve, reject) => {
       // Socket paths are limited to about 100 bytes: use the shorter form.
-      const outgoing = request({ socketPath: relative.length < socket.length ? relative : socket, method, path: url, agent: false }, (answer) => {
-        let text = '';
-        answer.setEncoding('utf8');
-        answer.on('data', (chunk: string) => (text += chunk));
-        answer.on('end', () => {
-          const read = JSON.parse(text) as { readonly error?: string };
-          if (answer.statusCode === 200) resolve(read);
-          else reject(new CommandError(read.error ?? `the supervisor answered ${answer.statusCode}`));
-        });
-      });
-      outgoing.on('error', (error: NodeJS.ErrnoException) => reject(new CommandError(`no supervisor answers in ${this.directory}: ${error.code}`)));
+      const outgoing = request(
+        { socketPath: relative.length < socket.length ? relative : socket, method, path: url, agent: false },
+        (answer) => {
+          let text = '';
+          answer.setEncoding('utf8');
+          answer.on('data', (chunk: string) => (text += chunk));
+          answer.on('end', () => {
+            const read = JSON.parse(text) as { readonly error?: string };
+            if (answer.statusCode === 200) resolve(read);
+            else reject(new CommandError(read.error ?? `the supervisor answered ${answer.statusCode}`));
+          });
+        },
+      );
+      outgoing.on('error', (error: NodeJS.ErrnoException) =>
+        reject(new CommandError(`no supervisor answers in ${this.directory}: ${error.code}`)),
+      );
       outgoing.end(body && JSON.stringify(body));
     });
   }

@@ -2,7 +2,8 @@ import { expect, it } from 'vitest';
 import type { ClusterProcess } from './cluster-target.js';
 import { requireHealthy } from './healthy-cluster.js';
 
-const running = (name: string, more: Partial<ClusterProcess> = {}) => ({ name, role: 'store', state: 'running', adminPort: 1, ...more }) as ClusterProcess;
+const running = (name: string, more: Partial<ClusterProcess> = {}) =>
+  ({ name, role: 'store', state: 'running', adminPort: 1, ...more }) as ClusterProcess;
 
 it('a drill is refused while a process is away or has a fault, and says which', async () => {
   const admin = async (_method: string, { name }: { name: string }) => {
@@ -10,8 +11,15 @@ it('a drill is refused while a process is away or has a fault, and says which', 
     if (name === 'a1') throw new Error('ACCESS_DENIED');
     return { faults: name === 'c1' ? [{ id: '1', fault: 'hold' }] : [] };
   };
-  const healthy = [running('a1'), running('b1'), running('cassandra-a', { adminPort: null }), running('round-robin', { role: 'round-robin', state: 'exited' })];
+  const healthy = [
+    running('a1'),
+    running('b1'),
+    running('cassandra-a', { adminPort: null }),
+    running('round-robin', { role: 'round-robin', state: 'exited' }),
+  ];
   await requireHealthy({ admin }, healthy);
   const harmed = [...healthy, running('c1'), running('b2', { state: 'exited' }), running('gateway-b', { state: 'paused' })];
-  await expect(requireHealthy({ admin }, harmed)).rejects.toThrow('here c1 has an injected fault, b2 is exited, gateway-b is paused. Heal');
+  await expect(requireHealthy({ admin }, harmed)).rejects.toThrow(
+    'here c1 has an injected fault, b2 is exited, gateway-b is paused. Heal',
+  );
 });

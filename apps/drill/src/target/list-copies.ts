@@ -11,11 +11,25 @@ export interface ListCopies {
 
 const AT_ONCE = 16;
 
-export async function copiesOf(cluster: ClusterTarget, stores: readonly ClusterProcess[], users: readonly string[]): Promise<ListCopies[]> {
+export async function copiesOf(
+  cluster: ClusterTarget,
+  stores: readonly ClusterProcess[],
+  users: readonly string[],
+): Promise<ListCopies[]> {
   const copies: ListCopies[] = [];
   await concurrently(users, AT_ONCE, async (user) => {
-    const held = await Promise.all(stores.map(async (store) => [store.name, (await cluster.admin('GET', store, `rows/favorites/${user}`).catch(() => null)) as HeldRow | null] as const));
-    const digests = held.flatMap(([name, row]) => (row === null ? [[name, null] as const] : row.context.length === 0 ? [] : [[name, row.vote ? row.digest : null] as const]));
+    const held = await Promise.all(
+      stores.map(
+        async (store) =>
+          [
+            store.name,
+            (await cluster.admin('GET', store, `rows/favorites/${user}`).catch(() => null)) as HeldRow | null,
+          ] as const,
+      ),
+    );
+    const digests = held.flatMap(([name, row]) =>
+      row === null ? [[name, null] as const] : row.context.length === 0 ? [] : [[name, row.vote ? row.digest : null] as const],
+    );
     copies.push({ user, digests: new Map(digests) });
   });
   return copies;

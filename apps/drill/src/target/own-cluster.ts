@@ -24,9 +24,29 @@ export interface OwnClusterOptions {
 }
 
 /** @throws CommandError when the cluster does not start; everything is cleaned up then */
-export async function startOwnCluster({ entry, zones, nodesPerZone, engine, log, onSpawn }: OwnClusterOptions): Promise<OwnCluster> {
+export async function startOwnCluster({
+  entry,
+  zones,
+  nodesPerZone,
+  engine,
+  log,
+  onSpawn,
+}: OwnClusterOptions): Promise<OwnCluster> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-drill-'));
-  const layout = ['--zones', String(zones), '--nodes-per-zone', String(nodesPerZone), '--engine', engine, '--port', '0', '--data', directory, '--fresh', '--faults'];
+  const layout = [
+    '--zones',
+    String(zones),
+    '--nodes-per-zone',
+    String(nodesPerZone),
+    '--engine',
+    engine,
+    '--port',
+    '0',
+    '--data',
+    directory,
+    '--fresh',
+    '--faults',
+  ];
   const child = spawn(process.execPath, [entry, ...layout], {
     // In its own session, so that Ctrl-C reaches only the drill, which undoes its faults and then ends the cluster.
     detached: true,

@@ -41,12 +41,24 @@ export async function connect(options: DrillOptions, { programs, undoList, signa
   const { data, target, zones, 'nodes-per-zone': nodesPerZone, engine, peak } = options;
   const token = process.env['TRIPTYCH_TOKEN'] || undefined;
   if (data === undefined && target !== undefined) {
-    return { gateways: target, zones: target.map((_, index) => `zone-${String.fromCharCode(97 + index)}`), cluster: null, processes: [], targets: null, isCassandra: false, about: `${target.length} gateways at ${target.join(', ')}`, token, end: async () => {} };
+    return {
+      gateways: target,
+      zones: target.map((_, index) => `zone-${String.fromCharCode(97 + index)}`),
+      cluster: null,
+      processes: [],
+      targets: null,
+      isCassandra: false,
+      about: `${target.length} gateways at ${target.join(', ')}`,
+      token,
+      end: async () => {},
+    };
   }
   let end = async (): Promise<void> => {};
   let directory = data;
   if (directory === undefined) {
-    log(`starting a cluster of ${zones} zones with ${engine === 'cassandra' ? 'a node of Cassandra' : `${nodesPerZone} store nodes`} each`);
+    log(
+      `starting a cluster of ${zones} zones with ${engine === 'cassandra' ? 'a node of Cassandra' : `${nodesPerZone} store nodes`} each`,
+    );
     const own = startOwnCluster({
       entry: path.join(programs, 'cluster', 'main.js'),
       zones,
@@ -85,6 +97,8 @@ export async function pathsOf(gateway: string): Promise<string[]> {
     return Object.keys(((await (await fetch(`${gateway}/docs/json`)).json()) as { paths?: object }).paths ?? {});
   } catch (error) {
     const { message, cause } = error as Error;
-    throw new CommandError(`cannot read the API description at ${gateway}/docs/json: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`);
+    throw new CommandError(
+      `cannot read the API description at ${gateway}/docs/json: ${(cause as NodeJS.ErrnoException | undefined)?.code ?? message}`,
+    );
   }
 }

@@ -6,7 +6,12 @@ type Counts = ReadonlyMap<string, Volumes>;
 
 interface AdminState {
   readonly store?: {
-    readonly attempts?: { readonly requests: number; readonly attempts: number; readonly failovers: number; readonly hedges: number };
+    readonly attempts?: {
+      readonly requests: number;
+      readonly attempts: number;
+      readonly failovers: number;
+      readonly hedges: number;
+    };
     readonly hints?: { readonly stored: number; readonly replayed: number; readonly dropped: number };
     readonly antiEntropy?: { readonly rowsRepaired: number };
   };
@@ -16,10 +21,12 @@ interface AdminState {
 export async function volumesOf(cluster: ClusterTarget): Promise<Counts> {
   const { processes } = await cluster.status();
   const counted = await Promise.all(
-    processes.filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null).map(async (process): Promise<[string, Volumes] | null> => {
-      const state = (await cluster.admin('GET', process, 'state').catch(() => null)) as AdminState | null;
-      return state === null ? null : [keyOf(process), volumesIn(state)];
-    }),
+    processes
+      .filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null)
+      .map(async (process): Promise<[string, Volumes] | null> => {
+        const state = (await cluster.admin('GET', process, 'state').catch(() => null)) as AdminState | null;
+        return state === null ? null : [keyOf(process), volumesIn(state)];
+      }),
   );
   return new Map(counted.flatMap((one) => (one === null ? [] : [one])));
 }
@@ -40,6 +47,7 @@ const volumesIn = ({ store }: AdminState) => ({
 /** The work between two readings. What a killed process had counted is lost. */
 export function difference(before: Counts, after: Counts): Volumes {
   const sum = volumesIn({});
-  for (const [key, counts] of after) for (const name of Object.keys(sum) as (keyof Volumes)[]) sum[name] += counts[name] - (before.get(key)?.[name] ?? 0);
+  for (const [key, counts] of after)
+    for (const name of Object.keys(sum) as (keyof Volumes)[]) sum[name] += counts[name] - (before.get(key)?.[name] ?? 0);
   return sum;
 }

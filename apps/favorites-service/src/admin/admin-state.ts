@@ -36,7 +36,13 @@ export function adminState(
         restorePoint,
         storage: { state: engine.state, failure: engine.failure?.message ?? null, durableLsn: engine.durableLsn },
         store,
-        wire: { connections: server.connections, callsInFlight: server.callsInFlight, heard: peerMessages(), served: server.account(), made: peerCalls() },
+        wire: {
+          connections: server.connections,
+          callsInFlight: server.callsInFlight,
+          heard: peerMessages(),
+          served: server.account(),
+          made: peerCalls(),
+        },
         /** By peer: up, suspect or down, why and for how long, and how fast it answers reads. */
         peers,
       };

@@ -15,13 +15,19 @@ import { systemClock } from '@app/time';
 import { firstValueFrom, map } from 'rxjs';
 import { z } from 'zod';
 
-const Request = z.strictObject({ id: z.string().regex(/^[\w-]{1,64}$/, { error: '1 to 64 letters, digits, _ or -' }), sentAtMs: z.int().min(0) });
+const Request = z.strictObject({
+  id: z.string().regex(/^[\w-]{1,64}$/, { error: '1 to 64 letters, digits, _ or -' }),
+  sentAtMs: z.int().min(0),
+});
 
 export function markRoutes(running: MarkedNode): AdminRoute[] {
-  const post = (path: string, handle: AdminRoute<Mark>['handle']): AdminRoute => ({ method: 'POST', path, body: Request, handle }) as AdminRoute;
+  const post = (path: string, handle: AdminRoute<Mark>['handle']): AdminRoute =>
+    ({ method: 'POST', path, body: Request, handle }) as AdminRoute;
   return [
     { method: 'GET', path: 'backup-standing', handle: () => backupStanding(running.node) },
     post('marks', (mark) => firstValueFrom(answerMark(running, mark))),
-    post('completed-marks', ({ sentAtMs }) => firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({}))))),
+    post('completed-marks', ({ sentAtMs }) =>
+      firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({})))),
+    ),
   ];
 }

@@ -50,7 +50,11 @@ export function memberRoutes(node: StoreNode): AdminRoute[] {
   return [
     { method: 'GET', path: 'members', handle: () => state(node) },
     post as AdminRoute,
-    { method: 'DELETE', path: 'members/change', handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)) },
+    {
+      method: 'DELETE',
+      path: 'members/change',
+      handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)),
+    },
   ];
 }
 

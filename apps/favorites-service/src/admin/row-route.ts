@@ -22,12 +22,15 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
 
 /** @throws TriptychError REQUEST_INVALID if the row is not damaged; the disk's error */
 function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
-  return new Promise((resolve, reject) => node.acceptRow(key, (error) => (error === undefined ? resolve(node.heldRow(key)) : reject(error))));
+  return new Promise((resolve, reject) =>
+    node.acceptRow(key, (error) => (error === undefined ? resolve(node.heldRow(key)) : reject(error))),
+  );
 }
 
 /** @throws REQUEST_INVALID */
 function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
   if (!FILM_TABLES.some(({ name }) => name === table)) throw new TriptychError('REQUEST_INVALID', 'no such table', { table });
-  if (!ID_PATTERN.test(row)) throw new TriptychError('REQUEST_INVALID', 'a row name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+  if (!ID_PATTERN.test(row))
+    throw new TriptychError('REQUEST_INVALID', 'a row name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
   return { table, row };
 }

@@ -1,5 +1,13 @@
 /** The metrics of a store node. docs/MONITORING.md explains those that matter. */
-import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessStatus, type Sample, tlsMetrics } from '@app/metrics';
+import {
+  MetricsText,
+  problemMetrics,
+  processMetrics,
+  type ProcessNames,
+  type ProcessStatus,
+  type Sample,
+  tlsMetrics,
+} from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
 import type { RunningNode } from '@app/store/server';
 import type { TlsState } from '@app/wire';
@@ -7,7 +15,11 @@ import { lastBackupMetrics } from './last-backup-metrics.js';
 
 export interface StoreFigures {
   readonly names: ProcessNames;
-  readonly running: { readonly node: Pick<RunningNode['node'], 'stats'>; readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>; readonly server: Pick<RunningNode['server'], 'callsByPattern'> };
+  readonly running: {
+    readonly node: Pick<RunningNode['node'], 'stats'>;
+    readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>;
+    readonly server: Pick<RunningNode['server'], 'callsByPattern'>;
+  };
   /** On the file system of the data directory. */
   readonly freeBytes: () => number;
   readonly tls: () => TlsState | null;
@@ -26,11 +38,19 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   lastBackupMetrics(text, running.engine);
   const { peers, stalls, stalledMs, membership } = stats;
   text
-    .gauge('triptych_peer_up', 'Whether this node believes the other store node to be up.', Object.entries(peers).map(([peer, { state }]) => [{ peer }, Number(state !== 'down')]))
+    .gauge(
+      'triptych_peer_up',
+      'Whether this node believes the other store node to be up.',
+      Object.entries(peers).map(([peer, { state }]) => [{ peer }, Number(state !== 'down')]),
+    )
     .counter('triptych_event_loop_stalls_total', 'Times that the event loop stood still.', stalls)
     .counter('triptych_event_loop_stalled_seconds_total', 'Time for which the event loop stood still.', stalledMs / 1_000)
     .gauge('triptych_membership_epoch', 'The version of the member list that this node uses.', membership.epoch)
-    .gauge('triptych_membership_strangers', 'Nodes that ask for this one with another list of members. They take no part.', membership.gossip.strangers.length);
+    .gauge(
+      'triptych_membership_strangers',
+      'Nodes that ask for this one with another list of members. They take no part.',
+      membership.gossip.strangers.length,
+    );
   tlsMetrics(text, tls());
   if (status !== undefined) readiness(text, status());
   return text.toString();
@@ -44,35 +64,77 @@ function readiness(text: MetricsText, { notReadyReason, problems }: ProcessStatu
 function calls(text: MetricsText, server: StoreFigures['running']['server']): void {
   const patterns = [...server.callsByPattern()].map(([pattern, ended]) => ({ call: pattern.replace(PATTERN_PREFIX, ''), ended }));
   text
-    .counter('triptych_store_calls_total', 'Calls to this node by outcome. `peer` are those of other store nodes, the others those of gateways.', patterns.flatMap(({ call, ended }) => (['answered', 'failed', 'expired', 'cancelled'] as const).map((outcome): Sample => [{ call, outcome }, ended[outcome]])))
-    .latencies('triptych_store_call_duration_seconds', 'Duration of answered calls. `list` and `get` wait for a read quorum, `commit` for a write quorum on disk.', patterns.filter(({ ended }) => ended.latencies.count > 0).map(({ call, ended }) => [{ call }, ended.latencies]));
+    .counter(
+      'triptych_store_calls_total',
+      'Calls to this node by outcome. `peer` are those of other store nodes, the others those of gateways.',
+      patterns.flatMap(({ call, ended }) =>
+        (['answered', 'failed', 'expired', 'cancelled'] as const).map((outcome): Sample => [{ call, outcome }, ended[outcome]]),
+      ),
+    )
+    .latencies(
+      'triptych_store_call_duration_seconds',
+      'Duration of answered calls. `list` and `get` wait for a read quorum, `commit` for a write quorum on disk.',
+      patterns.filter(({ ended }) => ended.latencies.count > 0).map(({ call, ended }) => [{ call }, ended.latencies]),
+    );
 }
 
 function storage(text: MetricsText, { engine, scrub }: StoreNodeStats, state: string, freeBytes: number): void {
   text
-    .gauge('triptych_storage_open', 'Whether the node takes writes. 0 after its disk was full or has failed.', Number(state === 'open'))
+    .gauge(
+      'triptych_storage_open',
+      'Whether the node takes writes. 0 after its disk was full or has failed.',
+      Number(state === 'open'),
+    )
     .gauge('triptych_disk_free_bytes', 'Free space on the file system of the data directory.', freeBytes)
     .gauge('triptych_log_bytes', 'Size of the commit log.', engine.logBytes)
     .gauge('triptych_log_pending_batches', 'Writes on their way to disk.', engine.pendingBatches)
     .counter('triptych_log_batches_total', 'Writes that reached the disk.', engine.batches)
     .counter('triptych_log_syncs_total', 'Syncs of the commit log. Writes that arrive together share one.', engine.syncs)
     .counter('triptych_checkpoints_total', 'Checkpoints taken.', engine.checkpoints)
-    .counter('triptych_checkpoint_failures_total', 'Checkpoints that failed. The log grows until one succeeds.', engine.checkpointFailures)
-    .counter('triptych_corrupt_records_total', 'Records found with a wrong checksum. They are not served, but repaired.', engine.corruptRecords)
+    .counter(
+      'triptych_checkpoint_failures_total',
+      'Checkpoints that failed. The log grows until one succeeds.',
+      engine.checkpointFailures,
+    )
+    .counter(
+      'triptych_corrupt_records_total',
+      'Records found with a wrong checksum. They are not served, but repaired.',
+      engine.corruptRecords,
+    )
     .gauge('triptych_damaged_files', 'Damaged files found by the scrubber.', scrub.damagedFiles.length);
 }
 
 function replicas(text: MetricsText, { hints, antiEntropy, slotSync, damagedRows, rebuiltRows }: StoreNodeStats): void {
   text
-    .gauge('triptych_hints_waiting', 'Writes that this node holds for another one until it is back.', Object.entries(hints.targets).map(([peer, { waitingCount }]) => [{ peer }, waitingCount]))
+    .gauge(
+      'triptych_hints_waiting',
+      'Writes that this node holds for another one until it is back.',
+      Object.entries(hints.targets).map(([peer, { waitingCount }]) => [{ peer }, waitingCount]),
+    )
     .gauge('triptych_hints_waiting_bytes', 'Size of these writes.', hints.waitingBytes)
     .counter('triptych_hints_stored_total', 'Writes stored for another node.', hints.stored)
     .counter('triptych_hints_replayed_total', 'Stored writes that were delivered.', hints.replayed)
-    .counter('triptych_hints_dropped_total', 'Stored writes that were given up, because the node was away for too long. Anti-entropy repairs them.', hints.dropped)
+    .counter(
+      'triptych_hints_dropped_total',
+      'Stored writes that were given up, because the node was away for too long. Anti-entropy repairs them.',
+      hints.dropped,
+    )
     .counter('triptych_anti_entropy_rounds_total', 'Comparisons with another node.', antiEntropy.rounds)
     .counter('triptych_anti_entropy_failed_rounds_total', 'Comparisons that failed.', antiEntropy.failedRounds)
-    .counter('triptych_anti_entropy_repaired_rows_total', 'Rows that differed from another node\'s and were repaired.', antiEntropy.rowsRepaired)
-    .gauge('triptych_slots_without_vote', 'Slots of the ring, of 4096, for which this replica does not count in a quorum until it has synced with the others.', slotSync.waitingSlots)
-    .gauge('triptych_damaged_rows', 'Rows that do not count in a quorum because their copy here is damaged and not rebuilt yet.', damagedRows)
+    .counter(
+      'triptych_anti_entropy_repaired_rows_total',
+      "Rows that differed from another node's and were repaired.",
+      antiEntropy.rowsRepaired,
+    )
+    .gauge(
+      'triptych_slots_without_vote',
+      'Slots of the ring, of 4096, for which this replica does not count in a quorum until it has synced with the others.',
+      slotSync.waitingSlots,
+    )
+    .gauge(
+      'triptych_damaged_rows',
+      'Rows that do not count in a quorum because their copy here is damaged and not rebuilt yet.',
+      damagedRows,
+    )
     .counter('triptych_rebuilt_rows_total', 'Damaged rows that were rebuilt from other replicas.', rebuiltRows);
 }

@@ -4,7 +4,9 @@ import { testCluster } from '../../../../libs/store/src/testing/test-cluster.js'
 import { storeObservations } from './store-observations.js';
 
 it('dropped hints, failed checkpoints and calls that the store rejects are counted, but not the mistakes of devices', () => {
-  const stats = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone: 1 }).node('a1').stats();
+  const stats = testCluster({ seed: 1, zones: ['a', 'b', 'c'], nodesPerZone: 1 })
+    .node('a1')
+    .stats();
   const hints = { ...stats.hints, targets: { b1: { ...stats.hints, dropped: 40 } } } as StoreNodeStats['hints'];
   const errors = new Map([
     ['STORE_READ_ONLY', { count: 3, message: 'full' }],

@@ -11,7 +11,9 @@ it('a membership change becomes a problem when its new node has been away for a 
   cluster.advance(50_000);
   expect(problems()).toEqual([]);
   cluster.advance(15_000);
-  expect(problems()).toEqual([{ kind: 'stuck-change', detail: expect.stringMatching(/"b2 joins zone-b.* 6\d s, waiting for b2 to fetch rows/) }]);
+  expect(problems()).toEqual([
+    { kind: 'stuck-change', detail: expect.stringMatching(/"b2 joins zone-b.* 6\d s, waiting for b2 to fetch rows/) },
+  ]);
   cluster.node('a1').members.cancelChange(5_000, () => {});
   cluster.advance(5_000);
   expect(problems()).toEqual([]);
@@ -19,5 +21,7 @@ it('a membership change becomes a problem when its new node has been away for a 
 
 it('a node reports a problem if its zone differs from the zone in its membership record', () => {
   const problems = storeProblems({ node: 'c1', zone: 'zone-a' }, testCluster().node('c1').stats(), null);
-  expect(problems).toEqual([{ kind: 'zone', detail: expect.stringMatching(/^this node runs in zone-a, but is a member of zone-c/) }]);
+  expect(problems).toEqual([
+    { kind: 'zone', detail: expect.stringMatching(/^this node runs in zone-a, but is a member of zone-c/) },
+  ]);
 });

@@ -3,8 +3,14 @@ import { initialMembership, type Membership } from '@app/store';
 import { describe, expect, it } from 'vitest';
 import { type NodeCondition, notReadyReason } from './store-readiness.js';
 
-const member = (name: string): RingMember =>
-  ({ node: nodeId(name), zone: zoneId(name[0]!), region: 'r', host: name, port: 1, weight: 1 });
+const member = (name: string): RingMember => ({
+  node: nodeId(name),
+  zone: zoneId(name[0]!),
+  region: 'r',
+  host: name,
+  port: 1,
+  weight: 1,
+});
 const clusterOf = (names: string, copies = 3): Membership => initialMembership(names.split(' ').map(member), copies, 'nothing');
 const down = (...names: string[]) => ({ unavailablePeers: new Map(names.map((name) => [nodeId(name), 'is unreachable'])) });
 const SIX = clusterOf('a1 a2 b1 b2 c1 c2');

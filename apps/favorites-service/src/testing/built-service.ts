@@ -50,9 +50,18 @@ export async function buildService(): Promise<BuiltService> {
   };
 }
 
-function running(program: string, environment: NodeJS.ProcessEnv, output: number | 'pipe' = 'pipe', limit?: string): RunningService {
+function running(
+  program: string,
+  environment: NodeJS.ProcessEnv,
+  output: number | 'pipe' = 'pipe',
+  limit?: string,
+): RunningService {
   const limited = limit !== undefined && { execPath: 'prlimit', execArgv: [limit, process.execPath] };
-  const child = fork(program, [], { ...limited, env: { PATH: process.env['PATH'], ...environment }, stdio: ['ignore', output, 'pipe', 'ipc'] });
+  const child = fork(program, [], {
+    ...limited,
+    env: { PATH: process.env['PATH'], ...environment },
+    stdio: ['ignore', output, 'pipe', 'ipc'],
+  });
   const said = { out: '', err: '' };
   child.stdout?.on('data', (chunk: Buffer) => (said.out += String(chunk)));
   child.stderr!.on('data', (chunk: Buffer) => (said.err += String(chunk)));
@@ -66,6 +75,10 @@ function running(program: string, environment: NodeJS.ProcessEnv, output: number
   });
   // Tests of a failed start mostly use `ended` only.
   listening.catch(() => {});
-  const logged = () => said.out.split('\n').filter((line) => line !== '').map((line) => JSON.parse(line) as Record<string, unknown>);
+  const logged = () =>
+    said.out
+      .split('\n')
+      .filter((line) => line !== '')
+      .map((line) => JSON.parse(line) as Record<string, unknown>);
   return { child, listening, ended, logged };
 }

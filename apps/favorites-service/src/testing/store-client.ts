@@ -27,11 +27,21 @@ export function storeClient(port: number, network: WireNetwork = tcpNetwork()): 
   });
   const call = (pattern: string, payload: unknown, withinMs = 5_000): Promise<unknown> => {
     const deadlineMs = systemClock.monotonicMs() + withinMs;
-    const reply$ = wire.call(pattern, encodeClientRequest(pattern, payload), { deadlineMs, traceId: 'trace-1', priority: 'write', principal: { kind: 'service', name: 'test' } });
+    const reply$ = wire.call(pattern, encodeClientRequest(pattern, payload), {
+      deadlineMs,
+      traceId: 'trace-1',
+      priority: 'write',
+      principal: { kind: 'service', name: 'test' },
+    });
     return lastValueFrom(reply$.pipe(map((reply) => decodeClientReply(pattern, reply))));
   };
   const add = async (item: string, valueBytes = 0): Promise<void> => {
-    const prepare: PrepareRequest = { ...ROW, item, operation: { kind: 'add', value: new Uint8Array(valueBytes) }, level: 'QUORUM' };
+    const prepare: PrepareRequest = {
+      ...ROW,
+      item,
+      operation: { kind: 'add', value: new Uint8Array(valueBytes) },
+      level: 'QUORUM',
+    };
     const { delta } = (await call(PATTERNS.prepare, prepare)) as PrepareReply;
     const commit: CommitRequest = { ...ROW, delta: Uint8Array.from(delta!), level: 'QUORUM' };
     await call(PATTERNS.commit, commit);

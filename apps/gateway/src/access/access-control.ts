@@ -36,7 +36,11 @@ export async function startAccessControl(
 /** For a gateway without access control. On loopback only this machine can reach it. */
 export function warnOfOpenDoor(host: string, log: Pick<Logger, 'warn'>): void {
   if (isLoopback(host)) return;
-  log.warn({ host }, 'there is no access control: everyone who can reach this gateway can read and change every list; set TRIPTYCH_AUTH_KEYS');
+  log.warn(
+    { host },
+    'there is no access control: everyone who can reach this gateway can read and change every list; set TRIPTYCH_AUTH_KEYS',
+  );
 }
 
-const noKeys = (): TriptychError => new TriptychError('GATEWAY_STARTING', 'this gateway has no keys yet to check tokens with: TRIPTYCH_AUTH_KEYS does not answer');
+const noKeys = (): TriptychError =>
+  new TriptychError('GATEWAY_STARTING', 'this gateway has no keys yet to check tokens with: TRIPTYCH_AUTH_KEYS does not answer');

@@ -26,7 +26,13 @@ export function lock(route: RouteOptions, authenticator: Authenticator, fairUse:
   route.onRequest = [...[route.onRequest ?? []].flat(), decide];
 }
 
-function authenticate(authenticator: Authenticator, fairUse: FairUse, request: FastifyRequest, reply: FastifyReply, done: Done): void {
+function authenticate(
+  authenticator: Authenticator,
+  fairUse: FairUse,
+  request: FastifyRequest,
+  reply: FastifyReply,
+  done: Done,
+): void {
   const admit = (caller: Caller): void => {
     // If the device hung up meanwhile, `close` has fired, and nothing would give back the permit and the stream that are taken from here on.
     if (request.raw.socket.destroyed) return;
@@ -37,15 +43,18 @@ function authenticate(authenticator: Authenticator, fairUse: FairUse, request: F
     const params = request.params as { userId?: string };
     // Routes, tokens and cursors only ever see the real id.
     if (params.userId === ME && caller.me !== undefined) {
-      if (caller.me === null) return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} names no user for "${ME}"`));
+      if (caller.me === null)
+        return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} names no user for "${ME}"`));
       params.userId = caller.me;
     }
     if (params.userId === undefined || mayActFor(principal, params.userId)) return done();
     done(new TriptychError('ACCESS_DENIED', `${principal.name} may not act for another user`, { principal: principal.name }));
   };
   const refuse = (error: unknown): void => {
-    if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING') return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
-    if (error instanceof TriptychError && error.code === 'AUTHENTICATION_REQUIRED') void reply.header('www-authenticate', challengeOf(request, error));
+    if (error instanceof TriptychError && error.code === 'GATEWAY_STARTING')
+      return sendRefusal(request, reply, refusalOf(request.raw, preparedProblem(error), 1));
+    if (error instanceof TriptychError && error.code === 'AUTHENTICATION_REQUIRED')
+      void reply.header('www-authenticate', challengeOf(request, error));
     done(error as Error);
   };
   let caller: Caller | Promise<Caller>;

@@ -29,7 +29,8 @@ beforeEach(async () => {
 });
 afterEach(() => gateway.close());
 
-const ask = (token: string, url = LIST, method = 'GET'): Promise<Reply> => gateway.ask(method, url, { headers: { authorization: `Bearer ${token}` } });
+const ask = (token: string, url = LIST, method = 'GET'): Promise<Reply> =>
+  gateway.ask(method, url, { headers: { authorization: `Bearer ${token}` } });
 
 describe('a locked gateway', () => {
   it('serves the holder of a valid token, however the scheme is written', async () => {
@@ -45,12 +46,24 @@ describe('a locked gateway', () => {
   });
 
   it('needs no token for health checks, the description of the API, and unknown routes', async () => {
-    const statuses = await Promise.all(['/health/live', '/health/ready', '/docs', '/docs/json', '/unknown'].map(async (url) => [url, (await gateway.ask('GET', url)).status]));
-    expect(Object.fromEntries(statuses)).toEqual({ '/health/live': 200, '/health/ready': 200, '/docs': 200, '/docs/json': 200, '/unknown': 404 });
+    const statuses = await Promise.all(
+      ['/health/live', '/health/ready', '/docs', '/docs/json', '/unknown'].map(async (url) => [
+        url,
+        (await gateway.ask('GET', url)).status,
+      ]),
+    );
+    expect(Object.fromEntries(statuses)).toEqual({
+      '/health/live': 200,
+      '/health/ready': 200,
+      '/docs': 200,
+      '/docs/json': 200,
+      '/unknown': 404,
+    });
   });
 
   const claims = (changed: Record<string, unknown>) => () => provider.tokenFor('ann', { claims: changed });
-  const tampered = async (change: (parts: string[]) => string[]): Promise<string> => change((await provider.tokenFor('ann')).split('.')).join('.');
+  const tampered = async (change: (parts: string[]) => string[]): Promise<string> =>
+    change((await provider.tokenFor('ann')).split('.')).join('.');
   const payloadOf = (claims: object): string => base64url.encode(JSON.stringify(claims));
 
   it.each<[what: string, why: RegExp, make: () => Promise<string>]>([
@@ -63,20 +76,45 @@ describe('a locked gateway', () => {
     ['without a subject', /not the id of a user/, claims({ sub: undefined })],
     ['with a subject that is no id', /not the id of a user/, claims({ sub: 'ann/../bob' })],
     ['of the subject "anonymous"', /not the id of a user/, claims({ sub: 'anonymous' })],
-    ['signed by nobody', /algorithm that is not accepted/, async () => new UnsecuredJWT({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }).encode()],
-    ['with "alg" changed to none', /algorithm|not a valid/, () => tampered(([, body = '', signature = '']) => [payloadOf({ alg: 'none' }), body, signature])],
-    ['with the subject changed', /signature is wrong/, () => tampered(([head = '', , signature = '']) => [head, payloadOf({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }), signature])],
+    [
+      'signed by nobody',
+      /algorithm that is not accepted/,
+      async () => new UnsecuredJWT({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }).encode(),
+    ],
+    [
+      'with "alg" changed to none',
+      /algorithm|not a valid/,
+      () => tampered(([, body = '', signature = '']) => [payloadOf({ alg: 'none' }), body, signature]),
+    ],
+    [
+      'with the subject changed',
+      /signature is wrong/,
+      () =>
+        tampered(([head = '', , signature = '']) => [
+          head,
+          payloadOf({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }),
+          signature,
+        ]),
+    ],
     ['without its signature', /signature is wrong/, () => tampered(([head = '', body = '']) => [head, body, ''])],
     ['that is none', /not a valid JSON Web Token/, async () => 'x.y.z'],
-    ['signed with an unknown key', /unknown key/, async () => {
-      clock.advance(10_000);
-      await provider.addKey('secret', false);
-      return provider.tokenFor('ann');
-    }],
-    ['signed with another key than it says', /signature is wrong/, async () => {
-      await provider.addKey('stolen', false);
-      return provider.tokenFor('ann', { header: { kid: 'k1' } });
-    }],
+    [
+      'signed with an unknown key',
+      /unknown key/,
+      async () => {
+        clock.advance(10_000);
+        await provider.addKey('secret', false);
+        return provider.tokenFor('ann');
+      },
+    ],
+    [
+      'signed with another key than it says',
+      /signature is wrong/,
+      async () => {
+        await provider.addKey('stolen', false);
+        return provider.tokenFor('ann', { header: { kid: 'k1' } });
+      },
+    ],
   ])('refuses a token %s', async (_, why, make) => {
     const { status, body, headers } = await ask(await make());
     expect([status, body.code]).toEqual([401, 'AUTHENTICATION_REQUIRED']);
@@ -85,13 +123,18 @@ describe('a locked gateway', () => {
   });
 
   it('refuses a token signed with a public key as if it were a shared one', async () => {
-    const token = await new SignJWT({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() }).setProtectedHeader({ alg: 'HS256', kid: 'k1' }).sign(Buffer.from(provider.keySet));
+    const token = await new SignJWT({ sub: 'ann', iss: ISSUER, aud: AUDIENCE, exp: clock.wallMs() })
+      .setProtectedHeader({ alg: 'HS256', kid: 'k1' })
+      .sign(Buffer.from(provider.keySet));
     expect((await ask(token)).status).toBe(401);
   });
 
   it('refuses other schemes, and a token that was good until it expired', async () => {
     for (const authorization of ['Basic YW5uOmFubg==', 'Bearer', 'Bearer a b']) {
-      expect([authorization, (await gateway.ask('GET', LIST, { headers: { authorization } })).status]).toEqual([authorization, 401]);
+      expect([authorization, (await gateway.ask('GET', LIST, { headers: { authorization } })).status]).toEqual([
+        authorization,
+        401,
+      ]);
     }
     const token = await provider.tokenFor('ann', { expiresInS: 60 });
     expect((await ask(token)).status).toBe(200);
@@ -141,7 +184,9 @@ describe('the keys', () => {
     clock.advance(10_000);
     const refused = await ask(await tokenOf('stolen'));
     expect([refused.status, refused.body.detail]).toEqual([401, "the token's signature is wrong"]);
-    expect((await ask(await provider.tokenFor('ann', { kid: 'k2', header: { kid: undefined }, expiresInS: -60 }))).body.detail).toBe('the token has expired');
+    expect(
+      (await ask(await provider.tokenFor('ann', { kid: 'k2', header: { kid: undefined }, expiresInS: -60 }))).body.detail,
+    ).toBe('the token has expired');
   });
 
   it('may all be withdrawn: then every token is refused', async () => {
@@ -188,11 +233,18 @@ describe('the keys', () => {
       clock.advance(100);
     };
 
-    it.each([['', {}], [', also if the token does not name it', { header }]])('get 503 until they could be read, which sends a device to another gateway%s', async (_, options) => {
+    it.each([
+      ['', {}],
+      [', also if the token does not name it', { header }],
+    ])('get 503 until they could be read, which sends a device to another gateway%s', async (_, options) => {
       await readAgain();
       await provider.addKey('k2');
       const token = await provider.tokenFor('ann', options);
-      expect(await ask(token)).toMatchObject({ status: 503, body: { code: 'GATEWAY_STARTING' }, headers: { 'retry-after': '1' } });
+      expect(await ask(token)).toMatchObject({
+        status: 503,
+        body: { code: 'GATEWAY_STARTING' },
+        headers: { 'retry-after': '1' },
+      });
       clock.advance(5_000);
       expect((await ask(token)).status).toBe(200);
       clock.advance(60_000);
@@ -206,7 +258,10 @@ describe('the keys', () => {
       await provider.addKey('k2');
       const headers = { authorization: `Bearer ${await provider.tokenFor('ann')}`, accept: 'text/event-stream' };
       const { status, text } = await gateway.ask('GET', `${LIST}/events`, { headers });
-      expect([status, text]).toEqual([200, expect.stringMatching(/^retry: 1000\n\nevent: unavailable\ndata: .*GATEWAY_STARTING/)]);
+      expect([status, text]).toEqual([
+        200,
+        expect.stringMatching(/^retry: 1000\n\nevent: unavailable\ndata: .*GATEWAY_STARTING/),
+      ]);
     });
 
     it('are not expected of a token that needs to be replaced in any case', async () => {
@@ -259,7 +314,17 @@ describe('the keys', () => {
 
 it('a gateway without access control warns at its start if others than this machine can reach it', () => {
   const warned: unknown[] = [];
-  const hosts = ['127.0.0.1', 'localhost', '::1', '127.8.0.1', '0.0.0.0', '::', '10.0.1.5', 'gateway.example', '127.0.0.1.example'];
+  const hosts = [
+    '127.0.0.1',
+    'localhost',
+    '::1',
+    '127.8.0.1',
+    '0.0.0.0',
+    '::',
+    '10.0.1.5',
+    'gateway.example',
+    '127.0.0.1.example',
+  ];
   for (const host of hosts) warnOfOpenDoor(host, { warn: ({ host }: { host: string }) => void warned.push(host) } as never);
   expect(warned).toEqual(['0.0.0.0', '::', '10.0.1.5', 'gateway.example', '127.0.0.1.example']);
 });
@@ -300,7 +365,9 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
 
   it('may be an address: one that does not answer is tried again, and one that answers something else stops the start', async () => {
     let answer: [status: number, body: string] = [503, ''];
-    const server = createServer((_, response) => response.writeHead(answer[0], answer[0] === 302 ? { location: '/other' } : {}).end(answer[1]));
+    const server = createServer((_, response) =>
+      response.writeHead(answer[0], answer[0] === 302 ? { location: '/other' } : {}).end(answer[1]),
+    );
     await new Promise<void>((resolve) => void server.listen(0, '127.0.0.1', resolve));
     const keys = `http://127.0.0.1:${(server.address() as AddressInfo).port}/jwks.json`;
     const keyRing = new KeyRing(keySource(keys, 'TRIPTYCH_AUTH_KEYS'), clock, silent);
@@ -315,9 +382,15 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
     await keyRing.refresh();
     expect(keyRing.current).not.toBeNull();
     keyRing.stop();
-    for (const wrong of [[404, ''], [302, ''], [200, '<html>']] as typeof answer[]) {
+    for (const wrong of [
+      [404, ''],
+      [302, ''],
+      [200, '<html>'],
+    ] as (typeof answer)[]) {
       answer = wrong;
-      await expect(start(keys)).rejects.toThrow(/^TRIPTYCH_AUTH_KEYS \(http:.*\) (?:answers (?:404|302): expected the address|has no keys)/);
+      await expect(start(keys)).rejects.toThrow(
+        /^TRIPTYCH_AUTH_KEYS \(http:.*\) (?:answers (?:404|302): expected the address|has no keys)/,
+      );
     }
     answer = [200, 'x'.repeat(600_000)];
     expect(((await start(keys)) as { obstacle(): unknown }).obstacle()).toMatchObject({ code: 'GATEWAY_STARTING' });

@@ -21,7 +21,8 @@ beforeEach(async () => {
   store = new MemoryListStore(clock);
   open = await testGateway({ clock, store });
   locked = await testGateway({ clock, store, ...knownCallers() });
-  for (const film of ['a', 'b', 'c']) for (const user of ['ann', 'bob']) await open.ask('PUT', `/v1/users/${user}/favorites/${film}`);
+  for (const film of ['a', 'b', 'c'])
+    for (const user of ['ann', 'bob']) await open.ask('PUT', `/v1/users/${user}/favorites/${film}`);
 });
 afterEach(async () => {
   await open.close();
@@ -36,20 +37,27 @@ const filmsOf = ({ body }: Reply): string[] => body.items.map(({ filmId }: { fil
 describe('a list', () => {
   it('is open to its user, to services and to administrators', async () => {
     for (const caller of ['ann', SERVICE, 'root admin']) {
-      expect([caller, (await askAs(caller, 'GET', LIST)).status, (await askAs(caller, 'PUT', `${LIST}/d`)).status]).toEqual([caller, 200, 200]);
+      expect([caller, (await askAs(caller, 'GET', LIST)).status, (await askAs(caller, 'PUT', `${LIST}/d`)).status]).toEqual([
+        caller,
+        200,
+        200,
+      ]);
     }
   });
 
-  it.each(['favorites', 'favorites/events', 'bookmarks', 'ratings', 'home', 'continue-watching'])('is closed to other users: %s', async (what) => {
-    expect(statusAndCode(await askAs('bob', 'GET', `/v1/users/ann/${what}`))).toEqual([403, 'ACCESS_DENIED']);
-    expect(statusAndCode(await locked.ask('GET', `/v1/users/ann/${what}`))).toEqual([401, 'AUTHENTICATION_REQUIRED']);
-  });
+  it.each(['favorites', 'favorites/events', 'bookmarks', 'ratings', 'home', 'continue-watching'])(
+    'is closed to other users: %s',
+    async (what) => {
+      expect(statusAndCode(await askAs('bob', 'GET', `/v1/users/ann/${what}`))).toEqual([403, 'ACCESS_DENIED']);
+      expect(statusAndCode(await locked.ask('GET', `/v1/users/ann/${what}`))).toEqual([401, 'AUTHENTICATION_REQUIRED']);
+    },
+  );
 });
 
 describe('what a gateway gives to a caller', () => {
   it('a session token serves only its holder; one from before serves every user with their own lists', async () => {
     const before = (await open.ask('GET', LIST)).headers['session-token']!;
-    const own = (await askAs('ann', 'GET', LIST, { 'session-token': before }));
+    const own = await askAs('ann', 'GET', LIST, { 'session-token': before });
     expect(own.status).toBe(200);
     const headers = { 'session-token': own.headers['session-token']! };
     expect((await askAs('ann', 'GET', LIST, headers)).status).toBe(200);
@@ -105,9 +113,13 @@ describe('while access control is being turned on, an open gateway takes what a 
   });
   afterEach(() => behindKeys.close());
 
-  it.each([['a user', 'ann', []], ['a service', 'kx8@clients', ['triptych-service']]])('to %s', async (_, name, roles) => {
+  it.each([
+    ['a user', 'ann', []],
+    ['a service', 'kx8@clients', ['triptych-service']],
+  ])('to %s', async (_, name, roles) => {
     const authorization = `Bearer ${await provider.tokenFor(name, { claims: { roles } })}`;
-    const ask = (gateway: TestGateway, method: string, url: string, headers: Record<string, string> = {}): Promise<Reply> => gateway.ask(method, url, { headers: { authorization, ...headers } });
+    const ask = (gateway: TestGateway, method: string, url: string, headers: Record<string, string> = {}): Promise<Reply> =>
+      gateway.ask(method, url, { headers: { authorization, ...headers } });
     const page = await ask(behindKeys, 'GET', `${LIST}?limit=1`);
     const session = { 'session-token': page.headers['session-token']! };
     expect((await ask(open, 'GET', LIST, session)).status).toBe(200);
@@ -135,7 +147,9 @@ describe('while access control is being turned on, an open gateway takes what a 
   it('but nothing that is forged', async () => {
     const authorization = `Bearer ${await provider.tokenFor('ann')}`;
     const forged = (await askAs('ann', 'GET', LIST)).headers['session-token']!;
-    expect(statusAndCode(await open.ask('GET', LIST, { headers: { authorization, 'session-token': `${forged.slice(0, -2)}AA` } }))).toEqual([400, 'SESSION_TOKEN_INVALID']);
+    expect(
+      statusAndCode(await open.ask('GET', LIST, { headers: { authorization, 'session-token': `${forged.slice(0, -2)}AA` } })),
+    ).toEqual([400, 'SESSION_TOKEN_INVALID']);
   });
 });
 

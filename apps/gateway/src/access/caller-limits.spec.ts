@@ -4,7 +4,7 @@ import { CallerLimits } from './caller-limits.js';
 
 const LIMIT = { requestsPerSecond: 10, streams: 2 };
 
-it('lets a caller go on at the limit for ever, and five seconds\' worth at once after a quiet time', () => {
+it("lets a caller go on at the limit for ever, and five seconds' worth at once after a quiet time", () => {
   const clock = new SimClock();
   const limits = new CallerLimits(clock, LIMIT);
   const atOnce = (): number => {

@@ -22,7 +22,13 @@ it('names no service after its subject as a user could be named', () => {
 });
 
 it('finds the name in a token whose claims were not configured, and few others in a made-up one', () => {
-  const claims = { iss: 'https://id.example/', sub: 'auth0|5f7c', exp: 1, scope: 'openid email', 'https://tv.example/user_id': 'ann' };
+  const claims = {
+    iss: 'https://id.example/',
+    sub: 'auth0|5f7c',
+    exp: 1,
+    scope: 'openid email',
+    'https://tv.example/user_id': 'ann',
+  };
   expect(namesIn(claims)).toEqual(['ann', 'sub:auth0|5f7c']);
   expect(namesIn({})).toEqual([]);
   expect(namesIn(Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`claim-${at}`, `name-${at}`])))).toHaveLength(20);
@@ -37,6 +43,8 @@ it.each<[what: string, claims: Claims]>([
   ['a service with a subject that has control characters', { sub: 'a\0favorites', roles: SERVICE }],
 ])('refuses %s', (_, claims) => {
   for (const user of ['sub', 'user_id']) {
-    expect(() => principalOf(claims, { user, roles: 'roles' })).toThrow(expect.objectContaining({ code: 'AUTHENTICATION_REQUIRED' }));
+    expect(() => principalOf(claims, { user, roles: 'roles' })).toThrow(
+      expect.objectContaining({ code: 'AUTHENTICATION_REQUIRED' }),
+    );
   }
 });

@@ -52,7 +52,8 @@ export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => C
 
 function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): string {
   if (value === undefined) return 'a user id; TRIPTYCH_AUTH_USER_CLAIM names the claim';
-  if (typeof value === 'number') return user === undefined && !mapsUsers ? 'a string; set TRIPTYCH_AUTH_USER_CLAIM to accept integers' : 'an integer';
+  if (typeof value === 'number')
+    return user === undefined && !mapsUsers ? 'a string; set TRIPTYCH_AUTH_USER_CLAIM to accept integers' : 'an integer';
   if (mapsUsers) return 'a non-empty string of well-formed Unicode';
   return '1 to 128 characters of A-Z a-z 0-9 . _ ~ -; set TRIPTYCH_AUTH_MAP_USERS=on to accept other strings';
 }
@@ -69,7 +70,8 @@ export function namesIn(claims: Claims): string[] {
 }
 
 /** The name of a service or an administrator without an id. No user's id has a colon, so it cannot be taken for one. */
-const nameOfSubject = ({ sub }: Claims): string | null => (typeof sub === 'string' && SUBJECT.test(sub) && sub !== ANONYMOUS ? `sub:${sub}` : null);
+const nameOfSubject = ({ sub }: Claims): string | null =>
+  typeof sub === 'string' && SUBJECT.test(sub) && sub !== ANONYMOUS ? `sub:${sub}` : null;
 
 function kindOf(roles: readonly unknown[]): Principal['kind'] {
   if (roles.includes(ROLES.admin)) return 'admin';
@@ -82,6 +84,7 @@ export function rolesIn(claims: Claims, { roles }: ClaimRules): readonly unknown
   if (typeof value === 'string') return value.split(' ');
   if (Array.isArray(value)) return value;
   if (roles === undefined || typeof value !== 'object' || value === null) return [];
-  const isGranted = (grant: unknown): boolean => grant === true || (typeof grant === 'object' && Object.keys(grant ?? {}).length > 0);
+  const isGranted = (grant: unknown): boolean =>
+    grant === true || (typeof grant === 'object' && Object.keys(grant ?? {}).length > 0);
   return Object.entries(value).flatMap(([role, grant]) => (isGranted(grant) ? [role] : []));
 }

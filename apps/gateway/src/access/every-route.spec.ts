@@ -33,7 +33,12 @@ const HOLDERS: readonly Holder[] = [
   { name: 'root', roles: 'openid triptych-admin', isTrusted: true },
 ];
 /** As they are in a path, and as they are meant. */
-const USERS = [['ann', 'ann'], ['a%6En', 'ann'], ['Ann', 'Ann'], ['bob', 'bob']] as const;
+const USERS = [
+  ['ann', 'ann'],
+  ['a%6En', 'ann'],
+  ['Ann', 'Ann'],
+  ['bob', 'bob'],
+] as const;
 
 let gateway: TestGateway;
 let provider: IdentityProvider;
@@ -42,10 +47,18 @@ let routes: Route[];
 beforeAll(async () => {
   provider = await IdentityProvider.withKey(clock);
   await provider.addKey('foreign', false);
-  gateway = await testGateway({ clock, settings: new LiveSettings({ ...DEFAULT_SETTINGS, requestTimeoutMs: 50 }), ...(await provider.lock()) });
+  gateway = await testGateway({
+    clock,
+    settings: new LiveSettings({ ...DEFAULT_SETTINGS, requestTimeoutMs: 50 }),
+    ...(await provider.lock()),
+  });
   const { paths } = (await gateway.ask('GET', '/docs/json')).body as { paths: Record<string, Record<string, any>> };
   routes = Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, { responses }]) => ({ method: method.toUpperCase(), path, isStream: 'text/event-stream' in (responses[200]?.content ?? {}) })),
+    Object.entries(methods).map(([method, { responses }]) => ({
+      method: method.toUpperCase(),
+      path,
+      isStream: 'text/event-stream' in (responses[200]?.content ?? {}),
+    })),
   );
 });
 afterAll(() => gateway.close());
@@ -71,7 +84,9 @@ async function headersOf({ name, roles }: Holder): Promise<Headers> {
     'of a wrong key': await provider.tokenFor(name, { ...own, kid: 'foreign', header: { kid: 'k1' } }),
     'with the claims of root': [head, bodyOfRoot, signature].join('.'),
     'signed by nobody': new UnsecuredJWT(claims).encode(),
-    'signed with the public key': await new SignJWT(claims).setProtectedHeader({ alg: 'HS256', kid: 'k1' }).sign(Buffer.from(provider.keySet)),
+    'signed with the public key': await new SignJWT(claims)
+      .setProtectedHeader({ alg: 'HS256', kid: 'k1' })
+      .sign(Buffer.from(provider.keySet)),
     'cut short': good.slice(0, -4),
   };
   const bearers = Object.entries(tokens).map(([what, token]) => [what, `Bearer ${token}`] as const);
@@ -81,10 +96,16 @@ async function headersOf({ name, roles }: Holder): Promise<Headers> {
 it('lets in exactly those who may, in 2,000 combinations', async () => {
   const known = await Promise.all(HOLDERS.map(async (holder) => ({ holder, headers: await headersOf(holder) })));
   // Good tokens more often, because only they depend on route and user.
-  const headerOf = (headers: Headers) => fc.oneof(fc.constantFrom(...headers), fc.constantFrom(...headers.filter(([what]) => what === 'good')));
+  const headerOf = (headers: Headers) =>
+    fc.oneof(fc.constantFrom(...headers), fc.constantFrom(...headers.filter(([what]) => what === 'good')));
   const credentials = fc.constantFrom(...known).chain(({ holder, headers }) => fc.tuple(fc.constant(holder), headerOf(headers)));
   const combination = fc.tuple(fc.constantFrom(...routes), credentials, fc.constantFrom(...USERS), fc.boolean());
-  const isRightlyAnswered = async ([{ method, path, isStream }, [holder, [what, authorization]], [written, user], isHead]: typeof combination extends fc.Arbitrary<infer C> ? C : never) => {
+  const isRightlyAnswered = async ([
+    { method, path, isStream },
+    [holder, [what, authorization]],
+    [written, user],
+    isHead,
+  ]: typeof combination extends fc.Arbitrary<infer C> ? C : never) => {
     const isAllowed = holder.isTrusted || !path.includes('{userId}') || user === holder.name;
     const expected = path.startsWith('/health/') ? 'in' : what !== 'good' ? 401 : isAllowed ? 'in' : 403;
     // Every GET can be asked as HEAD. A stream must be, because one that begins would not end.

@@ -26,8 +26,15 @@ describe('a user who asks too much', () => {
   it('gets 429 and is told when to come back, and leaves the others alone', async () => {
     gateway = await testGateway({ ...knownCallers(), settings: limitedTo({ userLimit: 2 }) });
     expect(await send(15, 'ann')).toEqual({ 200: 11, 429: 4 });
-    const refused = await gateway.ask('PUT', '/v1/users/ann/favorites/heat-1995', { headers: { authorization: 'ann', 'retry-token': 'mine' } });
-    expect([refused.status, refused.body.code, refused.headers['retry-after'], refused.headers['retry-token']]).toEqual([429, 'TOO_MANY_REQUESTS', '1', 'mine']);
+    const refused = await gateway.ask('PUT', '/v1/users/ann/favorites/heat-1995', {
+      headers: { authorization: 'ann', 'retry-token': 'mine' },
+    });
+    expect([refused.status, refused.body.code, refused.headers['retry-after'], refused.headers['retry-token']]).toEqual([
+      429,
+      'TOO_MANY_REQUESTS',
+      '1',
+      'mine',
+    ]);
     expect((await gateway.ask('GET', '/v1/users/bob/favorites', { headers: { authorization: 'bob' } })).status).toBe(200);
     expect(await send(15, 'recommender service')).toEqual({ 200: 15 });
     gateway.clock.advance(60_000);
@@ -39,13 +46,18 @@ describe('a user who asks too much', () => {
   it('is refused before a route is looked for, and its refused requests do not count', async () => {
     gateway = await testGateway({ ...knownCallers(), settings: limitedTo({ userLimit: 2 }) });
     const url = await gateway.listen();
-    const statusOf = async (path: string, authorization = 'ann'): Promise<number> => (await fetch(`${url}/v1/${path}`, { headers: { authorization } })).status;
+    const statusOf = async (path: string, authorization = 'ann'): Promise<number> =>
+      (await fetch(`${url}/v1/${path}`, { headers: { authorization } })).status;
     expect(await statusOf('nothing')).toBe(404);
     for (let request = 0; request < 11; request++) expect(await statusOf('users/ann/favorites')).toBe(200);
     for (let request = 0; request < 20; request++) expect(await statusOf('nothing')).toBe(429);
     expect([await statusOf('nothing', 'bob'), await statusOf('nothing', 'recommender service')]).toEqual([404, 404]);
     gateway.clock.advance(1_000);
-    expect([await statusOf('users/ann/favorites'), await statusOf('users/ann/favorites'), await statusOf('users/ann/favorites')]).toEqual([200, 200, 429]);
+    expect([
+      await statusOf('users/ann/favorites'),
+      await statusOf('users/ann/favorites'),
+      await statusOf('users/ann/favorites'),
+    ]).toEqual([200, 200, 429]);
   });
 
   it('has 20 event streams, and is asked to come back for another as an EventSource understands it', async () => {
@@ -86,10 +98,15 @@ it('an address has one limit, however the path is written', async () => {
   const { port, origin } = new URL(await gateway.listen());
   const statuses: number[] = [];
   for (const prefix of ['/v1', '/%761', '/v%31', `${origin}/v1`, '/v1', '/%761', '/%76%31', `${origin}/%761`]) {
-    statuses.push(await new Promise((resolve, reject) => {
-      const request = get({ host: '127.0.0.1', port, path: `${prefix}/users/ann/favorites`, headers: { authorization: 'ann' } }, (answer) => resolve(answer.resume().statusCode!));
-      request.on('error', reject);
-    }));
+    statuses.push(
+      await new Promise((resolve, reject) => {
+        const request = get(
+          { host: '127.0.0.1', port, path: `${prefix}/users/ann/favorites`, headers: { authorization: 'ann' } },
+          (answer) => resolve(answer.resume().statusCode!),
+        );
+        request.on('error', reject);
+      }),
+    );
   }
   expect(statuses).toEqual([200, 200, 200, 200, 200, 200, 429, 429]);
 });

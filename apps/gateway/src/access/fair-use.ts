@@ -62,14 +62,22 @@ export class FairUse {
   }
 }
 
-const problemFor = (caller: string): PreparedProblem => preparedProblem(new TriptychError('TOO_MANY_REQUESTS', `too many requests or event streams from ${caller}`));
+const problemFor = (caller: string): PreparedProblem =>
+  preparedProblem(new TriptychError('TOO_MANY_REQUESTS', `too many requests or event streams from ${caller}`));
 
-function refusal(limits: CallerLimits, caller: string, problem: PreparedProblem, request: IncomingMessage, response: ServerResponse): Refusal | null {
+function refusal(
+  limits: CallerLimits,
+  caller: string,
+  problem: PreparedProblem,
+  request: IncomingMessage,
+  response: ServerResponse,
+): Refusal | null {
   const waitMs = limits.admit(caller, isEventStream(request) ? (ends) => response.once('close', ends) : undefined);
   return waitMs === 0 ? null : refusalAfter(waitMs, problem, request);
 }
 
-const refusalAfter = (waitMs: number, problem: PreparedProblem, request: IncomingMessage): Refusal => refusalOf(request, problem, Math.ceil(waitMs / 1_000));
+const refusalAfter = (waitMs: number, problem: PreparedProblem, request: IncomingMessage): Refusal =>
+  refusalOf(request, problem, Math.ceil(waitMs / 1_000));
 
 /** Some proxies add the port: `203.0.113.7:51234`, `[2001:db8::1]:443`. */
 function withoutPort(address: string): string {
@@ -79,10 +87,24 @@ function withoutPort(address: string): string {
 
 /** An IPv4 address, or the first half of an IPv6 one: a household has all the others with the same beginning. */
 export function addressOf({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>, header?: string): string {
-  const passed = header === undefined ? '' : withoutPort(String(headers[header] ?? '').split(',').at(-1)!.trim());
+  const passed =
+    header === undefined
+      ? ''
+      : withoutPort(
+          String(headers[header] ?? '')
+            .split(',')
+            .at(-1)!
+            .trim(),
+        );
   const address = (passed || socket.remoteAddress || '').replace(/^::ffff:(?=\d+\.)/i, '');
   if (!isIPv6(address)) return address;
-  const [before = [], after = []] = address.replace(/%.*/, '').split('::').map((part) => part.split(':').filter((group) => group !== ''));
+  const [before = [], after = []] = address
+    .replace(/%.*/, '')
+    .split('::')
+    .map((part) => part.split(':').filter((group) => group !== ''));
   const missing = address.includes('::') ? 8 - before.length - after.length : 0;
-  return [...before, ...Array.from({ length: missing }, () => '0'), ...after].slice(0, 4).map((group) => parseInt(group, 16).toString(16)).join(':');
+  return [...before, ...Array.from({ length: missing }, () => '0'), ...after]
+    .slice(0, 4)
+    .map((group) => parseInt(group, 16).toString(16))
+    .join(':');
 }

@@ -97,14 +97,20 @@ export class KeyRing {
   }
 
   #warn({ message }: Error): void {
-    this.log.warn({ why: message }, this.current === null ? 'there are no keys for tokens yet' : 'the keys for tokens could not be read again; the last ones stay in use');
+    this.log.warn(
+      { why: message },
+      this.current === null
+        ? 'there are no keys for tokens yet'
+        : 'the keys for tokens could not be read again; the last ones stay in use',
+    );
   }
 }
 
 /** Members of a JWK that only private and shared keys have. */
 const SECRET_MEMBERS = ['d', 'k', 'p', 'q'] as const;
 
-const noKeysIn = (name: string): Error => new Error(`${name} has no keys: expected a JSON Web Key Set, {"keys": [{"kty": ...}, ...]}`);
+const noKeysIn = (name: string): Error =>
+  new Error(`${name} has no keys: expected a JSON Web Key Set, {"keys": [{"kty": ...}, ...]}`);
 
 /** May be empty.   @throws Error of one line that names the source */
 function publicKeysIn(text: string, name: string): JWK[] {
@@ -112,14 +118,16 @@ function publicKeysIn(text: string, name: string): JWK[] {
   if (keys === null) throw noKeysIn(name);
   const secret = keys.find((key) => SECRET_MEMBERS.some((member) => member in key));
   if (secret === undefined) return keys;
-  throw new Error(`${name} contains a private or shared key (${secret.kid ?? secret.kty}): gateways need only public keys, and nobody else should see the others`);
+  throw new Error(
+    `${name} contains a private or shared key (${secret.kid ?? secret.kty}): gateways need only public keys, and nobody else should see the others`,
+  );
 }
 
 function keysIn(text: string): JWK[] | null {
   try {
     const { keys } = JSON.parse(text) as { keys?: unknown };
     const isSet = Array.isArray(keys) && keys.every((key) => typeof (key as JWK | null)?.kty === 'string');
-    return isSet ? keys as JWK[] : null;
+    return isSet ? (keys as JWK[]) : null;
   } catch {
     return null;
   }

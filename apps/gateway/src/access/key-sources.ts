@@ -16,9 +16,10 @@ function fileSource(path: string, name: string): KeySource {
   return {
     name,
     everyMs: FILE_EVERY_MS,
-    read: () => readFile(path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
-      throw new Error(`${name} cannot be read: ${code}`);
-    }),
+    read: () =>
+      readFile(path, 'utf8').catch(({ code }: NodeJS.ErrnoException) => {
+        throw new Error(`${name} cannot be read: ${code}`);
+      }),
   };
 }
 
@@ -31,14 +32,19 @@ function addressSource(url: string, name: string): KeySource {
       let response: Response;
       let text: string;
       try {
-        response = await fetch(url, { redirect: 'manual', headers: { accept: 'application/json' }, signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) });
+        response = await fetch(url, {
+          redirect: 'manual',
+          headers: { accept: 'application/json' },
+          signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+        });
         text = await textOf(response);
       } catch (error) {
         const { message, cause } = error as Error;
         throw new KeysUnreachable(`${name} does not answer: ${(cause as Error | undefined)?.message || message}`);
       }
       if (response.status >= 500 || response.status === 429) throw new KeysUnreachable(`${name} answers ${response.status}`);
-      if (response.status !== 200) throw new Error(`${name} answers ${response.status}: expected the address of a JSON Web Key Set`);
+      if (response.status !== 200)
+        throw new Error(`${name} answers ${response.status}: expected the address of a JSON Web Key Set`);
       return text;
     },
   };

@@ -51,7 +51,10 @@ afterEach(async () => {
 /** @param settings without the prefix TRIPTYCH_AUTH_ */
 async function start(settings: Settings = {}): Promise<void> {
   const all = Object.entries({ KEYS: path.join(directory, 'keys.json'), ISSUER, AUDIENCE, ...settings });
-  const { auth } = gatewayConfiguration({ ...GATEWAY, ...Object.fromEntries(all.map(([name, value]) => [`TRIPTYCH_AUTH_${name}`, value])) });
+  const { auth } = gatewayConfiguration({
+    ...GATEWAY,
+    ...Object.fromEntries(all.map(([name, value]) => [`TRIPTYCH_AUTH_${name}`, value])),
+  });
   const access = await startAccessControl(auth!, clock, pino({ level: 'silent' }));
   access.stop();
   gateway = await testGateway({ clock, authenticator: access.authenticator, accessPolicy: access.accessPolicy });
@@ -60,11 +63,17 @@ async function start(settings: Settings = {}): Promise<void> {
 const ask = (token: string, url: string, method = 'GET', headers = {}): Promise<Reply> =>
   gateway.ask(method, `/v1/users/${url}`, { headers: { authorization: `Bearer ${token}`, ...headers } });
 const tokenWith = (claims: Claims): Promise<string> => provider.tokenFor('ann', { claims });
-const statusOf = async (claims: Claims, user = 'ann'): Promise<number> => (await ask(await tokenWith(claims), `${user}/favorites`)).status;
+const statusOf = async (claims: Claims, user = 'ann'): Promise<number> =>
+  (await ask(await tokenWith(claims), `${user}/favorites`)).status;
 
 describe.each<[what: string, settings: Settings, claims: Claims, user: string]>([
   ['nested roles', { ROLES_CLAIM: 'realm_access.roles' }, { realm_access: { roles: [SERVICE] } }, 'bob'],
-  ['a dot within a path', { ROLES_CLAIM: 'resource_access.tv.app.roles' }, { resource_access: { tv: {}, 'tv.app': { roles: [SERVICE] } } }, 'bob'],
+  [
+    'a dot within a path',
+    { ROLES_CLAIM: 'resource_access.tv.app.roles' },
+    { resource_access: { tv: {}, 'tv.app': { roles: [SERVICE] } } },
+    'bob',
+  ],
   ['a URL as a name', { ROLES_CLAIM: 'https://tv.example/roles' }, { 'https://tv.example/roles': [SERVICE] }, 'bob'],
   ['a path below a URL', { USER_CLAIM: 'https://tv.example/claims.id' }, { 'https://tv.example/claims': { id: 'bob' } }, 'bob'],
   ['roles as keys', { ROLES_CLAIM: 'roles' }, { roles: { [SERVICE]: { 77: 'tv.example' } } }, 'bob'],
@@ -96,13 +105,15 @@ it('a clock that is 10 s ahead needs no setting', async () => {
 
 it('a key without a grant is not a role, and aud does not replace the configured claim', async () => {
   await start({ ROLES_CLAIM: 'roles', AUDIENCE_CLAIM: 'azp' });
-  for (const grant of [false, null, {}, [], 'no']) expect(await statusOf({ azp: AUDIENCE, roles: { [SERVICE]: grant } }, 'bob')).toBe(403);
+  for (const grant of [false, null, {}, [], 'no'])
+    expect(await statusOf({ azp: AUDIENCE, roles: { [SERVICE]: grant } }, 'bob')).toBe(403);
   expect(await statusOf({})).toBe(401);
 });
 
 it('a numeric user keeps all digits, and must be an integer', async () => {
   await start({ USER_CLAIM: 'user.id' });
-  const tokenOf = (id: string) => provider.sign(`{"iss":"${ISSUER}","aud":"${AUDIENCE}","exp":${NOW_S + 60},"user":{"id":${id}}}`);
+  const tokenOf = (id: string) =>
+    provider.sign(`{"iss":"${ISSUER}","aud":"${AUDIENCE}","exp":${NOW_S + 60},"user":{"id":${id}}}`);
   const token = await tokenOf('9007199254740993');
   expect((await ask(token, '9007199254740993/favorites')).status).toBe(200);
   expect((await ask(token, '9007199254740992/favorites')).status).toBe(403);
@@ -114,11 +125,24 @@ describe('with mapped users', () => {
 
   it('no two subjects share a list', async () => {
     const long = 'x'.repeat(200);
-    const subjects = ['ann', 'me', 'anonymous', '..', 'a@tv.example', 'A@tv.example', hashed('a@tv.example'), `${long}1`, `${long}2`, '\ufffd'];
+    const subjects = [
+      'ann',
+      'me',
+      'anonymous',
+      '..',
+      'a@tv.example',
+      'A@tv.example',
+      hashed('a@tv.example'),
+      `${long}1`,
+      `${long}2`,
+      '\ufffd',
+    ];
     const service = await tokenWith({ roles: [SERVICE] });
     for (const [at, sub] of subjects.entries()) await ask(await tokenWith({ sub }), `me/favorites/film-${at}`, 'PUT');
     for (const [at, sub] of subjects.entries()) {
-      expect((await ask(service, `${at === 0 ? sub : hashed(sub)}/favorites`)).body.items).toMatchObject([{ filmId: `film-${at}` }]);
+      expect((await ask(service, `${at === 0 ? sub : hashed(sub)}/favorites`)).body.items).toMatchObject([
+        { filmId: `film-${at}` },
+      ]);
     }
     for (const sub of ['', '\ud800', undefined, ['ann']]) expect(await statusOf({ sub }, 'me')).toBe(401);
   });
@@ -165,7 +189,10 @@ describe('the log', () => {
     [{ nbf: NOW_S + 600 }, { claim: 'nbf', expected: expect.stringContaining(`before ${NOW_S}`), actual: NOW_S + 600 }],
     [{ exp: NOW_S - 600 }, { claim: 'exp', expected: expect.stringContaining(`after ${NOW_S}`), actual: NOW_S - 600 }],
     [{ sub: 'auth0|1' }, { claim: 'sub', expected: expect.stringContaining('TRIPTYCH_AUTH_MAP_USERS'), actual: 'auth0|1' }],
-    [{ sub: 'bob', roles: ['viewer'] }, { msg: 'access denied', expected: 'ann', actual: 'bob', rolesClaim: 'roles', roles: ['viewer'] }],
+    [
+      { sub: 'bob', roles: ['viewer'] },
+      { msg: 'access denied', expected: 'ann', actual: 'bob', rolesClaim: 'roles', roles: ['viewer'] },
+    ],
   ])('has both values for %j, and no part of the token', async (claims, line) => {
     const token = await tokenWith(claims);
     const { body } = await ask(token, 'ann/favorites');
@@ -176,10 +203,16 @@ describe('the log', () => {
 
   it('cannot be flooded with made-up tokens', async () => {
     for (let i = 0; i < 200; i++) {
-      await ask(`${Buffer.from(JSON.stringify({ alg: `${i}${'x'.repeat(5_000)}` })).toString('base64url')}.e30.e30`, 'ann/favorites');
+      await ask(
+        `${Buffer.from(JSON.stringify({ alg: `${i}${'x'.repeat(5_000)}` })).toString('base64url')}.e30.e30`,
+        'ann/favorites',
+      );
     }
     clock.advance(60_000);
-    expect(gateway.logged).toMatchObject([{ claim: 'alg', count: 1 }, { claim: 'alg', count: 199 }]);
+    expect(gateway.logged).toMatchObject([
+      { claim: 'alg', count: 1 },
+      { claim: 'alg', count: 199 },
+    ]);
     expect(JSON.stringify(gateway.logged).length).toBeLessThan(2_000);
   });
 });

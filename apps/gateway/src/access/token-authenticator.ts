@@ -48,7 +48,8 @@ export class TokenAuthenticator implements Authenticator {
   identify(authorization: string | undefined): Caller | Promise<Caller> {
     if (!authorization) throw new TriptychError('AUTHENTICATION_REQUIRED', 'this needs a bearer token');
     const token = tokenIn(authorization);
-    if (token === undefined) throw new TriptychError('AUTHENTICATION_REQUIRED', 'expected the header Authorization: Bearer TOKEN');
+    if (token === undefined)
+      throw new TriptychError('AUTHENTICATION_REQUIRED', 'expected the header Authorization: Bearer TOKEN');
     const known = this.#recalled(token);
     if (known !== null) return known;
     this.#remembered.delete(token);
@@ -62,7 +63,9 @@ export class TokenAuthenticator implements Authenticator {
 
   #recalled(token: string): Caller | null {
     const known = this.#remembered.get(token);
-    return known !== undefined && known.keys === this.keyRing.current && this.clock.wallMs() < known.caller.expiresAtMs ? known.caller : null;
+    return known !== undefined && known.keys === this.keyRing.current && this.clock.wallMs() < known.caller.expiresAtMs
+      ? known.caller
+      : null;
   }
 
   async #check(token: string): Promise<Caller> {
@@ -105,9 +108,15 @@ export class TokenAuthenticator implements Authenticator {
       if (isKeyUnknown(error, token) && !isRepeated) {
         const isRead = await this.keyRing.refresh();
         if (this.keyRing.current !== keys) return this.#verified(token, true);
-        if (!isRead && this.#mayHaveNewKey(token)) throw new TriptychError('GATEWAY_STARTING', 'this gateway could not read the key yet that the token is signed with');
+        if (!isRead && this.#mayHaveNewKey(token))
+          throw new TriptychError('GATEWAY_STARTING', 'this gateway could not read the key yet that the token is signed with');
       }
-      throw rejectionOf(error, token, { ...this.rules, keys, algorithms: ALGORITHMS, nowS: Math.floor(this.clock.wallMs() / 1_000) });
+      throw rejectionOf(error, token, {
+        ...this.rules,
+        keys,
+        algorithms: ALGORITHMS,
+        nowS: Math.floor(this.clock.wallMs() / 1_000),
+      });
     }
   }
 
@@ -151,7 +160,8 @@ const tokenIn = (authorization: string): string | undefined => /^bearer +([\w.~+
 
 /** Without a key id, a wrong signature may mean that the key is a new one. */
 const isKeyUnknown = (error: unknown, token: string): boolean =>
-  error instanceof errors.JWKSNoMatchingKey || (error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined);
+  error instanceof errors.JWKSNoMatchingKey ||
+  (error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined);
 
 /** What a token says that nobody has checked; empty if there is none. */
 export const unverifiedClaims = (authorization = ''): Claims => claimsIn(tokenIn(authorization) ?? '');

@@ -15,7 +15,8 @@ export interface Expectations {
 }
 
 export function rejectionOf(error: unknown, token: string, expectations: Expectations): TriptychError {
-  if (error instanceof errors.JWTExpired || error instanceof errors.JWTClaimValidationFailed) return claimRejection(error, expectations);
+  if (error instanceof errors.JWTExpired || error instanceof errors.JWTClaimValidationFailed)
+    return claimRejection(error, expectations);
   const keyIds = (): Evidence => {
     const expected = expectations.keys.jwks()?.keys.map(({ kid }) => kid ?? null);
     return { claim: 'kid', expected, actual: decodeProtectedHeader(token).kid };
@@ -26,18 +27,25 @@ export function rejectionOf(error: unknown, token: string, expectations: Expecta
     const evidence = { claim: 'alg', expected: expectations.algorithms, actual: decodeProtectedHeader(token).alg };
     return tokenRejected('the token is unsigned, or is signed with an algorithm that is not accepted', evidence);
   }
-  const evidence = { claim: 'format', expected: '3 parts: header, claims and signature', actual: `${token.split('.').length} part(s)` };
+  const evidence = {
+    claim: 'format',
+    expected: '3 parts: header, claims and signature',
+    actual: `${token.split('.').length} part(s)`,
+  };
   return tokenRejected('the token is not a valid JSON Web Token', evidence);
 }
 
 function claimRejection(error: errors.JWTExpired | errors.JWTClaimValidationFailed, expectations: Expectations): TriptychError {
   const { claim, reason, payload } = error;
   const { issuers, nowS, toleranceS } = expectations;
-  const rejected = (why: string, expected: unknown): TriptychError => tokenRejected(why, { claim, expected, actual: payload[claim] });
+  const rejected = (why: string, expected: unknown): TriptychError =>
+    tokenRejected(why, { claim, expected, actual: payload[claim] });
   const time = 'a time in seconds since 1970';
   if (reason === 'missing') return rejected(`the token has no claim "${claim}"`, claim === 'iss' ? issuers : time);
   if (claim === 'iss') return rejected('the token is from another issuer', issuers);
   if (reason === 'invalid') return rejected(`the token's claim "${claim}" is not valid`, time);
   const now = `${nowS} (now), with a tolerance of ${toleranceS} s`;
-  return claim === 'exp' ? rejected('the token has expired', `after ${now}`) : rejected('the token is not valid yet', `before ${now}`);
+  return claim === 'exp'
+    ? rejected('the token has expired', `after ${now}`)
+    : rejected('the token is not valid yet', `before ${now}`);
 }

@@ -11,7 +11,8 @@ export const ME = 'me';
 
 const PREFIX = 'sha256~';
 
-export const isUserId = (claim: unknown): claim is string => typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
+export const isUserId = (claim: unknown): claim is string =>
+  typeof claim === 'string' && ID_PATTERN.test(claim) && claim !== ANONYMOUS;
 
 /**
  * A valid id is returned unchanged, unless it is reserved or could collide with the mapped id of another subject.

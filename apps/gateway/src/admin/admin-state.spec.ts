@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { testGateway } from '../testing/test-gateway.js';
 import { adminState } from './admin-state.js';
 
-it('the admin state has the gateway\'s identity, readiness, requests served and store connection', async () => {
+it("the admin state has the gateway's identity, readiness, requests served and store connection", async () => {
   const gateway = await testGateway({
     obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'),
     storeState: () => ({ epoch: 7, circuits: { a1: 'open' } }),

@@ -6,7 +6,13 @@ import type { Admission } from '../http/admission.js';
 import type { Drain } from '../http/drain.js';
 import type { RequestCounters } from './request-counters.js';
 
-export function adminState({ gatewayId, release, zone, obstacle, storeState, tlsState, settings }: GatewayPorts, drain: Drain, counters: RequestCounters, admission: Admission, monitor?: Pick<ProcessMonitor, 'status'>): AdminRoute {
+export function adminState(
+  { gatewayId, release, zone, obstacle, storeState, tlsState, settings }: GatewayPorts,
+  drain: Drain,
+  counters: RequestCounters,
+  admission: Admission,
+  monitor?: Pick<ProcessMonitor, 'status'>,
+): AdminRoute {
   return {
     method: 'GET',
     path: 'state',

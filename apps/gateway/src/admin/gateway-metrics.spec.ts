@@ -18,7 +18,16 @@ const store: GatewayFigures['store'] = () => ({
     { node: nodeId('b1'), zone: zoneId('zone-b'), address: '10.0.0.2:1', connection: 'down', late: false },
   ],
   attempts: { requests: 10, attempts: 13, failovers: 1, hedges: 2, overtaken: 1, uncertainWrites: 0, begunAnew: 0 },
-  circuits: [{ circuit: 'store-read/b1', machine: 'own', state: 'open', inFlight: 0, window: { calls: 3, failures: 3, slowCalls: 0 }, totals }],
+  circuits: [
+    {
+      circuit: 'store-read/b1',
+      machine: 'own',
+      state: 'open',
+      inFlight: 0,
+      window: { calls: 3, failures: 3, slowCalls: 0 },
+      totals,
+    },
+  ],
 });
 
 let gateway: TestGateway;
@@ -32,7 +41,18 @@ afterEach(() => gateway.close());
 function metrics(): string {
   const { counters, admission, services } = gateway;
   const names = { role: 'gateway', node: 'gateway-a', zone: 'zone-a', clusterId: 'c', release: null };
-  return gatewayMetrics({ names, isReady: () => true, counters, levels, admission, services, store, settings: { version: 7 }, migration: { plan: { ...NOT_MIGRATING, serving: 'new' }, shadow: { reads: shadow, writes: shadow } }, tls: () => ({ mode: 'required', validUntil: '2027-01-01T00:00:00.000Z', failure: null, unprotectedConnections: 0 }) });
+  return gatewayMetrics({
+    names,
+    isReady: () => true,
+    counters,
+    levels,
+    admission,
+    services,
+    store,
+    settings: { version: 7 },
+    migration: { plan: { ...NOT_MIGRATING, serving: 'new' }, shadow: { reads: shadow, writes: shadow } },
+    tls: () => ({ mode: 'required', validUntil: '2027-01-01T00:00:00.000Z', failure: null, unprotectedConnections: 0 }),
+  });
 }
 
 async function ask(path: string, method = 'GET', headers: Record<string, string> = {}): Promise<number> {
@@ -44,19 +64,31 @@ async function ask(path: string, method = 'GET', headers: Record<string, string>
 describe('the metrics of a gateway', () => {
   it('count requests by route and status, and never name a user or a film', async () => {
     for (const user of ['ann', 'bob']) await ask(`/v1/users/${user}/favorites/alien-1979`, 'PUT');
-    for (const path of ['/v1/users/ann/favorites', '/v1/users/ann/favorites?limit=0', '/v1/users/ann/nothing', '/secret']) await ask(path);
+    for (const path of ['/v1/users/ann/favorites', '/v1/users/ann/favorites?limit=0', '/v1/users/ann/nothing', '/secret'])
+      await ask(path);
     const text = metrics();
-    expect(text).toContain('triptych_http_requests_total{method="PUT",route="/v1/users/:userId/favorites/:filmId",status="200"} 2\n');
+    expect(text).toContain(
+      'triptych_http_requests_total{method="PUT",route="/v1/users/:userId/favorites/:filmId",status="200"} 2\n',
+    );
     expect(text).toContain('triptych_http_requests_total{method="GET",route="/v1/users/:userId/favorites",status="200"} 1\n');
     expect(text).toContain('triptych_http_requests_total{method="GET",route="/v1/users/:userId/favorites",status="400"} 1\n');
     expect(text).toContain('triptych_http_requests_total{method="",route="",status="404"} 2\n');
-    expect(text).toContain('triptych_http_request_duration_seconds_count{method="PUT",route="/v1/users/:userId/favorites/:filmId",status="200"} 2\n');
+    expect(text).toContain(
+      'triptych_http_request_duration_seconds_count{method="PUT",route="/v1/users/:userId/favorites/:filmId",status="200"} 2\n',
+    );
     expect(text).not.toMatch(/\b(ann|bob|alien|secret)\b/);
   });
 
   it('count a request that is refused before its route is reached', async () => {
     await gateway.close();
-    gateway = await testGateway({ authenticator: { identify: () => { throw new TriptychError('AUTHENTICATION_REQUIRED', 'no'); }, recall: () => null } });
+    gateway = await testGateway({
+      authenticator: {
+        identify: () => {
+          throw new TriptychError('AUTHENTICATION_REQUIRED', 'no');
+        },
+        recall: () => null,
+      },
+    });
     url = await gateway.listen();
     expect(await ask('/v1/films')).toBe(401);
     expect(metrics()).toContain('triptych_http_requests_total{method="GET",route="/v1/films",status="401"} 1\n');

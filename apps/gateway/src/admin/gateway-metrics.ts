@@ -1,5 +1,13 @@
 /** The metrics of a gateway. docs/MONITORING.md explains those that matter. */
-import { MetricsText, problemMetrics, processMetrics, type ProcessNames, type ProcessProblem, type Sample, tlsMetrics } from '@app/metrics';
+import {
+  MetricsText,
+  problemMetrics,
+  processMetrics,
+  type ProcessNames,
+  type ProcessProblem,
+  type Sample,
+  tlsMetrics,
+} from '@app/metrics';
 import type { CircuitStatistics } from '@app/circuit';
 import type { LiveSettings } from '@app/settings';
 import type { ListStoreState } from '@app/store-client';
@@ -26,11 +34,27 @@ export interface GatewayFigures {
   readonly migration?: MigrationFigures | null;
 }
 
-export function gatewayMetrics({ names, isReady, counters, levels, admission, services, store, tls, problems, settings, migration }: GatewayFigures): string {
+export function gatewayMetrics({
+  names,
+  isReady,
+  counters,
+  levels,
+  admission,
+  services,
+  store,
+  tls,
+  problems,
+  settings,
+  migration,
+}: GatewayFigures): string {
   const text = new MetricsText();
   processMetrics(text, names);
   text.gauge('triptych_ready', 'Whether the gateway can serve requests, as /health/ready says.', Number(isReady()));
-  text.gauge('triptych_settings_version', 'The latest change of the settings that is in force here; 0 if there is none or it was not read yet.', settings.version ?? 0);
+  text.gauge(
+    'triptych_settings_version',
+    'The latest change of the settings that is in force here; 0 if there is none or it was not read yet.',
+    settings.version ?? 0,
+  );
   requests(text, counters);
   answers(text, levels);
   refusals(text, admission);
@@ -39,13 +63,29 @@ export function gatewayMetrics({ names, isReady, counters, levels, admission, se
   text
     .counter('triptych_service_calls_total', 'Calls that pages made to their services.', extraLoad.calls)
     .counter('triptych_service_retries_total', 'Calls to services that were repeated.', extraLoad.retries)
-    .counter('triptych_service_retries_refused_total', 'Calls to services that were not repeated, because the budget for extra load was used up.', extraLoad.refused)
-    .gauge('triptych_store_node_reachable', 'Whether the gateway reaches the store node.', nodes.map(({ node, connection }) => [{ peer: node }, Number(connection === 'up' || connection === 'idle')]))
-    .counter('triptych_store_requests_total', 'Requests to the store: reads, PREPAREs and COMMITs, however often each was tried.', attempts.requests)
+    .counter(
+      'triptych_service_retries_refused_total',
+      'Calls to services that were not repeated, because the budget for extra load was used up.',
+      extraLoad.refused,
+    )
+    .gauge(
+      'triptych_store_node_reachable',
+      'Whether the gateway reaches the store node.',
+      nodes.map(({ node, connection }) => [{ peer: node }, Number(connection === 'up' || connection === 'idle')]),
+    )
+    .counter(
+      'triptych_store_requests_total',
+      'Requests to the store: reads, PREPAREs and COMMITs, however often each was tried.',
+      attempts.requests,
+    )
     .counter('triptych_store_attempts_total', 'Attempts at these requests, each at one store node.', attempts.attempts)
     .counter('triptych_store_failovers_total', 'Attempts at another store node because one had failed.', attempts.failovers)
     .counter('triptych_store_hedges_total', 'Attempts at another store node because one was late.', attempts.hedges)
-    .counter('triptych_store_uncertain_writes_total', 'Writes that ended with an unknown outcome. Devices repeat them with a retry token.', attempts.uncertainWrites);
+    .counter(
+      'triptych_store_uncertain_writes_total',
+      'Writes that ended with an unknown outcome. Devices repeat them with a retry token.',
+      attempts.uncertainWrites,
+    );
   circuitMetrics(text, [...ofServices, ...circuits]);
   tlsMetrics(text, tls());
   if (problems) problemMetrics(text, problems());
@@ -59,10 +99,26 @@ function requests(text: MetricsText, { routes, inFlight }: GatewayFigures['count
   );
   text
     .gauge('triptych_http_requests_in_flight', 'Requests that are being answered, event streams included.', inFlight)
-    .counter('triptych_http_requests_total', 'Answered requests. Without a route: refused by their headers, or for an unknown path.', byStatus.map(({ labels, counted }) => [labels, counted.count]))
-    .counter('triptych_http_internal_errors_total', 'Answers with the code INTERNAL, which are bugs. The log has their cause.', byStatus.reduce((sum, { labels, counted }) => sum + (labels.status === '500' ? counted.count : 0), 0))
-    .counter('triptych_http_requests_abandoned_total', 'Requests whose device left before it had the whole answer.', routes.map(({ method, path, abandoned }) => [{ method, route: path }, abandoned]))
-    .latencies('triptych_http_request_duration_seconds', 'From the headers of a request to the last byte of its answer, without event streams.', byStatus.filter(({ counted }) => counted.latencies.count > 0).map(({ labels, counted }) => [labels, counted.latencies]));
+    .counter(
+      'triptych_http_requests_total',
+      'Answered requests. Without a route: refused by their headers, or for an unknown path.',
+      byStatus.map(({ labels, counted }) => [labels, counted.count]),
+    )
+    .counter(
+      'triptych_http_internal_errors_total',
+      'Answers with the code INTERNAL, which are bugs. The log has their cause.',
+      byStatus.reduce((sum, { labels, counted }) => sum + (labels.status === '500' ? counted.count : 0), 0),
+    )
+    .counter(
+      'triptych_http_requests_abandoned_total',
+      'Requests whose device left before it had the whole answer.',
+      routes.map(({ method, path, abandoned }) => [{ method, route: path }, abandoned]),
+    )
+    .latencies(
+      'triptych_http_request_duration_seconds',
+      'From the headers of a request to the last byte of its answer, without event streams.',
+      byStatus.filter(({ counted }) => counted.latencies.count > 0).map(({ labels, counted }) => [labels, counted.latencies]),
+    );
 }
 
 function answers(text: MetricsText, { byLevel }: GatewayFigures['levels']): void {
@@ -80,9 +136,17 @@ function answers(text: MetricsText, { byLevel }: GatewayFigures['levels']): void
     hedged.push([{ level }, counts.hedged]);
   }
   text
-    .counter('triptych_answers_total', 'Answers about a list by the consistency level achieved, the replicas that took part in time, and whether it was the fallback of the request.', achieved)
+    .counter(
+      'triptych_answers_total',
+      'Answers about a list by the consistency level achieved, the replicas that took part in time, and whether it was the fallback of the request.',
+      achieved,
+    )
     .counter('triptych_read_repairs_total', 'Answers for which replicas differed and were made equal first.', repaired)
-    .counter('triptych_read_hedges_total', 'Answers for which the coordinator asked one replica more, because another was late.', hedged);
+    .counter(
+      'triptych_read_hedges_total',
+      'Answers for which the coordinator asked one replica more, because another was late.',
+      hedged,
+    );
 }
 
 function refusals(text: MetricsText, admission: GatewayFigures['admission']): void {
@@ -94,7 +158,11 @@ function refusals(text: MetricsText, admission: GatewayFigures['admission']): vo
   ]);
   text
     .gauge('triptych_admission_limit', 'Requests that may use the store at the same time.', limit)
-    .gauge('triptych_admission_waiting', 'Requests that wait for their turn.', priorities.map(([priority, { waiting }]) => [{ priority }, waiting]))
+    .gauge(
+      'triptych_admission_waiting',
+      'Requests that wait for their turn.',
+      priorities.map(([priority, { waiting }]) => [{ priority }, waiting]),
+    )
     .counter('triptych_admission_refused_total', 'Requests refused because of overload.', refused)
     .gauge('triptych_event_streams_open', 'Devices that follow a list.', streams.open)
     .counter('triptych_event_streams_refused_total', 'Event streams refused because too many were open.', streams.refused);
@@ -109,6 +177,16 @@ function circuitMetrics(text: MetricsText, circuits: readonly CircuitStatistics[
     return { labels: { dependency, ...(peer !== undefined && { peer }) }, state, totals };
   });
   text
-    .gauge('triptych_circuit_state', '1 for the state that the circuit breaker is in, 0 for the others.', named.flatMap(({ labels, state }) => STATES.map((one): Sample => [{ ...labels, state: one }, Number(one === state)])))
-    .counter('triptych_circuit_calls_total', 'Calls through the circuit breaker by outcome.', named.flatMap(({ labels, totals }) => Object.entries(totals).map(([outcome, count]): Sample => [{ ...labels, outcome }, count])));
+    .gauge(
+      'triptych_circuit_state',
+      '1 for the state that the circuit breaker is in, 0 for the others.',
+      named.flatMap(({ labels, state }) => STATES.map((one): Sample => [{ ...labels, state: one }, Number(one === state)])),
+    )
+    .counter(
+      'triptych_circuit_calls_total',
+      'Calls through the circuit breaker by outcome.',
+      named.flatMap(({ labels, totals }) =>
+        Object.entries(totals).map(([outcome, count]): Sample => [{ ...labels, outcome }, count]),
+      ),
+    );
 }

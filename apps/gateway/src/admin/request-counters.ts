@@ -103,7 +103,11 @@ export class RequestCounters {
     for (const { byStatus } of this.#routes) {
       for (const [status, { latencies }] of byStatus) (sums[classOf(status)] ??= new LatencyHistogram()).add(latencies);
     }
-    return Object.fromEntries(Object.entries(sums).filter(([, sum]) => sum.count > 0).map(([status, sum]) => [status, sum.counts()]));
+    return Object.fromEntries(
+      Object.entries(sums)
+        .filter(([, sum]) => sum.count > 0)
+        .map(([status, sum]) => [status, sum.counts()]),
+    );
   }
 }
 

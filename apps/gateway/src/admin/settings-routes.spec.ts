@@ -25,20 +25,33 @@ afterEach(() => {
 
 /** Calls `GET settings/at/TIME` or `POST settings`. */
 async function call(method: string, path: string, body?: object): Promise<any> {
-  const routes = settingsRoutes(settings, { TRIPTYCH_USER_LIMIT: '50', TRIPTYCH_ADDRESS_LIMIT: '' }, { ...gateway, random: new SeededRandom(1), copies: 3 });
+  const routes = settingsRoutes(
+    settings,
+    { TRIPTYCH_USER_LIMIT: '50', TRIPTYCH_ADDRESS_LIMIT: '' },
+    { ...gateway, random: new SeededRandom(1), copies: 3 },
+  );
   const [, time] = path.split('/at/');
   const route = routes.find((each) => each.method === method && each.path === (time === undefined ? path : 'settings/at/:time'))!;
   return route.handle(route.body?.parse(body), { ...(time !== undefined && { time }) });
 }
 const change = (set: Record<string, string | null>, more: object = {}) => call('POST', 'settings', { set, by: 'ann', ...more });
-const levelOf = async (method: string, url: string, headers = {}): Promise<string> => (await gateway.ask(method, url, { headers })).headers['consistency-achieved']!.split(';')[0]!;
+const levelOf = async (method: string, url: string, headers = {}): Promise<string> =>
+  (await gateway.ask(method, url, { headers })).headers['consistency-achieved']!.split(';')[0]!;
 
 describe('a changed setting', () => {
   it('chooses the level of each kind of list, for requests that name none', async () => {
     await change({ 'read-level': 'one', 'read-level.ratings': 'all', 'write-level.favorites': 'two' });
-    expect(await Promise.all(['favorites', 'bookmarks', 'ratings'].map((list) => levelOf('GET', `/v1/users/ada/${list}`)))).toEqual(['one', 'one', 'all']);
-    expect([await levelOf('PUT', `${LIST}/heat-1995`), await levelOf('DELETE', '/v1/users/ada/ratings/heat-1995')]).toEqual(['two', 'quorum']);
-    expect([await levelOf('GET', LIST, { consistency: 'two' }), await levelOf('PUT', `${LIST}/heat-1995`, { consistency: 'all' })]).toEqual(['two', 'all']);
+    expect(
+      await Promise.all(['favorites', 'bookmarks', 'ratings'].map((list) => levelOf('GET', `/v1/users/ada/${list}`))),
+    ).toEqual(['one', 'one', 'all']);
+    expect([await levelOf('PUT', `${LIST}/heat-1995`), await levelOf('DELETE', '/v1/users/ada/ratings/heat-1995')]).toEqual([
+      'two',
+      'quorum',
+    ]);
+    expect([
+      await levelOf('GET', LIST, { consistency: 'two' }),
+      await levelOf('PUT', `${LIST}/heat-1995`, { consistency: 'all' }),
+    ]).toEqual(['two', 'all']);
     await change({ 'read-level': null });
     expect(await levelOf('GET', LIST)).toBe('quorum');
   });
@@ -78,18 +91,29 @@ async function overTime<T>(promise: Promise<T>): Promise<T> {
 }
 
 describe('the admin calls', () => {
-  const valueOf = async (name: string, path = 'settings') => (await call('GET', path)).settings.find((each: any) => each.name === name);
+  const valueOf = async (name: string, path = 'settings') =>
+    (await call('GET', path)).settings.find((each: any) => each.name === name);
 
   it('tell every value, where it comes from, and who changed it', async () => {
     expect(await valueOf('user-limit')).toMatchObject({ value: '50', from: 'environment' });
     expect(await valueOf('address-limit')).toMatchObject({ value: 'none', from: 'default' });
     const before = new Date(gateway.clock.wallMs()).toISOString();
     gateway.clock.advance(5_000);
-    expect(await change({ 'user-limit': '7' }, { by: ' Zoë\n', reason: 'two\nlines \u001b[31m' })).toEqual({ version: 1, changed: [{ name: 'user-limit', from: null, to: '7' }] });
+    expect(await change({ 'user-limit': '7' }, { by: ' Zoë\n', reason: 'two\nlines \u001b[31m' })).toEqual({
+      version: 1,
+      changed: [{ name: 'user-limit', from: null, to: '7' }],
+    });
     const at = new Date(gateway.clock.wallMs()).toISOString();
-    expect(await valueOf('user-limit')).toMatchObject({ value: '7', from: 'changed', changed: { version: 1, at, by: 'Zoë', reason: 'two lines [31m' } });
+    expect(await valueOf('user-limit')).toMatchObject({
+      value: '7',
+      from: 'changed',
+      changed: { version: 1, at, by: 'Zoë', reason: 'two lines [31m' },
+    });
     expect(await valueOf('user-limit', `settings/at/${before}`)).toMatchObject({ value: '50' });
-    expect(await call('GET', 'settings/history')).toMatchObject({ version: 1, history: [{ at, by: 'Zoë', settings: [{ name: 'user-limit', from: null, to: '7' }] }] });
+    expect(await call('GET', 'settings/history')).toMatchObject({
+      version: 1,
+      history: [{ at, by: 'Zoë', settings: [{ name: 'user-limit', from: null, to: '7' }] }],
+    });
     await expect(call('GET', 'settings/at/noon')).rejects.toThrow('expected a date and time');
   });
 });

@@ -13,10 +13,21 @@ import { z } from 'zod';
 import type { AdminRoute } from '@app/admin-api';
 import { readTime, TIME_EXPECTED } from '@app/environment';
 import { TriptychError } from '@app/contracts';
-import { type ChangeRequest, changeSettings, type ChangeSettingsPorts, describeHistory, describeSettings, type LiveSettings } from '@app/settings';
+import {
+  type ChangeRequest,
+  changeSettings,
+  type ChangeSettingsPorts,
+  describeHistory,
+  describeSettings,
+  type LiveSettings,
+} from '@app/settings';
 
 /** On one line, since it is shown in tables. */
-const line = (most: number) => z.string().transform((text) => text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim()).pipe(z.string().min(1).max(most));
+const line = (most: number) =>
+  z
+    .string()
+    .transform((text) => text.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim())
+    .pipe(z.string().min(1).max(most));
 const Change: z.ZodType<ChangeRequest> = z.strictObject({
   set: z.record(z.string(), z.string().nullable()),
   by: line(128),
@@ -24,10 +35,19 @@ const Change: z.ZodType<ChangeRequest> = z.strictObject({
 });
 
 /** @param environment of this process: settings that it has are marked */
-export function settingsRoutes(settings: LiveSettings, environment: Readonly<Record<string, string | undefined>>, ports: ChangeSettingsPorts): AdminRoute[] {
+export function settingsRoutes(
+  settings: LiveSettings,
+  environment: Readonly<Record<string, string | undefined>>,
+  ports: ChangeSettingsPorts,
+): AdminRoute[] {
   const variables = new Set(Object.keys(environment).filter((name) => environment[name]));
   const describe = (untilMs?: number) => describeSettings(settings.changes, settings.own, variables, untilMs);
-  const post: AdminRoute<ChangeRequest> = { method: 'POST', path: 'settings', body: Change, handle: (request) => lastValueFrom(changeSettings(request, ports)) };
+  const post: AdminRoute<ChangeRequest> = {
+    method: 'POST',
+    path: 'settings',
+    body: Change,
+    handle: (request) => lastValueFrom(changeSettings(request, ports)),
+  };
   return [
     { method: 'GET', path: 'settings', handle: () => ({ version: settings.version, settings: describe() }) },
     {
@@ -39,7 +59,11 @@ export function settingsRoutes(settings: LiveSettings, environment: Readonly<Rec
         return { version: settings.version, settings: describe(atMs) };
       },
     },
-    { method: 'GET', path: 'settings/history', handle: () => ({ version: settings.version, history: describeHistory(settings.changes) }) },
+    {
+      method: 'GET',
+      path: 'settings/history',
+      handle: () => ({ version: settings.version, history: describeHistory(settings.changes) }),
+    },
     post as AdminRoute,
   ];
 }

@@ -65,7 +65,8 @@ describe('the reader of the catalog', () => {
   it('asks as little of a replicated store whose other rows keep changing', () => {
     const cluster = new TestCluster({ seed: 3, nodesPerZone: 1, settings: { tables: FILM_TABLES } });
     const { store } = clientOf(cluster);
-    const load = (films: readonly Film[]) => catalogWrites(films).forEach((write) => cluster.run(store.write(write, cluster.context(2_000))));
+    const load = (films: readonly Film[]) =>
+      catalogWrites(films).forEach((write) => cluster.run(store.write(write, cluster.context(2_000))));
     load(FILMS.slice(0, 5));
     const limits: number[] = [];
     const page: MemoryServices['films']['page'] = (request, context) => {

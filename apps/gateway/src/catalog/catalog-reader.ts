@@ -2,7 +2,21 @@
  * Keeps the film index like the catalog. It reads the catalog in small pages with pauses, so that requests do not wait. Then it asks every now
  * and then whether the catalog has changed, which costs one small read, and reads it again if so.
  */
-import { catchError, concatMap, defer, EMPTY, expand, ignoreElements, last, map, type Observable, of, ReplaySubject, take, tap } from 'rxjs';
+import {
+  catchError,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  ignoreElements,
+  last,
+  map,
+  type Observable,
+  of,
+  ReplaySubject,
+  take,
+  tap,
+} from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import { type Film, genreSlug } from '@app/films';
@@ -65,9 +79,16 @@ export class CatalogReader {
     return this.#page({ limit: 1 }).pipe(
       concatMap(({ seen }) => {
         const isTold = seen.length > 0;
-        const isSame = isTold && before !== null && (Buffer.compare(seen, before) === 0 || this.memory?.isSameState?.(seen, before) === true);
+        const isSame =
+          isTold && before !== null && (Buffer.compare(seen, before) === 0 || this.memory?.isSameState?.(seen, before) === true);
         return (isSame ? of(false) : this.#readAll()).pipe(
-          map((hasChanged) => ({ seen, nextCheckMs: hasChanged || this.index.size === 0 ? CHECK_MIN_MS : Math.min(2 * nextCheckMs, isTold ? CHECK_MAX_MS : REREAD_MAX_MS) })),
+          map((hasChanged) => ({
+            seen,
+            nextCheckMs:
+              hasChanged || this.index.size === 0
+                ? CHECK_MIN_MS
+                : Math.min(2 * nextCheckMs, isTold ? CHECK_MAX_MS : REREAD_MAX_MS),
+          })),
         );
       }),
       catchError(() => of({ seen: null, nextCheckMs: CHECK_MIN_MS })),
@@ -80,7 +101,11 @@ export class CatalogReader {
       let hasChanged = false;
       this.index.beginReading();
       return this.#page({ limit: PAGE_FILMS }).pipe(
-        expand(({ next }) => (next === null ? EMPTY : pause(this.clock, PAGE_PAUSE_MS).pipe(concatMap(() => this.#page({ limit: PAGE_FILMS, after: next }))))),
+        expand(({ next }) =>
+          next === null
+            ? EMPTY
+            : pause(this.clock, PAGE_PAUSE_MS).pipe(concatMap(() => this.#page({ limit: PAGE_FILMS, after: next }))),
+        ),
         tap(({ items }) => {
           for (const film of items) hasChanged = this.index.put(film) || hasChanged;
         }),
@@ -95,8 +120,17 @@ export class CatalogReader {
   }
 
   #page(request: PageRequest): Observable<PageReply<Film>> {
-    return defer(() => this.films.page({ level: 'QUORUM', fallback: 'ONE', ...request }, { ...BACKGROUND_CALL, deadlineMs: this.clock.monotonicMs() + PAGE_TIMEOUT_MS }));
+    return defer(() =>
+      this.films.page(
+        { level: 'QUORUM', fallback: 'ONE', ...request },
+        { ...BACKGROUND_CALL, deadlineMs: this.clock.monotonicMs() + PAGE_TIMEOUT_MS },
+      ),
+    );
   }
 }
 
-const BACKGROUND_CALL = { traceId: 'catalog', priority: 'background', principal: { kind: 'service', name: 'catalog-reader' } } as const;
+const BACKGROUND_CALL = {
+  traceId: 'catalog',
+  priority: 'background',
+  principal: { kind: 'service', name: 'catalog-reader' },
+} as const;

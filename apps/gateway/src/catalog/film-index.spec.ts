@@ -69,16 +69,34 @@ it('follows changes of titles, genres and films', () => {
   };
   const [heat, ran] = [aFilm('heat', 'Heat', { genre: 'Action' }), aFilm('ran', 'Ran', { genre: 'Drama' })];
   expect([read(heat, ran), read(heat, ran)]).toEqual([true, false]);
-  expect(changing.genres()).toEqual([{ id: 'action', name: 'Action', count: 1 }, { id: 'drama', name: 'Drama', count: 1 }]);
+  expect(changing.genres()).toEqual([
+    { id: 'action', name: 'Action', count: 1 },
+    { id: 'drama', name: 'Drama', count: 1 },
+  ]);
   expect(read({ ...heat, title: 'Cold', genre: 'Drama' })).toBe(true);
-  expect([changing.search('heat', 5), changing.search('ran', 5), changing.search('cold', 5), changing.size]).toEqual([[], [], ['heat'], 1]);
+  expect([changing.search('heat', 5), changing.search('ran', 5), changing.search('cold', 5), changing.size]).toEqual([
+    [],
+    [],
+    ['heat'],
+    1,
+  ]);
   expect(changing.genres()).toEqual([{ id: 'drama', name: 'Drama', count: 1 }]);
 });
 
 it('takes films as others have put them into the catalog', () => {
   const odds = new FilmIndex();
-  for (const odd of [{ id: 'a', title: '1917' }, { id: 'b', title: 1917, genre: 'Драма' }, { id: 'c', title: 'C', genre: 'Comedy' }, { id: 'no id', title: '1917' }]) odds.put(odd as unknown as Film);
-  expect([odds.search('1917', 5).sort(), odds.size, odds.genres()]).toEqual([['a', 'b'], 3, [{ id: 'comedy', name: 'Comedy', count: 1 }]]);
+  for (const odd of [
+    { id: 'a', title: '1917' },
+    { id: 'b', title: 1917, genre: 'Драма' },
+    { id: 'c', title: 'C', genre: 'Comedy' },
+    { id: 'no id', title: '1917' },
+  ])
+    odds.put(odd as unknown as Film);
+  expect([odds.search('1917', 5).sort(), odds.size, odds.genres()]).toEqual([
+    ['a', 'b'],
+    3,
+    [{ id: 'comedy', name: 'Comedy', count: 1 }],
+  ]);
   expect([odds.search('1917', 5, 'comedy'), odds.genreOf('a'), odds.genreOf('b')]).toEqual([[], null, null]);
 });
 

@@ -56,10 +56,19 @@ export class FilmIndex {
     const known = this.#films.get(id);
     if (known !== undefined) {
       known.reading = this.#reading;
-      if (known.title === String(title ?? '') && known.year === year && known.genre === genre && known.imdbVotes === imdbVotes) return false;
+      if (known.title === String(title ?? '') && known.year === year && known.genre === genre && known.imdbVotes === imdbVotes)
+        return false;
       this.#remove(known);
     } else if (this.#films.size >= INDEXED_FILMS_MAX) return false;
-    const indexed = { id, title: String(title ?? ''), year, genre, imdbVotes, reading: this.#reading, weight: 1 + Math.log10(1 + (imdbVotes ?? 0)) / 6 };
+    const indexed = {
+      id,
+      title: String(title ?? ''),
+      year,
+      genre,
+      imdbVotes,
+      reading: this.#reading,
+      weight: 1 + Math.log10(1 + (imdbVotes ?? 0)) / 6,
+    };
     this.#films.set(id, indexed);
     this.#titles.add(indexed);
     this.#count(genre, 1);
@@ -86,10 +95,13 @@ export class FilmIndex {
     const terms = typedTerms(text).slice(0, TYPED_TERMS_MAX);
     const isOfGenre = (film: IndexedFilm): boolean => genre === undefined || genreIdOf(film) === genre;
     const find = (wanted: readonly string[], options: SearchOptions, isWanted = isOfGenre): string[] => {
-      const found = this.#titles.search({ ...options, queries: wanted.map(orSwapped) }, {
-        boostDocument: (id) => this.#films.get(id as string)!.weight,
-        filter: ({ id }) => isWanted(this.#films.get(id as string)!),
-      });
+      const found = this.#titles.search(
+        { ...options, queries: wanted.map(orSwapped) },
+        {
+          boostDocument: (id) => this.#films.get(id as string)!.weight,
+          filter: ({ id }) => isWanted(this.#films.get(id as string)!),
+        },
+      );
       return found.slice(0, limit).map(({ id }) => id as string);
     };
     if (terms.length === 0) return [];
@@ -144,5 +156,8 @@ const LENIENT: SearchOptions = {
 function orSwapped(term: string): Query {
   if (isNumber(term) || term.length < 3 || term.length > 5) return term;
   const swapped = Array.from(term.slice(1), (letter, at) => term.slice(0, at) + letter + term[at] + term.slice(at + 2));
-  return { combineWith: 'OR', queries: [term, { ...asIs, queries: swapped, combineWith: 'OR', prefix: false, fuzzy: false, boostTerm: () => 0.3 }] };
+  return {
+    combineWith: 'OR',
+    queries: [term, { ...asIs, queries: swapped, combineWith: 'OR', prefix: false, fuzzy: false, boostTerm: () => 0.3 }],
+  };
 }

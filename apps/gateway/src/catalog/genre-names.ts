@@ -19,6 +19,8 @@ export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGe
 }
 
 function plainName(text: string): string {
-  const singular = genreSlug(text).replace(/ies$/, 'y').replace(/([^s])s$/, '$1');
+  const singular = genreSlug(text)
+    .replace(/ies$/, 'y')
+    .replace(/([^s])s$/, '$1');
   return USUAL_NAME.get(singular) ?? singular;
 }

@@ -5,8 +5,19 @@
 
 /** The same number, however it is written. */
 const NUMBERS = [
-  ['1', 'one', 'i'], ['2', 'two', 'ii'], ['3', 'three', 'iii'], ['4', 'four', 'iv'], ['5', 'five', 'v'], ['6', 'six', 'vi'], ['7', 'seven', 'vii'],
-  ['8', 'eight', 'viii'], ['9', 'nine', 'ix'], ['10', 'ten', 'x'], ['11', 'eleven', 'xi'], ['12', 'twelve', 'xii'], ['13', 'thirteen', 'xiii'],
+  ['1', 'one', 'i'],
+  ['2', 'two', 'ii'],
+  ['3', 'three', 'iii'],
+  ['4', 'four', 'iv'],
+  ['5', 'five', 'v'],
+  ['6', 'six', 'vi'],
+  ['7', 'seven', 'vii'],
+  ['8', 'eight', 'viii'],
+  ['9', 'nine', 'ix'],
+  ['10', 'ten', 'x'],
+  ['11', 'eleven', 'xi'],
+  ['12', 'twelve', 'xii'],
+  ['13', 'thirteen', 'xiii'],
 ];
 const SAME_NUMBER = new Map(NUMBERS.flatMap((names) => names.map((name) => [name, names])));
 
@@ -39,6 +50,10 @@ function mainWords(words: readonly string[]): readonly string[] {
 const APOSTROPHES = /['’‘`´]/g;
 
 function wordsOf(text: string): string[] {
-  const plain = text.normalize('NFKD').replaceAll(/[\u0300-\u036f]/g, '').toLowerCase().replaceAll(/[ßæœøðþłđı]/g, (letter) => LETTERS[letter]!);
+  const plain = text
+    .normalize('NFKD')
+    .replaceAll(/[\u0300-\u036f]/g, '')
+    .toLowerCase()
+    .replaceAll(/[ßæœøðþłđı]/g, (letter) => LETTERS[letter]!);
   return plain.split(/[^\p{L}\p{N}\p{M}]+/u).filter((word) => word !== '');
 }

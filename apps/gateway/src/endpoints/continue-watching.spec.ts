@@ -8,14 +8,20 @@ import { continueWatching } from './continue-watching.js';
 let fakes: FakeServices;
 beforeEach(() => {
   fakes = new FakeServices();
-  fakes.catalog(aFilm('heat', { runtimeMinutes: 100 }), aFilm('alien', { runtimeMinutes: 100 }), aFilm('ran', { runtimeMinutes: null }));
+  fakes.catalog(
+    aFilm('heat', { runtimeMinutes: 100 }),
+    aFilm('alien', { runtimeMinutes: 100 }),
+    aFilm('ran', { runtimeMinutes: null }),
+  );
 });
 
 const layers = new WeakMap<FakeServices, ReturnType<typeof serviceLayerOver>>();
 function ask(limit = 10) {
   const layer = layers.get(fakes) ?? serviceLayerOver(fakes);
   layers.set(fakes, layer);
-  const { value, error, tookMs } = fakes.outcome(continueWatching.respond(requestServices(fakes, layer), { path: { userId: 'ada' }, query: { limit } }));
+  const { value, error, tookMs } = fakes.outcome(
+    continueWatching.respond(requestServices(fakes, layer), { path: { userId: 'ada' }, query: { limit } }),
+  );
   const answer = value && continueWatching.output.parse(value);
   return { answer, films: answer?.items.map(({ filmId }) => filmId), error: error?.code, tookMs };
 }
@@ -27,7 +33,13 @@ function watched(film: string, secondsWatched: number): void {
 
 describe('continue watching', () => {
   it('returns films started and not finished, latest first', () => {
-    for (const [film, seconds] of [['heat', 60], ['alien', 5_700], ['ran', 80_000], ['in-no-catalog', 5]] as const) watched(film, seconds);
+    for (const [film, seconds] of [
+      ['heat', 60],
+      ['alien', 5_700],
+      ['ran', 80_000],
+      ['in-no-catalog', 5],
+    ] as const)
+      watched(film, seconds);
     const { answer, films } = ask();
     expect(films).toEqual(['in-no-catalog', 'ran', 'heat']);
     expect(answer?.items.map(({ film }) => film?.id ?? null)).toEqual([null, 'ran', 'heat']);
@@ -39,7 +51,12 @@ describe('continue watching', () => {
 
   it('finds unfinished films behind many finished ones with one lookup', () => {
     fakes.catalog(aFilm('jaws', { runtimeMinutes: 100 }));
-    for (const [film, seconds] of [['heat', 3_000], ['alien', 6_000], ['jaws', 6_000]] as const) watched(film, seconds);
+    for (const [film, seconds] of [
+      ['heat', 3_000],
+      ['alien', 6_000],
+      ['jaws', 6_000],
+    ] as const)
+      watched(film, seconds);
     expect(ask(1).films).toEqual(['heat']);
     expect(fakes.calls('films.lookup').made).toBe(1);
   });
@@ -47,7 +64,8 @@ describe('continue watching', () => {
   it('finds them behind more finished ones than one lookup takes', () => {
     const finished = Array.from({ length: 450 }, (_, number) => `film-${number}`);
     fakes.catalog(...finished.map((film) => aFilm(film, { runtimeMinutes: 100 })));
-    for (const film of ['heat', ...finished.slice(0, 225), 'alien', ...finished.slice(225)]) watched(film, finished.includes(film) ? 6_000 : 60);
+    for (const film of ['heat', ...finished.slice(0, 225), 'alien', ...finished.slice(225)])
+      watched(film, finished.includes(film) ? 6_000 : 60);
     expect(ask()).toMatchObject({ films: ['alien', 'heat'], answer: { degraded: false } });
   });
 
@@ -72,7 +90,9 @@ describe('continue watching', () => {
   const releasedBookmark = (film: string, secondsWatched: number) => {
     fakes.clock.advance(1);
     const value = Buffer.from(`\u0001${JSON.stringify({ secondsWatched })}`);
-    fakes.store.write({ ...marksRow(BOOKMARKS, 'ada'), item: film, operation: { kind: 'add', value } }, fakes.context()).subscribe();
+    fakes.store
+      .write({ ...marksRow(BOOKMARKS, 'ada'), item: film, operation: { kind: 'add', value } }, fakes.context())
+      .subscribe();
     fakes.clock.advance(1);
   };
 
@@ -111,7 +131,10 @@ describe('continue watching', () => {
     marbles(({ fakes: drawn, expectObservable }) => {
       drawn.catalog(aFilm('heat')).bookmark('ada', 'heat', 60).slow('bookmarks', 3).slow('films', 4);
       const answer$ = () => continueWatching.respond(requestServices(drawn), { path: { userId: 'ada' }, query: { limit: 10 } });
-      const films$ = answer$().pipe(map(({ items }) => items.map(({ filmId }) => filmId).join()), failingByCode());
+      const films$ = answer$().pipe(
+        map(({ items }) => items.map(({ filmId }) => filmId).join()),
+        failingByCode(),
+      );
       expectObservable(films$).toBe('---------(h|)', { h: 'heat' });
       expectObservable(films$, '-----!').toBe('');
     });

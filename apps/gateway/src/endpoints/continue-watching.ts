@@ -60,7 +60,9 @@ export const continueWatching = defineEndpoint({
       .pipe(
         switchMap(({ value: { bookmarks, hasEarlier } }) =>
           startedFilms(services.by(hasEarlier ? 0.7 : 0.93), bookmarks, limit).pipe(
-            switchMap((found) => (hasEarlier && found.items.length < limit ? amongAll(services, userId, limit, bookmarks, found) : of(found))),
+            switchMap((found) =>
+              hasEarlier && found.items.length < limit ? amongAll(services, userId, limit, bookmarks, found) : of(found),
+            ),
           ),
         ),
       ),
@@ -100,7 +102,12 @@ function startedFilms(services: RequestServices, latest: readonly Bookmark[], li
     map((found) => bookmarks.map((bookmark, at) => ({ bookmark, film: found[at]! }))),
     map((joined) => joined.filter(({ bookmark, film }) => !isFinished(bookmark, film)).slice(0, limit)),
     map((started) => ({
-      items: started.map(({ bookmark: { film: filmId, secondsWatched, at }, film }) => ({ filmId, film: film.value, secondsWatched, at })),
+      items: started.map(({ bookmark: { film: filmId, secondsWatched, at }, film }) => ({
+        filmId,
+        film: film.value,
+        secondsWatched,
+        at,
+      })),
       degraded: started.some(({ film }) => film.degraded),
     })),
     switchMap((found) => {

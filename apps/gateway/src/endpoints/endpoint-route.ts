@@ -27,7 +27,12 @@ export function endpointRoute(endpoint: Endpoint, ports: GatewayPorts, layer: Se
     success: { headers: PAGE_HEADERS },
     refusals: [400, 403, 503, 504, ...(inputs.body ? [413, 415] : []), ...refusals],
     answer(given, request, reply) {
-      const call = callOf(request, 'read', ports, timeLeftMs(request.headers['deadline-ms'], ports.settings.current.pageTime * deadlineMs));
+      const call = callOf(
+        request,
+        'read',
+        ports,
+        timeLeftMs(request.headers['deadline-ms'], ports.settings.current.pageTime * deadlineMs),
+      );
       const services = servicesFor(layer, call);
       return defer(() => endpoint.respond(services, given)).pipe(
         withDeadline(clock, call.context.deadlineMs),
@@ -51,6 +56,10 @@ function runningLast(clock: Clock): Clock {
 
 /** A method name for generated clients: `getHome` for v1/users/:userId/home, `getSimilarFilms` for v1/films/:filmId/similar. */
 function operationIdOf(method: Endpoint['method'], path: string): string {
-  const words = path.split('/').filter((part) => !/^(?:v1|users|:.*)$/.test(part)).toReversed().flatMap((part) => part.split(/\W+/));
+  const words = path
+    .split('/')
+    .filter((part) => !/^(?:v1|users|:.*)$/.test(part))
+    .toReversed()
+    .flatMap((part) => part.split(/\W+/));
   return method.toLowerCase() + words.map((word) => word.charAt(0).toUpperCase() + word.slice(1)).join('');
 }

@@ -28,8 +28,12 @@ const path = z.strictObject({ userId: Id });
 const greeting = defineEndpoint({
   ...common,
   path: 'v1/users/:userId/greeting',
-  inputs: { path, query: z.strictObject({ times: z.coerce.number().int().min(1).max(3).default(2), word: z.string().max(10).optional() }) },
-  respond: (_services, { path: { userId }, query: { times, word = 'Hello' } }) => of({ said: `${Array(times).fill(word).join(' ')} ${userId}` }),
+  inputs: {
+    path,
+    query: z.strictObject({ times: z.coerce.number().int().min(1).max(3).default(2), word: z.string().max(10).optional() }),
+  },
+  respond: (_services, { path: { userId }, query: { times, word = 'Hello' } }) =>
+    of({ said: `${Array(times).fill(word).join(' ')} ${userId}` }),
 });
 
 /** Answers with the inputs and context it was given. */
@@ -40,7 +44,10 @@ const seeing = (heard: CallContext[]) =>
     inputs: { path },
     respond: (services, { path: { userId } }) => {
       heard.push(services.context);
-      return services.user(userId).isFavorite('heat-1995').pipe(map(({ value }) => ({ said: `${services.zone} ${value}` })));
+      return services
+        .user(userId)
+        .isFavorite('heat-1995')
+        .pipe(map(({ value }) => ({ said: `${services.zone} ${value}` })));
     },
   });
 
@@ -58,7 +65,14 @@ describe('an endpoint', () => {
     const url = '/v1/users/ada/greeting';
     expect((await gateway.ask('GET', url)).body).toEqual({ said: 'Hello Hello ada' });
     expect((await gateway.ask('GET', `${url}?times=1&word=Hi`)).body).toEqual({ said: 'Hi ada' });
-    for (const bad of [`${url}?times=4`, `${url}?times=x`, `${url}?word=${'x'.repeat(11)}`, `${url}?other=1`, '/v1/users/a%20b/greeting', `${url}?times=1&times=2`]) {
+    for (const bad of [
+      `${url}?times=4`,
+      `${url}?times=x`,
+      `${url}?word=${'x'.repeat(11)}`,
+      `${url}?other=1`,
+      '/v1/users/a%20b/greeting',
+      `${url}?times=1&times=2`,
+    ]) {
       const { status, body } = await gateway.ask('GET', bad);
       expect([bad, status, body.code]).toEqual([bad, 400, 'REQUEST_INVALID']);
     }
@@ -68,7 +82,13 @@ describe('an endpoint', () => {
 
   it('accepts a body with POST', async () => {
     const gateway = await gatewayWith([
-      defineEndpoint({ ...common, method: 'POST', path: 'v1/echo', inputs: { body: z.strictObject({ say: z.string() }) }, respond: (_services, { body }) => of({ said: body.say }) }),
+      defineEndpoint({
+        ...common,
+        method: 'POST',
+        path: 'v1/echo',
+        inputs: { body: z.strictObject({ say: z.string() }) },
+        respond: (_services, { body }) => of({ said: body.say }),
+      }),
     ]);
     expect(await gateway.ask('POST', '/v1/echo', { body: { say: 'yes' } })).toMatchObject({ status: 200, body: { said: 'yes' } });
     expect((await gateway.ask('POST', '/v1/echo', { body: { say: 1 } })).status).toBe(400);
@@ -79,7 +99,14 @@ describe('an endpoint', () => {
     const { get } = (await gateway.ask('GET', '/docs/json')).body.paths['/v1/users/{userId}/greeting'];
     expect(get).toMatchObject({ summary: 'For a test', description: 'At length.', tags: ['test'] });
     const parameters = Object.fromEntries(get.parameters.map((one: any) => [one.name, `${one.in} ${one.required}`]));
-    expect(parameters).toMatchObject({ userId: 'path true', times: 'query false', word: 'query false', Consistency: 'header false', 'Session-Token': 'header false', 'Deadline-Ms': 'header false' });
+    expect(parameters).toMatchObject({
+      userId: 'path true',
+      times: 'query false',
+      word: 'query false',
+      Consistency: 'header false',
+      'Session-Token': 'header false',
+      'Deadline-Ms': 'header false',
+    });
     expect(get.parameters.find((one: any) => one.name === 'times').schema).toMatchObject({ minimum: 1, maximum: 3, default: 2 });
     expect(Object.keys(get.responses)).toEqual(expect.arrayContaining(['200', '400', '403', '404', '500', '503', '504']));
     expect(get.responses['200'].content['application/json'].schema).toEqual({ $ref: '#/components/schemas/Said' });
@@ -91,7 +118,14 @@ describe('an endpoint', () => {
     const gateway = await gatewayWith([seeing(heard)]);
     gateway.clock.advance(1_000);
     const reply = await answered(gateway);
-    expect(heard).toEqual([{ traceId: reply.headers['trace-id'], deadlineMs: 1_300, priority: 'read', principal: { kind: 'device', name: 'anonymous' } }]);
+    expect(heard).toEqual([
+      {
+        traceId: reply.headers['trace-id'],
+        deadlineMs: 1_300,
+        priority: 'read',
+        principal: { kind: 'device', name: 'anonymous' },
+      },
+    ]);
   });
 
   it('uses the consistency level and session of its request, and returns the session', async () => {
@@ -99,7 +133,13 @@ describe('an endpoint', () => {
     const heard: CallContext[] = [];
     const plain = await testGateway();
     const { favorites } = plain.ports.services;
-    const services = { ...plain.ports.services, favorites: { ...favorites, lookup: (request: any, context: any) => (asked.push(request), favorites.lookup(request, context)) } };
+    const services = {
+      ...plain.ports.services,
+      favorites: {
+        ...favorites,
+        lookup: (request: any, context: any) => (asked.push(request), favorites.lookup(request, context)),
+      },
+    };
     open.push(plain);
     const gateway = await gatewayWith([seeing(heard)], { services });
     const first = await answered(gateway, { consistency: 'quorum, one' });
@@ -108,14 +148,26 @@ describe('an endpoint', () => {
     const token = first.headers['session-token']!;
     await answered(gateway, { 'session-token': token, consistency: 'session' });
     expect(asked[1]).toEqual({ user: 'ada', films: ['heat-1995'], level: 'SESSION', seen: expect.any(Uint8Array) });
-    expect((await gateway.ask('GET', '/v1/users/ada/seen', { headers: { 'session-token': 'nonsense' } })).body.code).toBe('SESSION_TOKEN_INVALID');
+    expect((await gateway.ask('GET', '/v1/users/ada/seen', { headers: { 'session-token': 'nonsense' } })).body.code).toBe(
+      'SESSION_TOKEN_INVALID',
+    );
   });
 
   it('answers 504 after its deadline, or after an earlier one set by the device', async () => {
     const gateway = await gatewayWith([defineEndpoint({ ...common, path: 'v1/silence', inputs: {}, respond: () => NEVER })]);
-    for (const [header, ms] of [[undefined, 300], ['120', 120], ['9000', 300], ['2147483647', 300], ['99999999999999999999', 300], ['', 300], ['1', 1]] as const) {
+    for (const [header, ms] of [
+      [undefined, 300],
+      ['120', 120],
+      ['9000', 300],
+      ['2147483647', 300],
+      ['99999999999999999999', 300],
+      ['', 300],
+      ['1', 1],
+    ] as const) {
       let isOver = false;
-      const waiting = gateway.ask('GET', '/v1/silence', { headers: header === undefined ? {} : { 'deadline-ms': header } }).finally(() => (isOver = true));
+      const waiting = gateway
+        .ask('GET', '/v1/silence', { headers: header === undefined ? {} : { 'deadline-ms': header } })
+        .finally(() => (isOver = true));
       await until(() => gateway.clock.pending === 1);
       gateway.clock.advance(ms - 1);
       await new Promise(setImmediate);
@@ -138,18 +190,31 @@ describe('an endpoint', () => {
       respond: (services, { path: { userId } }) => {
         const user = services.user(userId);
         return user.isFavorite('heat-1995').pipe(
-          mergeMap(({ value }) => user.ratings(10).pipe(orMissing(null), map(({ degraded }) => ({ said: `favorite: ${value}, degraded: ${degraded}` })))),
+          mergeMap(({ value }) =>
+            user.ratings(10).pipe(
+              orMissing(null),
+              map(({ degraded }) => ({ said: `favorite: ${value}, degraded: ${degraded}` })),
+            ),
+          ),
         );
       },
     });
     const { services } = (await gatewayWith([])).ports;
     const gateway = await gatewayWith([page], { services: { ...services, ratings: { ...services.ratings, page: () => NEVER } } });
-    expect(await askOverTime(gateway, '/v1/users/ada/partial')).toMatchObject({ status: 200, body: { said: 'favorite: false, degraded: true' } });
+    expect(await askOverTime(gateway, '/v1/users/ada/partial')).toMatchObject({
+      status: 200,
+      body: { said: 'favorite: false, degraded: true' },
+    });
   });
 
   it('is cancelled when the device hangs up', async () => {
     let tornDown = 0;
-    const forever = defineEndpoint({ ...common, path: 'v1/silence', inputs: {}, respond: () => new Observable(() => () => tornDown++) });
+    const forever = defineEndpoint({
+      ...common,
+      path: 'v1/silence',
+      inputs: {},
+      respond: () => new Observable(() => () => tornDown++),
+    });
     const gateway = await gatewayWith([forever]);
     const device = connect(Number(new URL(await gateway.listen()).port), '127.0.0.1');
     device.write('GET /v1/silence HTTP/1.1\r\nHost: x\r\n\r\n');
@@ -160,12 +225,17 @@ describe('an endpoint', () => {
   });
 
   it('fails like every route, whether it throws, emits an error or has a bug', async () => {
-    const failing = (name: string, respond: Endpoint<object, { said: string }>['respond']) => defineEndpoint({ ...common, path: `v1/${name}`, inputs: {}, respond });
+    const failing = (name: string, respond: Endpoint<object, { said: string }>['respond']) =>
+      defineEndpoint({ ...common, path: `v1/${name}`, inputs: {}, respond });
     const refusal = new TriptychError('ITEM_NOT_FOUND', 'no such film', { filmId: 'x' });
     const gateway = await gatewayWith([
-      failing('throws', () => { throw refusal; }),
+      failing('throws', () => {
+        throw refusal;
+      }),
       failing('errors', () => new Observable((subscriber) => subscriber.error(refusal))),
-      failing('bug', () => { throw new TypeError('secret of ours'); }),
+      failing('bug', () => {
+        throw new TypeError('secret of ours');
+      }),
     ]);
     for (const name of ['throws', 'errors']) {
       expect((await gateway.ask('GET', `/v1/${name}`)).body).toMatchObject({ status: 404, code: 'ITEM_NOT_FOUND', filmId: 'x' });
@@ -179,7 +249,11 @@ describe('an endpoint', () => {
       throw new TypeError('a bug');
     };
     const respond: Endpoint<object, { said: string }>['respond'] = (services) =>
-      services.topRated(1).pipe(map(bug), orMissing('nothing'), map(({ value }) => ({ said: value })));
+      services.topRated(1).pipe(
+        map(bug),
+        orMissing('nothing'),
+        map(({ value }) => ({ said: value })),
+      );
     const gateway = await gatewayWith([defineEndpoint({ ...common, path: 'v1/bug', inputs: {}, respond })]);
     const { status, body, headers } = await gateway.ask('GET', '/v1/bug');
     expect([status, body.code]).toEqual([500, 'INTERNAL']);
@@ -200,7 +274,11 @@ describe('an endpoint', () => {
     expect((await answered(gateway)).status).toBe(200);
     const state: any = servicesState(gateway.services).handle(undefined, {});
     expect(state.circuits.map(({ circuit, state: now, totals }: any) => [circuit, now, totals.success])).toEqual([
-      ['films', 'closed', 0], ['favorites', 'closed', 1], ['bookmarks', 'closed', 0], ['ratings', 'closed', 0], ['rows', 'closed', 0],
+      ['films', 'closed', 0],
+      ['favorites', 'closed', 1],
+      ['bookmarks', 'closed', 0],
+      ['ratings', 'closed', 0],
+      ['rows', 'closed', 0],
     ]);
     expect(state).toMatchObject({ extraLoad: { calls: 1, retries: 0 }, filmLookups: { batches: 0 } });
   });

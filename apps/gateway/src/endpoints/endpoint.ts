@@ -36,10 +36,16 @@ export interface Endpoint<I extends RouteInputs = RouteInputs, O = unknown> {
 /** @throws InvariantViolation if the definition is inconsistent; this stops the process at start */
 export function defineEndpoint<const I extends RouteInputs, O>(endpoint: Endpoint<I, O>): Endpoint<I, O> {
   const { method, path, inputs, deadlineMs } = endpoint;
-  const named = path.split('/').filter((part) => part.startsWith(':')).map((part) => part.slice(1));
+  const named = path
+    .split('/')
+    .filter((part) => part.startsWith(':'))
+    .map((part) => part.slice(1));
   const taken = Object.keys(inputs.path?.shape ?? {});
   assert(!path.startsWith('/'), `the path of an endpoint has no leading slash: ${path}`);
-  assert(named.toSorted().join() === taken.toSorted().join(), `${path} has the parameters ${named.join()}, and its schema ${taken.join()}`);
+  assert(
+    named.toSorted().join() === taken.toSorted().join(),
+    `${path} has the parameters ${named.join()}, and its schema ${taken.join()}`,
+  );
   assert(method === 'POST' || inputs.body === undefined, `${method} ${path} takes no body`);
   assert(deadlineMs > 0 && deadlineMs <= 60_000, `the deadline of ${path} is in (0, 60,000] ms, is ${deadlineMs}`);
   return endpoint;

@@ -6,7 +6,10 @@ const ROOT = new URL('../../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
 
 const guide = textOf('docs/ENDPOINTS.md');
-const blocks = [...guide.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language, text]) => ({ language: language!, text: text! }));
+const blocks = [...guide.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language, text]) => ({
+  language: language!,
+  text: text!,
+}));
 
 /** Every code block of the guide names a source file and is a literal part of it. */
 describe('docs/ENDPOINTS.md', () => {
@@ -17,11 +20,14 @@ describe('docs/ENDPOINTS.md', () => {
     expect([...new Set(blocks.map(({ language }) => language))].sort()).toEqual(['json', 'ts']);
   });
 
-  it.each(code.map(({ text }) => [text.slice(0, text.indexOf('\n')), text.slice(text.indexOf('\n') + 1)]))('quotes %s literally', (first, quoted) => {
-    const [, path] = /^\/\/ (\S+\.ts)$/.exec(first) ?? [];
-    expect(path, 'a block of code begins with the name of its file').toBeDefined();
-    expect(textOf(path!)).toContain(quoted);
-  });
+  it.each(code.map(({ text }) => [text.slice(0, text.indexOf('\n')), text.slice(text.indexOf('\n') + 1)]))(
+    'quotes %s literally',
+    (first, quoted) => {
+      const [, path] = /^\/\/ (\S+\.ts)$/.exec(first) ?? [];
+      expect(path, 'a block of code begins with the name of its file').toBeDefined();
+      expect(textOf(path!)).toContain(quoted);
+    },
+  );
 
   it('shows a valid answer', () => {
     const answers = blocks.filter(({ language }) => language === 'json').map(({ text }) => HomePage.safeParse(JSON.parse(text)));

@@ -14,13 +14,17 @@ const PROGRAM = /^[^.].*(?<!\.(?:test|spec|d))\.[cm]?[jt]s$/;
 
 /** @param from a file, or a directory of them; absolute   @throws ConfigurationError if one cannot be loaded, or none exports an endpoint */
 export function endpointsIn(from: string): readonly Endpoint[] {
-  const refused = (why: string, cause?: unknown) => new ConfigurationError(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
+  const refused = (why: string, cause?: unknown) =>
+    new ConfigurationError(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
   const exported: unknown[] = [];
   for (const file of filesOf(from)) {
     try {
       exported.push(...Object.values(createRequire(pathToFileURL(file))(file) as object));
     } catch (error) {
-      throw refused(`${file === from ? 'it' : path.basename(file)} cannot be loaded: ${(error as Error).message}${adviceFor(file, error)}`, error);
+      throw refused(
+        `${file === from ? 'it' : path.basename(file)} cannot be loaded: ${(error as Error).message}${adviceFor(file, error)}`,
+        error,
+      );
     }
   }
   const endpoints = [...new Set(exported.flat())].filter(isEndpoint);
@@ -30,13 +34,16 @@ export function endpointsIn(from: string): readonly Endpoint[] {
 
 /** A project that `npm init` made has CommonJS files, in which Node refuses `import` and `export`. */
 function adviceFor(file: string, error: unknown): string {
-  const isModule = error instanceof Error && /^Cannot use import statement outside a module|^Unexpected token 'export'/.test(error.message);
+  const isModule =
+    error instanceof Error && /^Cannot use import statement outside a module|^Unexpected token 'export'/.test(error.message);
   return isModule ? `. Name it ${path.basename(file).replace(/(?=[jt]s$)/, 'm')}, or set "type": "module" in package.json` : '';
 }
 
 function filesOf(from: string): readonly string[] {
   if (statSync(from, { throwIfNoEntry: false })?.isDirectory() !== true) return [from];
-  const names = readdirSync(from).filter((name) => PROGRAM.test(name)).sort();
+  const names = readdirSync(from)
+    .filter((name) => PROGRAM.test(name))
+    .sort();
   const isOutput = (name: string): boolean => names.includes(name.replace(/js$/, 'ts')) && name.endsWith('js');
   return names.filter((name) => !isOutput(name)).map((name) => path.join(from, name));
 }

@@ -21,7 +21,9 @@ beforeEach(() => {
 });
 
 function ask(filmId: string, limit = 10) {
-  const { value, error, tookMs } = fakes.outcome(similarFilms.respond(requestServices(fakes, layer), { path: { filmId }, query: { limit } }));
+  const { value, error, tookMs } = fakes.outcome(
+    similarFilms.respond(requestServices(fakes, layer), { path: { filmId }, query: { limit } }),
+  );
   const answer = value && similarFilms.output.parse(value);
   return { films: answer?.items.map(({ id }) => id), degraded: answer?.degraded, error: error?.code, tookMs };
 }
@@ -34,7 +36,10 @@ describe('similar films', () => {
   });
 
   it('are found in genres longer than a page', () => {
-    fakes.catalog(...Array.from({ length: 600 }, (_, at) => aFilm(`action-${at}`, { genre: 'Action', year: 1950 })), aFilm('ali', { genre: 'Action', director: 'Michael Mann', year: 2001 }));
+    fakes.catalog(
+      ...Array.from({ length: 600 }, (_, at) => aFilm(`action-${at}`, { genre: 'Action', year: 1950 })),
+      aFilm('ali', { genre: 'Action', director: 'Michael Mann', year: 2001 }),
+    );
     expect(ask('heat', 2).films).toEqual(['ali', 'collateral']);
   });
 

@@ -33,7 +33,9 @@ export const similarFilms = defineEndpoint({
           return services
             .by(0.93)
             .filmsOfGenre(film.genre)
-            .pipe(map((others) => ({ items: mostSimilar(film, others.value, limit), degraded: like.degraded || others.degraded })));
+            .pipe(
+              map((others) => ({ items: mostSimilar(film, others.value, limit), degraded: like.degraded || others.degraded })),
+            );
         }),
       ),
 });

@@ -2,12 +2,25 @@ import { of } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../testing/test-gateway.js';
 
-const GENRES: Record<string, string> = { alien: 'horror', emma: 'romantic-comedy', heat: 'action', ran: 'action', jaws: 'horror' };
+const GENRES: Record<string, string> = {
+  alien: 'horror',
+  emma: 'romantic-comedy',
+  heat: 'action',
+  ran: 'action',
+  jaws: 'horror',
+};
 
 let gateway: TestGateway;
 beforeEach(async () => {
   gateway = await testGateway({ genreOf: (filmId) => of(GENRES[filmId] ?? null) });
-  for (const [film, device] of [['alien', 'tv'], ['emma', 'phone'], ['heat', 'tv'], ['ran', 'phone'], ['jaws', 'tv'], ['in-no-catalog', 'tv']] as const) {
+  for (const [film, device] of [
+    ['alien', 'tv'],
+    ['emma', 'phone'],
+    ['heat', 'tv'],
+    ['ran', 'phone'],
+    ['jaws', 'tv'],
+    ['in-no-catalog', 'tv'],
+  ] as const) {
     expect((await gateway.ask('PUT', `/v1/users/ada/favorites/${film}`, { body: { device } })).status).toBe(200);
   }
 });

@@ -22,7 +22,12 @@ export function sealEventId(seen: Uint8Array, row: RowKey, principalName: string
 }
 
 /** Undefined for an id that was not sealed for this list and principal; the stream then starts with the whole list. */
-export function openEventId(text: string, row: RowKey, principalName: string, secrets: readonly SealSecret[]): Uint8Array | undefined {
+export function openEventId(
+  text: string,
+  row: RowKey,
+  principalName: string,
+  secrets: readonly SealSecret[],
+): Uint8Array | undefined {
   const body = text.length > EVENT_ID_MAX_LENGTH ? null : unseal(DOMAIN, ownerOf(row, principalName), text, secrets);
   return body === null || body[0] !== VERSION ? undefined : body.subarray(1);
 }

@@ -44,7 +44,12 @@ async function fillSockets(): Promise<void> {
   for (let film = 0; gateway.store.watchers === 1; film++) {
     expect(film).toBeLessThan(4_000);
     const request = { table: 'favorites', row: 'ada', item: `large-${film}`, operation: { kind: 'add', value } } as const;
-    const context = { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'test' } } as const;
+    const context = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'test' },
+    } as const;
     gateway.store.write(request, context).subscribe();
     await new Promise((resolve) => setImmediate(resolve));
   }
@@ -66,7 +71,14 @@ describe('the event stream of a list', () => {
     expect(device.received).toEqual(['list heat-1995', 'added alien-1979', 'moved alien-1979', 'removed heat-1995']);
     const listed = (await gateway.ask('GET', '/v1/users/ada/favorites')).body.items;
     expect(device.events[2]!.data).toEqual({ ...listed[0], position: expect.any(String) });
-    expect(device.events[0]!.data.items).toEqual([{ filmId: 'heat-1995', addedAt: expect.any(String), addedFrom: { zone: 'zone-a', device: 'tv' }, position: expect.any(String) }]);
+    expect(device.events[0]!.data.items).toEqual([
+      {
+        filmId: 'heat-1995',
+        addedAt: expect.any(String),
+        addedFrom: { zone: 'zone-a', device: 'tv' },
+        position: expect.any(String),
+      },
+    ]);
     expect(device.events.every(({ id }) => id !== null && id.length > 20)).toBe(true);
     expect(device.films).toEqual(['alien-1979']);
   });
@@ -81,7 +93,10 @@ describe('the event stream of a list', () => {
     await gateway.ask('DELETE', favorite('a'));
     const other = await testGateway({ store: gateway.store, services: gateway.ports.services });
     const otherUrl = await other.listen();
-    const second = new EventListener(otherUrl + EVENTS + (by === 'query' ? `?lastEventId=${first.lastId}` : ''), by === 'header' ? { lastId: first.lastId } : {});
+    const second = new EventListener(
+      otherUrl + EVENTS + (by === 'query' ? `?lastEventId=${first.lastId}` : ''),
+      by === 'header' ? { lastId: first.lastId } : {},
+    );
     await until(() => second.events.length >= 2);
     expect(second.received.sort()).toEqual(['added b', 'removed a']);
     second.disconnect();
@@ -135,7 +150,11 @@ describe('the event stream of a list', () => {
     await add('a');
     const first = listen();
     await until(() => first.events.length === 1);
-    for (const [path, lastId] of [['/v1/users/bob/favorites/events', first.lastId], [EVENTS, 'made-by-hand'], [EVENTS, `${first.lastId!.slice(0, -2)}AA`]] as const) {
+    for (const [path, lastId] of [
+      ['/v1/users/bob/favorites/events', first.lastId],
+      [EVENTS, 'made-by-hand'],
+      [EVENTS, `${first.lastId!.slice(0, -2)}AA`],
+    ] as const) {
       const device = listen({ path, lastId });
       await until(() => device.events.length === 1);
       expect(device.events[0]!.event).toBe('list');
@@ -144,8 +163,15 @@ describe('the event stream of a list', () => {
 
   it('prepares long lists one at a time, so that other requests are served in between', async () => {
     for (let film = 0; film < 600; film++) {
-      const request = { table: 'favorites', row: 'ada', item: `film-${film}`, operation: { kind: 'add', value: Buffer.of(1) } } as const;
-      gateway.store.write(request, { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'test' } }).subscribe();
+      const request = {
+        table: 'favorites',
+        row: 'ada',
+        item: `film-${film}`,
+        operation: { kind: 'add', value: Buffer.of(1) },
+      } as const;
+      gateway.store
+        .write(request, { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'test' } })
+        .subscribe();
     }
     const devices = [listen(), listen(), listen()];
     await until(() => gateway.store.watchers === 3);
@@ -205,16 +231,21 @@ describe('the event stream of a list', () => {
     expect(lasting.status).toBe(400);
   });
 
-  it.each<ErrorCode>(['INTERNAL', 'STORE_READ_TIMEOUT'])('reports a server error at the start as an event too: %s', async (code) => {
-    gateway.store.failNext(new TriptychError(code, 'whatever'));
-    const device = listen();
-    await until(() => device.ending !== null);
-    expect([device.status, device.received]).toEqual([200, [`unavailable ${code}`]]);
-    expect(gateway.logged.map(({ err }) => err.code)).toEqual(code === 'INTERNAL' ? ['INTERNAL'] : []);
-  });
+  it.each<ErrorCode>(['INTERNAL', 'STORE_READ_TIMEOUT'])(
+    'reports a server error at the start as an event too: %s',
+    async (code) => {
+      gateway.store.failNext(new TriptychError(code, 'whatever'));
+      const device = listen();
+      await until(() => device.ending !== null);
+      expect([device.status, device.received]).toEqual([200, [`unavailable ${code}`]]);
+      expect(gateway.logged.map(({ err }) => err.code)).toEqual(code === 'INTERNAL' ? ['INTERNAL'] : []);
+    },
+  );
 
   it('is refused immediately if the gateway reaches no quorum, so that the device tries another', async () => {
-    const cutOff = await testGateway({ obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1 }) });
+    const cutOff = await testGateway({
+      obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1 }),
+    });
     const device = new EventListener((await cutOff.listen()) + EVENTS);
     await until(() => device.events.length > 0);
     device.disconnect();
@@ -223,7 +254,7 @@ describe('the event stream of a list', () => {
     await cutOff.close();
   });
 
-  it('starts with at least what the device\'s session has seen, if a quorum has it', async () => {
+  it("starts with at least what the device's session has seen, if a quorum has it", async () => {
     const token = (await add('a')).headers['session-token']!;
     const asked: WatchRequest[] = [];
     const watch = gateway.store.watch.bind(gateway.store);
@@ -234,7 +265,9 @@ describe('the event stream of a list', () => {
     const device = listen({ session: token });
     await until(() => device.events.length === 1);
     const row = { table: 'favorites', row: 'ada' };
-    expect(asked).toEqual([{ ...row, atLeast: SessionToken.open(token, 'anonymous', SECRETS, countingSessionMemory).seenOf(row) }]);
+    expect(asked).toEqual([
+      { ...row, atLeast: SessionToken.open(token, 'anonymous', SECRETS, countingSessionMemory).seenOf(row) },
+    ]);
   });
 
   it('leaves nothing behind when the device disconnects', async () => {

@@ -36,9 +36,11 @@ const CHECKED_AFTER_MS = [480_000, 600_000] as const;
 
 const EventsQuery = z.strictObject({
   include: Include,
-  lastEventId: z.string().max(EVENT_ID_MAX_LENGTH).optional().describe(
-    'Same as the `Last-Event-ID` header, for clients that cannot set headers.',
-  ),
+  lastEventId: z
+    .string()
+    .max(EVENT_ID_MAX_LENGTH)
+    .optional()
+    .describe('Same as the `Last-Event-ID` header, for clients that cannot set headers.'),
 });
 
 const LAST_EVENT_ID_HEADER: ParameterObject = {
@@ -83,7 +85,10 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
       const lastId = typeof header === 'string' && header !== '' ? header : lastEventId;
       // Checked only at the start: the store client keeps an open stream alive through short failures.
       const obstacle = ports.obstacle();
-      const steps$ = obstacle === null ? stepsOf(userId, lastSeenOf(request, lastId, userId, secrets), include !== undefined, call, ports, layer, turns) : throwError(() => obstacle);
+      const steps$ =
+        obstacle === null
+          ? stepsOf(userId, lastSeenOf(request, lastId, userId, secrets), include !== undefined, call, ports, layer, turns)
+          : throwError(() => obstacle);
       const feed$ = acceptsEvents(request.headers) ? steps$.pipe(endWithUnavailable(request.id, log)) : steps$;
       const takeOver = (): OutgoingHttpHeaders => {
         reply.hijack();
@@ -96,13 +101,20 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
       const [least, most] = CHECKED_AFTER_MS;
       const checkedInMs = ports.authenticator === undefined ? Infinity : least + random.fraction() * (most - least);
       const endsInMs = Math.min(request.caller.expiresAtMs - clock.wallMs(), checkedInMs);
-      return defer(() => new EventStream(reply.raw, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(ignoreElements());
+      return defer(() => new EventStream(reply.raw, { clock, random, drain, feed: () => feed$, endsInMs }).start(takeOver)).pipe(
+        ignoreElements(),
+      );
     },
   });
 }
 
 /** What the device has been sent of the list; undefined if that is not known, or was sent to another caller. */
-function lastSeenOf(request: FastifyRequest, lastId: string | undefined, userId: string, secrets: readonly SealSecret[]): Uint8Array | undefined {
+function lastSeenOf(
+  request: FastifyRequest,
+  lastId: string | undefined,
+  userId: string,
+  secrets: readonly SealSecret[],
+): Uint8Array | undefined {
   if (lastId === undefined) return undefined;
   for (const owner of ownersOf(request)) {
     const seen = openEventId(lastId, favoritesRow(userId), owner, secrets);
@@ -128,11 +140,25 @@ function stepsOf(
   const atLeast = session.seenOf(row);
   let seen = lastSeen;
   let isDegraded = false;
-  const events$ = defer(() => services.favorites.watch({ user: userId, ...(seen && { seen }), ...(atLeast && { atLeast }) }, { ...context, deadlineMs: Infinity }));
-  const callNow = (): Call => ({ ...call, context: { ...context, deadlineMs: clock.monotonicMs() + settings.current.requestTimeoutMs } });
+  const events$ = defer(() =>
+    services.favorites.watch(
+      { user: userId, ...(seen && { seen }), ...(atLeast && { atLeast }) },
+      { ...context, deadlineMs: Infinity },
+    ),
+  );
+  const callNow = (): Call => ({
+    ...call,
+    context: { ...context, deadlineMs: clock.monotonicMs() + settings.current.requestTimeoutMs },
+  });
   return events$.pipe(
-    concatMap((event) => (event.kind === 'list' && event.favorites.length > LONG_LIST ? turns.next$().pipe(map(() => event)) : of(event))),
-    concatMap((event) => (withFilms ? eventsWithFilms(event, layer, callNow()) : of(eventsOf(event))).pipe(map((step) => ({ ...step, seen: event.seen })))),
+    concatMap((event) =>
+      event.kind === 'list' && event.favorites.length > LONG_LIST ? turns.next$().pipe(map(() => event)) : of(event),
+    ),
+    concatMap((event) =>
+      (withFilms ? eventsWithFilms(event, layer, callNow()) : of(eventsOf(event))).pipe(
+        map((step) => ({ ...step, seen: event.seen })),
+      ),
+    ),
     map((step) => {
       seen = Uint8Array.from(step.seen);
       isDegraded ||= step.degraded;

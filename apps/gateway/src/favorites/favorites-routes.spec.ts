@@ -153,7 +153,12 @@ describe('GET the favorites', () => {
     await gateway.ask('PUT', film('a', 'bob'));
     const { nextCursor } = (await gateway.ask('GET', '/v1/users/ada/favorites?limit=1')).body;
     const changed = nextCursor.slice(0, -1) + (nextCursor.endsWith('A') ? 'B' : 'A');
-    for (const [user, cursor] of [['bob', nextCursor], ['ada', changed], ['ada', 'AAAA'], ['ada', `${nextCursor}=`]]) {
+    for (const [user, cursor] of [
+      ['bob', nextCursor],
+      ['ada', changed],
+      ['ada', 'AAAA'],
+      ['ada', `${nextCursor}=`],
+    ]) {
       const { status, body } = await gateway.ask('GET', `/v1/users/${user}/favorites?cursor=${cursor}`);
       expect([status, body.code]).toEqual([400, 'CURSOR_INVALID']);
     }
@@ -179,13 +184,19 @@ describe('the consistency of an answer', () => {
       expect(reply.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a; node=memory');
     }
     expect(achieved.map((text) => text?.split(';')[0])).toEqual(['one', 'quorum', 'all', 'session', 'linearizable', 'quorum']);
-    expect(achieved[0]).toBe('one; replicas=1/1; zones=zone-a; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no');
+    expect(achieved[0]).toBe(
+      'one; replicas=1/1; zones=zone-a; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no',
+    );
   });
 
   it('refuses an unknown level and lists the known ones', async () => {
     for (const level of ['three', 'one,', 'quorum one']) {
       const { status, body } = await gateway.ask('PUT', film('a'), { headers: { consistency: level } });
-      expect([status, body.code, body.known]).toEqual([400, 'LEVEL_UNKNOWN', ['any', 'one', 'two', 'session', 'quorum', 'all', 'linearizable']]);
+      expect([status, body.code, body.known]).toEqual([
+        400,
+        'LEVEL_UNKNOWN',
+        ['any', 'one', 'two', 'session', 'quorum', 'all', 'linearizable'],
+      ]);
     }
     const tooMany = await gateway.ask('PUT', film('a'), { headers: { consistency: 'all, quorum, one' } });
     expect([tooMany.status, tooMany.body.code]).toEqual([400, 'LEVEL_UNKNOWN']);

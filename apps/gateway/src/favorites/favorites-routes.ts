@@ -9,7 +9,17 @@ import { defineRoute, type Route } from '../http/route.js';
 import { readPage } from '../http/row-page.js';
 import { answerWrite, type WriteOptions, type WrittenItem } from '../http/row-write.js';
 import type { ServiceLayer } from '../services/service-layer.js';
-import { AddBody, Favorite, FavoritePath, FavoritesPage, ListPath, ListQuery, MoveBody, pageJson, viewOf } from './favorite-view.js';
+import {
+  AddBody,
+  Favorite,
+  FavoritePath,
+  FavoritesPage,
+  ListPath,
+  ListQuery,
+  MoveBody,
+  pageJson,
+  viewOf,
+} from './favorite-view.js';
 
 export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
   const { favorites } = ports.services;
@@ -32,7 +42,8 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
         const call = callOf(request, 'read', ports);
         const { device, include } = query;
         const genre = query.genre === undefined ? undefined : layer.catalog.genreIdOf(query.genre);
-        const ask = ({ level, fallback, seen, limit, after }: PageRequest, context: CallContext) => favorites.page({ level, fallback, seen, limit, after, user: userId, device, genre }, context);
+        const ask = ({ level, fallback, seen, limit, after }: PageRequest, context: CallContext) =>
+          favorites.page({ level, fallback, seen, limit, after, user: userId, device, genre }, context);
         const page$ = readPage(favoritesRow(userId), query, ask, viewOf, call, reply, ports);
         if (include !== undefined) return includeFilmsOfPage(page$, layer, call);
         void reply.type('application/json; charset=utf-8').serializer(pageJson);
@@ -49,7 +60,19 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       refusals: [400, 403, 409, 413, 415, 503, 504],
       answer({ path, body: { position, device } }, request, reply) {
         const add = ({ level, fallback, seen, pending }: WriteOptions, context: CallContext) =>
-          favorites.add({ level, fallback, seen, pending, user: path.userId, film: path.filmId, position: position ?? undefined, device: device ?? undefined }, context);
+          favorites.add(
+            {
+              level,
+              fallback,
+              seen,
+              pending,
+              user: path.userId,
+              film: path.filmId,
+              position: position ?? undefined,
+              device: device ?? undefined,
+            },
+            context,
+          );
         return answerWrite(request, reply, itemOf(path), add, ({ favorite }) => viewOf(favorite), ports);
       },
     }),
@@ -62,7 +85,14 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       output: null,
       refusals: [400, 403, 503, 504],
       answer({ path }, request, reply) {
-        return answerWrite(request, reply, itemOf(path), (terms, context) => favorites.remove({ ...requestOf(path), ...terms }, context), () => null, ports);
+        return answerWrite(
+          request,
+          reply,
+          itemOf(path),
+          (terms, context) => favorites.remove({ ...requestOf(path), ...terms }, context),
+          () => null,
+          ports,
+        );
       },
     }),
     defineRoute({
@@ -74,7 +104,14 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       output: Favorite,
       refusals: [400, 403, 404, 409, 413, 415, 503, 504],
       answer({ path, body: { position } }, request, reply) {
-        return answerWrite(request, reply, itemOf(path), (terms, context) => favorites.move({ ...requestOf(path), position, ...terms }, context), ({ favorite }) => viewOf(favorite), ports);
+        return answerWrite(
+          request,
+          reply,
+          itemOf(path),
+          (terms, context) => favorites.move({ ...requestOf(path), position, ...terms }, context),
+          ({ favorite }) => viewOf(favorite),
+          ports,
+        );
       },
     }),
   ];

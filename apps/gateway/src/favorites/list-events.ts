@@ -20,12 +20,20 @@ export function eventsOf(event: FavoritesEvent): ListEvents {
 
 /** Looks up the films of a long list part by part, so that devices with short ones need not wait. Cold. Errors: ACCESS_DENIED */
 export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call: Call): Observable<ListEvents> {
-  const favorites = event.kind === 'list' ? event.favorites : event.changes.flatMap((change) => (change.kind === 'removed' ? [] : [change.favorite]));
+  const favorites =
+    event.kind === 'list'
+      ? event.favorites
+      : event.changes.flatMap((change) => (change.kind === 'removed' ? [] : [change.favorite]));
   const views = favorites.map(placedView);
-  const parts = Array.from({ length: Math.ceil(views.length / LOOKUP_MAX) }, (_, part) => views.slice(part * LOOKUP_MAX, (part + 1) * LOOKUP_MAX));
+  const parts = Array.from({ length: Math.ceil(views.length / LOOKUP_MAX) }, (_, part) =>
+    views.slice(part * LOOKUP_MAX, (part + 1) * LOOKUP_MAX),
+  );
   return from(parts).pipe(
     concatMap((part) => includeFilms(part, layer, call)),
-    reduce((all, { items, degraded }) => ({ items: all.items.concat(items), degraded: all.degraded || degraded }), { items: [] as PlacedView[], degraded: false }),
+    reduce((all, { items, degraded }) => ({ items: all.items.concat(items), degraded: all.degraded || degraded }), {
+      items: [] as PlacedView[],
+      degraded: false,
+    }),
     map(({ items, degraded }) => {
       const viewOfFavorite = new Map(favorites.map((favorite, at) => [favorite, items[at]!]));
       return { events: eventsWith(event, (favorite) => viewOfFavorite.get(favorite)!, { degraded }), degraded };
@@ -34,10 +42,16 @@ export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call
 }
 
 /** @param more fields of the data of each event with favorites */
-function eventsWith(event: FavoritesEvent, viewOfFavorite: (favorite: PlacedFavorite) => PlacedView, more: object = {}): Step['events'] {
+function eventsWith(
+  event: FavoritesEvent,
+  viewOfFavorite: (favorite: PlacedFavorite) => PlacedView,
+  more: object = {},
+): Step['events'] {
   if (event.kind === 'list') return [{ event: 'list', data: { items: event.favorites.map(viewOfFavorite), ...more } }];
   return event.changes.map((change) =>
-    change.kind === 'removed' ? { event: change.kind, data: { filmId: change.film } } : { event: change.kind, data: { ...viewOfFavorite(change.favorite), ...more } },
+    change.kind === 'removed'
+      ? { event: change.kind, data: { filmId: change.film } }
+      : { event: change.kind, data: { ...viewOfFavorite(change.favorite), ...more } },
   );
 }
 

@@ -24,15 +24,18 @@ async function uncertain(gateway: TestGateway, applied: boolean, method = 'PUT',
 }
 
 describe('Retry-Token', () => {
-  it.each([true, false])('makes a retry the same operation: the film is added once (first attempt applied: %s)', async (applied) => {
-    const gateway = await gatewayOf();
-    const token = await uncertain(gateway, applied, 'PUT', { device: 'tv' });
-    const again = await gateway.ask('PUT', URL, { body: { device: 'tv' }, headers: { 'retry-token': token } });
-    expect(again.status).toBe(200);
-    expect(again.headers['retry-token']).toBeUndefined();
-    const { items } = (await gateway.ask('GET', '/v1/users/ada/favorites')).body;
-    expect(items).toEqual([again.body]);
-  });
+  it.each([true, false])(
+    'makes a retry the same operation: the film is added once (first attempt applied: %s)',
+    async (applied) => {
+      const gateway = await gatewayOf();
+      const token = await uncertain(gateway, applied, 'PUT', { device: 'tv' });
+      const again = await gateway.ask('PUT', URL, { body: { device: 'tv' }, headers: { 'retry-token': token } });
+      expect(again.status).toBe(200);
+      expect(again.headers['retry-token']).toBeUndefined();
+      const { items } = (await gateway.ask('GET', '/v1/users/ada/favorites')).body;
+      expect(items).toEqual([again.body]);
+    },
+  );
 
   it('works at another gateway; the zone stays that of the first one', async () => {
     const here = await gatewayOf();
@@ -78,7 +81,9 @@ describe('Retry-Token', () => {
     expect((await gateway.ask('PATCH', URL, { body: { position: 'last' }, headers: { 'retry-token': move } })).status).toBe(200);
     const remove = await uncertain(gateway, false, 'DELETE');
     expect((await gateway.ask('DELETE', URL, { headers: { 'retry-token': remove } })).status).toBe(204);
-    expect((await gateway.ask('GET', '/v1/users/ada/favorites')).body.items.map((item: any) => item.filmId)).toEqual(['heat-1995']);
+    expect((await gateway.ask('GET', '/v1/users/ada/favorites')).body.items.map((item: any) => item.filmId)).toEqual([
+      'heat-1995',
+    ]);
   });
 
   it('is returned again if the retry fails for another reason', async () => {
@@ -118,7 +123,10 @@ describe('Retry-Token', () => {
     const before = await gatewayOf();
     const token = await uncertain(before, false);
     const newKey = { id: 'k2', key: Buffer.from('the next cluster secret, 32 bytes') };
-    const after = await gatewayOf({ store: before.store, secrets: [newKey, { id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }] });
+    const after = await gatewayOf({
+      store: before.store,
+      secrets: [newKey, { id: 'k1', key: Buffer.from('a cluster secret of 32 bytes ...') }],
+    });
     expect((await after.ask('PUT', URL, { headers: { 'retry-token': token } })).status).toBe(200);
   });
 });

@@ -26,7 +26,9 @@ class Device {
   constructor(readonly gateway: TestGateway) {}
 
   async ask(method: string, url: string, headers: Record<string, string> = {}) {
-    const reply = await this.gateway.ask(method, url, { headers: { ...headers, ...(this.token !== undefined && { 'session-token': this.token }) } });
+    const reply = await this.gateway.ask(method, url, {
+      headers: { ...headers, ...(this.token !== undefined && { 'session-token': this.token }) },
+    });
     this.token = reply.headers['session-token'] ?? this.token;
     return reply;
   }
@@ -35,10 +37,22 @@ class Device {
 describe('Session-Token', () => {
   it('is at most 1 KiB, comes with every answer, which is not cacheable, and works at another gateway', async () => {
     const here = new Device(await gatewayOf());
-    for (const [method, url] of [['PUT', FILM], ['GET', LIST], ['PATCH', FILM], ['DELETE', FILM]] as const) {
+    for (const [method, url] of [
+      ['PUT', FILM],
+      ['GET', LIST],
+      ['PATCH', FILM],
+      ['DELETE', FILM],
+    ] as const) {
       const body = method === 'PATCH' ? { position: 'first' } : undefined;
-      const reply = await here.gateway.ask(method, url, { body, headers: here.token === undefined ? {} : { 'session-token': here.token } });
-      expect([method, reply.status < 300, reply.headers['session-token']]).toEqual([method, true, expect.stringMatching(/^[\w-]{30,1024}$/)]);
+      const reply = await here.gateway.ask(method, url, {
+        body,
+        headers: here.token === undefined ? {} : { 'session-token': here.token },
+      });
+      expect([method, reply.status < 300, reply.headers['session-token']]).toEqual([
+        method,
+        true,
+        expect.stringMatching(/^[\w-]{30,1024}$/),
+      ]);
       expect(reply.headers['cache-control']).toBe('no-store');
       here.token = reply.headers['session-token'];
     }
@@ -65,13 +79,22 @@ describe('Session-Token', () => {
     const { page } = services.bookmarks;
     const seen = new Uint8Array(0);
     // Nor can it begin at the end, so all is read, page after page.
-    const withoutSeen: typeof page = (request, context) => page({ user: request.user, limit: request.limit, ...(request.after && { after: request.after }) }, context).pipe(map((reply) => ({ ...reply, seen })));
+    const withoutSeen: typeof page = (request, context) =>
+      page({ user: request.user, limit: request.limit, ...(request.after && { after: request.after }) }, context).pipe(
+        map((reply) => ({ ...reply, seen })),
+      );
     const bookmarks = { ...services.bookmarks, page: withoutSeen };
     const device = new Device(await gatewayOf({ services: { ...services, bookmarks }, sessionMemory: causalSessionMemory }));
     for (let user = 0; user < 120; user++) expect((await device.ask('GET', `/v1/users/user-${user}/bookmarks`)).status).toBe(200);
 
-    const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'service', name: 'test' } };
-    for (let film = 0; film < 501; film++) services.bookmarks.set({ user: 'ada', film: `film-${film}`, value: 60 }, context).subscribe();
+    const context: CallContext = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'service', name: 'test' },
+    };
+    for (let film = 0; film < 501; film++)
+      services.bookmarks.set({ user: 'ada', film: `film-${film}`, value: 60 }, context).subscribe();
     expect((await device.ask('GET', '/v1/users/ada/continue-watching')).body.items).toHaveLength(10);
   });
 
@@ -88,10 +111,17 @@ describe('Session-Token', () => {
     const token = device.token!;
     const stranger = await gatewayOf({ secrets: [{ id: 'k1', key: Buffer.from('quite another secret of a cluster') }] });
     const changed = `${token.slice(0, 12)}${token[12] === 'A' ? 'B' : 'A'}${token.slice(13)}`;
-    const cases: [TestGateway, string][] = [[device.gateway, changed], [device.gateway, 'x'.repeat(2_000)], [device.gateway, 'AAAA'], [stranger, token]];
+    const cases: [TestGateway, string][] = [
+      [device.gateway, changed],
+      [device.gateway, 'x'.repeat(2_000)],
+      [device.gateway, 'AAAA'],
+      [stranger, token],
+    ];
     for (const [gateway, header] of cases) {
       for (const method of ['GET', 'DELETE'] as const) {
-        const { status, body } = await gateway.ask(method, method === 'GET' ? LIST : FILM, { headers: { 'session-token': header } });
+        const { status, body } = await gateway.ask(method, method === 'GET' ? LIST : FILM, {
+          headers: { 'session-token': header },
+        });
         expect([status, body.code]).toEqual([400, 'SESSION_TOKEN_INVALID']);
       }
     }

@@ -14,7 +14,9 @@ export const SetBookmark = z.strictObject({ secondsWatched: SecondsWatched }).me
 export type SetBookmark = z.output<typeof SetBookmark>;
 
 const At = z.iso.datetime({ precision: 3 }).describe('When the bookmark was set.');
-export const Bookmark = z.strictObject({ filmId: Id, secondsWatched: SecondsWatched, at: At, film: IncludedFilm }).meta({ id: 'Bookmark' });
+export const Bookmark = z
+  .strictObject({ filmId: Id, secondsWatched: SecondsWatched, at: At, film: IncludedFilm })
+  .meta({ id: 'Bookmark' });
 export type Bookmark = z.output<typeof Bookmark>;
 
 export function bookmarksRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {

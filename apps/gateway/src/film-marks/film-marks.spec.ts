@@ -9,8 +9,20 @@ beforeEach(async () => {
 afterEach(() => gateway.close());
 
 describe.each([
-  { name: 'bookmarks', one: 'bookmark', body: { secondsWatched: 4_210 }, other: { secondsWatched: 0 }, wrong: [{ secondsWatched: -1 }, { secondsWatched: 86_401 }, { secondsWatched: 1.5 }, { secondsWatched: '60' }, { stars: 3 }] },
-  { name: 'ratings', one: 'rating', body: { stars: 5 }, other: { stars: 1 }, wrong: [{ stars: 0 }, { stars: 6 }, { stars: 2.5 }, { stars: '5' }, { secondsWatched: 60 }] },
+  {
+    name: 'bookmarks',
+    one: 'bookmark',
+    body: { secondsWatched: 4_210 },
+    other: { secondsWatched: 0 },
+    wrong: [{ secondsWatched: -1 }, { secondsWatched: 86_401 }, { secondsWatched: 1.5 }, { secondsWatched: '60' }, { stars: 3 }],
+  },
+  {
+    name: 'ratings',
+    one: 'rating',
+    body: { stars: 5 },
+    other: { stars: 1 },
+    wrong: [{ stars: 0 }, { stars: 6 }, { stars: 2.5 }, { stars: '5' }, { secondsWatched: 60 }],
+  },
 ])('/v1/users/{userId}/$name', ({ name, one, body, other, wrong }) => {
   const url = (film = 'heat-1995', user = 'ada') => `/v1/users/${user}/${name}/${film}`;
   const list = async (query = '', user = 'ada') => (await gateway.ask('GET', `/v1/users/${user}/${name}${query}`)).body;
@@ -31,7 +43,9 @@ describe.each([
     gateway.clock.advance(1_000);
     const replaced = await gateway.ask('PUT', url('heat-1995'), { body: other });
     expect(replaced.body).toEqual({ filmId: 'heat-1995', ...other, at: '2023-11-14T22:13:21.000Z' });
-    expect((await list()).items.map((each: any) => each.filmId)).toEqual(name === 'bookmarks' ? ['alien-1979', 'heat-1995'] : ['heat-1995', 'alien-1979']);
+    expect((await list()).items.map((each: any) => each.filmId)).toEqual(
+      name === 'bookmarks' ? ['alien-1979', 'heat-1995'] : ['heat-1995', 'alien-1979'],
+    );
     expect((await gateway.ask('GET', url())).body).toEqual(replaced.body);
   });
 
@@ -42,7 +56,10 @@ describe.each([
     expect([status, problem.code, problem.filmId]).toEqual([404, 'ITEM_NOT_FOUND', 'heat-1995']);
     expect(problem.detail).toBe(`this film has no ${one}`);
     // The session has seen the removal.
-    expect([headers['consistency-achieved'], headers['session-token']]).toEqual([expect.stringMatching(/^quorum;/), expect.any(String)]);
+    expect([headers['consistency-achieved'], headers['session-token']]).toEqual([
+      expect.stringMatching(/^quorum;/),
+      expect.any(String),
+    ]);
   });
 
   it('is independent of other users and of the favorites', async () => {
@@ -73,25 +90,30 @@ describe.each([
     expect((await list()).items).toEqual([]);
   });
 
-  it.each([true, false])('treats a retry with its Retry-Token as the same operation (first attempt applied: %s)', async (applied) => {
-    gateway.store.loseNextReply(applied);
-    const lost = await gateway.ask('PUT', url(), { body });
-    expect([lost.status, lost.body.code]).toEqual([503, 'STORE_WRITE_UNCERTAIN']);
-    const headers = { 'retry-token': lost.headers['retry-token']!, 'session-token': lost.headers['session-token']! };
-    const again = await gateway.ask('PUT', url(), { body, headers });
-    expect([again.status, again.body]).toMatchObject([200, body]);
-    expect((await list()).items).toEqual([again.body]);
-    const elsewhere = await gateway.ask('PUT', url('alien-1979'), { body, headers });
-    expect([elsewhere.status, elsewhere.body.code]).toEqual([400, 'RETRY_TOKEN_INVALID']);
-  });
+  it.each([true, false])(
+    'treats a retry with its Retry-Token as the same operation (first attempt applied: %s)',
+    async (applied) => {
+      gateway.store.loseNextReply(applied);
+      const lost = await gateway.ask('PUT', url(), { body });
+      expect([lost.status, lost.body.code]).toEqual([503, 'STORE_WRITE_UNCERTAIN']);
+      const headers = { 'retry-token': lost.headers['retry-token']!, 'session-token': lost.headers['session-token']! };
+      const again = await gateway.ask('PUT', url(), { body, headers });
+      expect([again.status, again.body]).toMatchObject([200, body]);
+      expect((await list()).items).toEqual([again.body]);
+      const elsewhere = await gateway.ask('PUT', url('alien-1979'), { body, headers });
+      expect([elsewhere.status, elsewhere.body.code]).toEqual([400, 'RETRY_TOKEN_INVALID']);
+    },
+  );
 
-  it('uses the requested level, and fails with the store\'s errors', async () => {
+  it("uses the requested level, and fails with the store's errors", async () => {
     await gateway.ask('PUT', url(), { body });
     const reply = await gateway.ask('GET', url(), { headers: { consistency: 'one' } });
     expect(reply.headers['consistency-achieved']).toMatch(/^one;/);
     gateway.store.failNext(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1 }));
     expect((await gateway.ask('GET', url())).status).toBe(503);
-    const denying = await testGateway({ accessPolicy: { mayAccess: (_principal, action, table) => !(action === 'write' && table === name) } });
+    const denying = await testGateway({
+      accessPolicy: { mayAccess: (_principal, action, table) => !(action === 'write' && table === name) },
+    });
     expect((await denying.ask('PUT', url(), { body })).status).toBe(403);
     expect((await denying.ask('GET', `/v1/users/ada/${name}`)).status).toBe(200);
     await denying.close();

@@ -28,9 +28,15 @@ const UserPath = z.strictObject({ userId: Id });
 const MarkPath = z.strictObject({ userId: Id, filmId: Id });
 type MarkPath = z.output<typeof MarkPath>;
 
-export function marksRoutes<Mark, Body, View extends WithFilm>(described: MarkDescription<Mark, Body, View>, ports: GatewayPorts, layer: ServiceLayer): Route[] {
+export function marksRoutes<Mark, Body, View extends WithFilm>(
+  described: MarkDescription<Mark, Body, View>,
+  ports: GatewayPorts,
+  layer: ServiceLayer,
+): Route[] {
   const { kind, singular, service, body: BodySchema, valueOf, view, viewOf } = described;
-  const page = z.strictObject({ items: z.array(view), nextCursor: NextCursor, degraded: FilmsDegraded }).meta({ id: `${capital(kind.table)}Page` });
+  const page = z
+    .strictObject({ items: z.array(view), nextCursor: NextCursor, degraded: FilmsDegraded })
+    .meta({ id: `${capital(kind.table)}Page` });
   const itemOf = ({ userId, filmId }: MarkPath) => ({ ...marksRow(kind, userId), item: filmId });
   const requestOf = ({ userId, filmId }: MarkPath) => ({ user: userId, film: filmId });
 
@@ -49,7 +55,15 @@ export function marksRoutes<Mark, Body, View extends WithFilm>(described: MarkDe
       refusals: [400, 403, 503, 504],
       answer({ path: { userId }, query: { include, ...query } }, request, reply) {
         const call = callOf(request, 'read', ports);
-        const page$ = readPage(marksRow(kind, userId), query, (asked, context) => service.page({ user: userId, ...asked }, context), viewOf, call, reply, ports);
+        const page$ = readPage(
+          marksRow(kind, userId),
+          query,
+          (asked, context) => service.page({ user: userId, ...asked }, context),
+          viewOf,
+          call,
+          reply,
+          ports,
+        );
         return include === undefined ? page$ : includeFilmsOfPage(page$, layer, call);
       },
     }),
@@ -63,7 +77,8 @@ export function marksRoutes<Mark, Body, View extends WithFilm>(described: MarkDe
       refusals: [400, 403, 404, 503, 504],
       answer({ path: { userId, filmId } }, request, reply) {
         const call = callOf(request, 'read', ports);
-        const ask = (lookup: { readonly films: readonly string[] }, context: typeof call.context) => service.lookup({ user: userId, ...lookup }, context);
+        const ask = (lookup: { readonly films: readonly string[] }, context: typeof call.context) =>
+          service.lookup({ user: userId, ...lookup }, context);
         return readItem(marksRow(kind, userId), filmId, ask, viewOf, `this film has no ${singular}`, call, reply, ports);
       },
     }),
@@ -77,7 +92,14 @@ export function marksRoutes<Mark, Body, View extends WithFilm>(described: MarkDe
       refusals: [400, 403, 409, 413, 415, 503, 504],
       answer({ path, body }, request, reply) {
         const value = valueOf(body);
-        return answerWrite(request, reply, itemOf(path), (terms, context) => service.set({ ...requestOf(path), value, ...terms }, context), ({ mark }) => viewOf(mark), ports);
+        return answerWrite(
+          request,
+          reply,
+          itemOf(path),
+          (terms, context) => service.set({ ...requestOf(path), value, ...terms }, context),
+          ({ mark }) => viewOf(mark),
+          ports,
+        );
       },
     }),
     defineRoute({
@@ -89,7 +111,14 @@ export function marksRoutes<Mark, Body, View extends WithFilm>(described: MarkDe
       output: null,
       refusals: [400, 403, 503, 504],
       answer({ path }, request, reply) {
-        return answerWrite(request, reply, itemOf(path), (terms, context) => service.remove({ ...requestOf(path), ...terms }, context), () => null, ports);
+        return answerWrite(
+          request,
+          reply,
+          itemOf(path),
+          (terms, context) => service.remove({ ...requestOf(path), ...terms }, context),
+          () => null,
+          ports,
+        );
       },
     }),
   ];

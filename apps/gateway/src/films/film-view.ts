@@ -5,12 +5,19 @@ import { Id, NextCursor, Page, PAGE_LIMIT_MAX } from '../http/schemas.js';
 export const FilmPath = z.strictObject({ filmId: Id });
 export type FilmPath = z.output<typeof FilmPath>;
 
-export const GenreFilter = z.string().min(1).max(100).optional().describe(
-  'Only films of this genre, as /v1/genres has it or as people write it: "Romantic Comedy", "romcom".',
-);
+export const GenreFilter = z
+  .string()
+  .min(1)
+  .max(100)
+  .optional()
+  .describe('Only films of this genre, as /v1/genres has it or as people write it: "Romantic Comedy", "romcom".');
 
 /** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
-const splitIds = (ids: unknown): string[] => String(ids).split(',').map((id) => id.trim()).filter((id) => id !== '');
+const splitIds = (ids: unknown): string[] =>
+  String(ids)
+    .split(',')
+    .map((id) => id.trim())
+    .filter((id) => id !== '');
 
 const FilmIds = z
   .preprocess(splitIds, z.array(Id).min(1).max(PAGE_LIMIT_MAX, `must be at most ${PAGE_LIMIT_MAX} ids`))
@@ -23,14 +30,24 @@ const FilmIds = z
   });
 
 export const SEARCH_MAX_LENGTH = 200;
-const Search = z.string().max(SEARCH_MAX_LENGTH).optional().describe(
-  'Returns up to `limit` films whose titles best match this text, best match first. Tolerates typos. ' +
-    'Cannot be combined with `cursor`.',
-);
+const Search = z
+  .string()
+  .max(SEARCH_MAX_LENGTH)
+  .optional()
+  .describe(
+    'Returns up to `limit` films whose titles best match this text, best match first. Tolerates typos. ' +
+      'Cannot be combined with `cursor`.',
+  );
 
 export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search: Search })
-  .refine(({ ids, genre, search, cursor }) => ids === undefined || (genre ?? search ?? cursor) === undefined, 'ids cannot be combined with genre, search or cursor')
-  .refine(({ search, cursor }) => search === undefined || cursor === undefined, 'a search has only one page, so it takes no cursor');
+  .refine(
+    ({ ids, genre, search, cursor }) => ids === undefined || (genre ?? search ?? cursor) === undefined,
+    'ids cannot be combined with genre, search or cursor',
+  )
+  .refine(
+    ({ search, cursor }) => search === undefined || cursor === undefined,
+    'a search has only one page, so it takes no cursor',
+  );
 export type FilmsQuery = z.output<typeof FilmsQuery>;
 
 export const Film = z

@@ -5,12 +5,22 @@ import { askOverTime, testGateway, type TestGateway } from '../testing/test-gate
 import { until } from '../testing/until.js';
 
 const film = (id: string, genre: string) => ({ id, title: id.toUpperCase(), year: 1979, genre, director: null });
-const FILMS = [film('alien-1979', 'Horror'), film('emma-1996', 'Romantic Comedy'), film('heat-1995', 'Action'), film('ran-1985', 'Action')];
+const FILMS = [
+  film('alien-1979', 'Horror'),
+  film('emma-1996', 'Romantic Comedy'),
+  film('heat-1995', 'Action'),
+  film('ran-1985', 'Action'),
+];
 
 let gateway: TestGateway;
 beforeEach(async () => {
   gateway = await testGateway();
-  const context = { deadlineMs: 1000, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'loader' } } as const;
+  const context = {
+    deadlineMs: 1000,
+    traceId: 't',
+    priority: 'background',
+    principal: { kind: 'service', name: 'loader' },
+  } as const;
   for (const record of FILMS) {
     const operation = { kind: 'add', value: Buffer.from(JSON.stringify(record)) } as const;
     for (const row of [ALL_FILMS, genreRow(record.genre)]) {
@@ -24,7 +34,9 @@ describe('the catalog', () => {
   it('returns a film by id, 404 if there is none, 400 for an invalid id', async () => {
     const found = await gateway.ask('GET', '/v1/films/alien-1979');
     expect([found.status, found.body]).toEqual([200, FILMS[0]]);
-    expect(found.headers['consistency-achieved']).toBe('quorum; replicas=1/1; zones=zone-a; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no');
+    expect(found.headers['consistency-achieved']).toBe(
+      'quorum; replicas=1/1; zones=zone-a; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no',
+    );
     const missing = await gateway.ask('GET', '/v1/films/no-such-film');
     expect([missing.status, missing.body.code]).toEqual([404, 'ITEM_NOT_FOUND']);
     expect((await gateway.ask('GET', '/v1/films/no%20such')).status).toBe(400);
@@ -71,7 +83,11 @@ describe('the catalog', () => {
         ['ids=a%20b', 'ids.0: must be 1 to 128 characters'],
         ['ids=a&genre=Action', 'ids cannot be combined with genre, search or cursor'],
         ['search=a&cursor=b', 'a search has only one page, so it takes no cursor'],
-      ]) expect([query, (await ask(`/v1/films?${query}`)).body]).toMatchObject([query, { status: 400, detail: expect.stringContaining(detail!) }]);
+      ])
+        expect([query, (await ask(`/v1/films?${query}`)).body]).toMatchObject([
+          query,
+          { status: 400, detail: expect.stringContaining(detail!) },
+        ]);
     });
 
     it('returns films by title, also of one genre', async () => {
@@ -82,12 +98,20 @@ describe('the catalog', () => {
 
     it('returns its genres, and refuses others with the names of these', async () => {
       expect((await ask('/v1/genres')).body).toEqual({
-        items: [{ id: 'action', name: 'Action', count: 2 }, { id: 'horror', name: 'Horror', count: 1 }, { id: 'romantic-comedy', name: 'Romantic Comedy', count: 1 }],
+        items: [
+          { id: 'action', name: 'Action', count: 2 },
+          { id: 'horror', name: 'Horror', count: 1 },
+          { id: 'romantic-comedy', name: 'Romantic Comedy', count: 1 },
+        ],
       });
       expect(ids(await ask('/v1/films?genre=romcom'))).toEqual(['emma-1996']);
       for (const list of ['/v1/films', '/v1/users/ada/favorites']) {
         const { status, body } = await ask(`${list}?genre=Sci-Fi`);
-        expect([status, body.code, body.detail]).toEqual([400, 'REQUEST_INVALID', 'genre: unknown; known: Action, Horror, Romantic Comedy']);
+        expect([status, body.code, body.detail]).toEqual([
+          400,
+          'REQUEST_INVALID',
+          'genre: unknown; known: Action, Horror, Romantic Comedy',
+        ]);
       }
     });
   });
@@ -102,9 +126,13 @@ describe('the catalog', () => {
   });
 
   it('returns how many lists contain a film, marked as eventual; 0 if none', async () => {
-    for (const user of ['ada', 'bob']) expect((await gateway.ask('PUT', `/v1/users/${user}/favorites/heat-1995`)).status).toBe(200);
+    for (const user of ['ada', 'bob'])
+      expect((await gateway.ask('PUT', `/v1/users/${user}/favorites/heat-1995`)).status).toBe(200);
     const found = await gateway.ask('GET', '/v1/films/heat-1995/favorites-count');
-    expect([found.status, found.body]).toEqual([200, { filmId: 'heat-1995', count: 2, eventual: true, coverage: 1, missing: [] }]);
+    expect([found.status, found.body]).toEqual([
+      200,
+      { filmId: 'heat-1995', count: 2, eventual: true, coverage: 1, missing: [] },
+    ]);
     expect(found.headers['served-by']).toBe('zone=zone-a; gateway=gateway-a');
     expect((await gateway.ask('GET', '/v1/films/alien-1979/favorites-count')).body.count).toBe(0);
     expect((await gateway.ask('GET', '/v1/films/no%20such/favorites-count')).status).toBe(400);

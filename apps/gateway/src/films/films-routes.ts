@@ -19,17 +19,24 @@ import { FavoritesCount, Film, FilmPath, FilmsPage, FilmsQuery } from './film-vi
 
 export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
   const { accessPolicy, services, secrets } = ports;
-  const common = { method: 'GET', tag: 'films', headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER], success: { headers: ANSWER_HEADERS } } as const;
+  const common = {
+    method: 'GET',
+    tag: 'films',
+    headers: [SESSION_TOKEN_HEADER, CONSISTENCY_HEADER],
+    success: { headers: ANSWER_HEADERS },
+  } as const;
 
   /** Those that the catalog has, in this order. */
   const filmsOf = (ids: readonly string[], call: Call, reply: FastifyReply): Observable<FilmsPage> =>
-    servicesFor(layer, call).films(ids).pipe(
-      map((found) => {
-        for (const film of found) if (film.degraded && film.value === null) throw film.cause;
-        setSessionToken(reply, call.session, call.context, secrets);
-        return { items: found.flatMap(({ value }) => value ?? []), nextCursor: null };
-      }),
-    );
+    servicesFor(layer, call)
+      .films(ids)
+      .pipe(
+        map((found) => {
+          for (const film of found) if (film.degraded && film.value === null) throw film.cause;
+          setSessionToken(reply, call.session, call.context, secrets);
+          return { items: found.flatMap(({ value }) => value ?? []), nextCursor: null };
+        }),
+      );
 
   return [
     defineRoute({
@@ -47,10 +54,13 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
           if (ids !== undefined) return filmsOf(ids, call, reply);
           const genre = named === undefined ? undefined : layer.catalog.genreIdOf(named);
           if (search !== undefined) {
-            return layer.catalog.whenRead(call.context.deadlineMs).pipe(switchMap((index) => filmsOf(index.search(search, page.limit, genre), call, reply)));
+            return layer.catalog
+              .whenRead(call.context.deadlineMs)
+              .pipe(switchMap((index) => filmsOf(index.search(search, page.limit, genre), call, reply)));
           }
           const row = genre === undefined ? ALL_FILMS : genreRow(genre);
-          const ask = (asked: PageRequest, context: CallContext) => services.films.page({ ...(genre !== undefined && { genre }), ...asked }, context);
+          const ask = (asked: PageRequest, context: CallContext) =>
+            services.films.page({ ...(genre !== undefined && { genre }), ...asked }, context);
           return readPage(row, page, ask, unchanged, call, reply, ports);
         });
       },
@@ -65,7 +75,8 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
       refusals: [400, 403, 404, 503, 504],
       answer({ path: { filmId } }, request, reply) {
         const call = callOf(request, 'read', ports);
-        const ask = (lookup: { readonly films: readonly string[] }, context: CallContext) => services.films.lookup(lookup, context);
+        const ask = (lookup: { readonly films: readonly string[] }, context: CallContext) =>
+          services.films.lookup(lookup, context);
         return readItem(ALL_FILMS, filmId, ask, unchanged, 'the catalog has no such film', call, reply, ports);
       },
     }),
@@ -84,9 +95,17 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
         const { context } = callOf(request, 'read', ports);
         return defer(() => {
           requireAccess(accessPolicy, 'read', ALL_FILMS, context);
-          return services.favorites.count({ film: filmId }, context).pipe(
-            map(({ count, coverage, missing }) => ({ filmId, count, eventual: true as const, coverage, missing: missing.map(({ nodes, slots }) => ({ nodes: [...nodes], slots })) })),
-          );
+          return services.favorites
+            .count({ film: filmId }, context)
+            .pipe(
+              map(({ count, coverage, missing }) => ({
+                filmId,
+                count,
+                eventual: true as const,
+                coverage,
+                missing: missing.map(({ nodes, slots }) => ({ nodes: [...nodes], slots })),
+              })),
+            );
         });
       },
     }),

@@ -32,7 +32,12 @@ beforeEach(async () => {
       },
     },
   });
-  const context = { deadlineMs: 1000, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'loader' } } as const;
+  const context = {
+    deadlineMs: 1000,
+    traceId: 't',
+    priority: 'background',
+    principal: { kind: 'service', name: 'loader' },
+  } as const;
   for (const id of ['alien', 'heat', 'ran']) {
     const operation = { kind: 'add', value: Buffer.from(JSON.stringify(film(id))) } as const;
     await lastValueFrom(gateway.store.write({ ...ALL_FILMS, item: id, operation, level: 'QUORUM' }, context));
@@ -49,14 +54,22 @@ describe.each([
 ])('GET %s with include=film', (list, body) => {
   const url = `/v1/users/ada/${list}`;
   beforeEach(async () => {
-    for (const id of ['heat', 'in-no-catalog', 'alien']) expect((await gateway.ask('PUT', `${url}/${id}`, { body })).status).toBe(200);
+    for (const id of ['heat', 'in-no-catalog', 'alien'])
+      expect((await gateway.ask('PUT', `${url}/${id}`, { body })).status).toBe(200);
   });
 
   it('adds the films, looked up in one call per page, and null for one that the catalog does not have', async () => {
     const plain = await ask(url);
     const { status, body: page, headers } = await ask(`${url}?include=film`);
     const films = [film('heat'), null, film('alien')];
-    expect([status, page]).toEqual([200, { ...plain.body, items: plain.body.items.map((item: object, at: number) => ({ ...item, film: films[at] })), degraded: false }]);
+    expect([status, page]).toEqual([
+      200,
+      {
+        ...plain.body,
+        items: plain.body.items.map((item: object, at: number) => ({ ...item, film: films[at] })),
+        degraded: false,
+      },
+    ]);
     expect(lookups).toEqual([['heat', 'in-no-catalog', 'alien']]);
     expect(headers['session-token']).toBeDefined();
   });
@@ -64,20 +77,33 @@ describe.each([
   it('has the same page by page', async () => {
     const first = await ask(`${url}?include=film&limit=1`);
     const second = await ask(`${url}?include=film&limit=2&cursor=${first.body.nextCursor}`);
-    expect([first, second].map(({ body: { items } }) => items.map((item: any) => item.film?.title))).toEqual([['HEAT'], [undefined, 'ALIEN']]);
+    expect([first, second].map(({ body: { items } }) => items.map((item: any) => item.film?.title))).toEqual([
+      ['HEAT'],
+      [undefined, 'ALIEN'],
+    ]);
   });
 
   it('answers without the films, and says so, while the catalog fails', async () => {
     isCatalogDown = true;
     const { status, body: page } = await ask(`${url}?include=film`);
     expect([status, page.degraded, page.items.map((item: any) => [item.filmId, item.film])]).toEqual([
-      200, true, [['heat', null], ['in-no-catalog', null], ['alien', null]],
+      200,
+      true,
+      [
+        ['heat', null],
+        ['in-no-catalog', null],
+        ['alien', null],
+      ],
     ]);
   });
 
   it('costs nothing and has no other fields without it', async () => {
     const { body: page } = await ask(url);
-    expect([Object.keys(page), Object.keys(page.items[0]).includes('film'), lookups]).toEqual([['items', 'nextCursor'], false, []]);
+    expect([Object.keys(page), Object.keys(page.items[0]).includes('film'), lookups]).toEqual([
+      ['items', 'nextCursor'],
+      false,
+      [],
+    ]);
   });
 
   it('refuses anything else to include', async () => {
@@ -103,7 +129,8 @@ describe('the events of a list with include=film', () => {
     device = new EventListener(`${await gateway.listen()}/v1/users/ada/favorites/events?include=film`);
     await events(1);
   }
-  const titles = () => device.events.map(({ event, data }) => [event, ...(data.items ?? [data]).map((item: any) => item.film && item.film.title)]);
+  const titles = () =>
+    device.events.map(({ event, data }) => [event, ...(data.items ?? [data]).map((item: any) => item.film && item.film.title)]);
 
   it('have the films, of a long list too', async () => {
     for (let at = 0; at < 501; at++) await change('PUT', `film-${at}`);
@@ -115,7 +142,11 @@ describe('the events of a list with include=film', () => {
     await change('DELETE', 'heat');
     await events(4);
     expect(device.events[0]!.data.items.at(-1)).toMatchObject({ filmId: 'heat', film: film('heat') });
-    expect(titles().slice(1)).toEqual([['added', 'ALIEN'], ['moved', 'ALIEN'], ['removed', undefined]]);
+    expect(titles().slice(1)).toEqual([
+      ['added', 'ALIEN'],
+      ['moved', 'ALIEN'],
+      ['removed', undefined],
+    ]);
     expect(device.events[1]!.data).toMatchObject({ film: film('alien'), degraded: false });
   });
 

@@ -13,13 +13,14 @@ import { Film } from './film-view.js';
 
 export const Include = z.literal('film', 'must be "film"').optional().describe('`film` adds the data of each film.');
 
-export const IncludedFilm = Film.nullable().optional().describe(
-  'Only with `include=film`. Null if the film is not in the catalog, or the catalog is not available.',
-);
+export const IncludedFilm = Film.nullable()
+  .optional()
+  .describe('Only with `include=film`. Null if the film is not in the catalog, or the catalog is not available.');
 
-export const FilmsDegraded = z.boolean().optional().describe(
-  'Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date.',
-);
+export const FilmsDegraded = z
+  .boolean()
+  .optional()
+  .describe('Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date.');
 
 export interface WithFilm {
   readonly filmId: string;
@@ -32,15 +33,23 @@ export function includeFilms<T extends WithFilm>(
   layer: ServiceLayer,
   call: Call,
 ): Observable<{ readonly items: T[]; readonly degraded: boolean }> {
-  return servicesFor(layer, call).films(items.map(({ filmId }) => filmId)).pipe(
-    eachOrMissing(items.length, null),
-    map((films) => ({
-      items: items.map((item, at) => ({ ...item, film: films[at]!.value })),
-      degraded: films.some(({ degraded }) => degraded),
-    })),
-  );
+  return servicesFor(layer, call)
+    .films(items.map(({ filmId }) => filmId))
+    .pipe(
+      eachOrMissing(items.length, null),
+      map((films) => ({
+        items: items.map((item, at) => ({ ...item, film: films[at]!.value })),
+        degraded: films.some(({ degraded }) => degraded),
+      })),
+    );
 }
 
-export function includeFilmsOfPage<T extends WithFilm>(page$: Observable<RowPage<T>>, layer: ServiceLayer, call: Call): Observable<RowPage<T>> {
-  return page$.pipe(switchMap(({ items, nextCursor }) => includeFilms(items, layer, call).pipe(map((included) => ({ ...included, nextCursor })))));
+export function includeFilmsOfPage<T extends WithFilm>(
+  page$: Observable<RowPage<T>>,
+  layer: ServiceLayer,
+  call: Call,
+): Observable<RowPage<T>> {
+  return page$.pipe(
+    switchMap(({ items, nextCursor }) => includeFilms(items, layer, call).pipe(map((included) => ({ ...included, nextCursor })))),
+  );
 }

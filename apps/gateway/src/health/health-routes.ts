@@ -7,11 +7,17 @@ import type { Drain } from '../http/drain.js';
 import { defineRoute, type Route } from '../http/route.js';
 import type { WarmUp } from './warm-up.js';
 
-const Health = z.strictObject({ status: z.enum(['live', 'ready']), zone: z.string(), gateway: z.string() }).meta({ id: 'Health' });
+const Health = z
+  .strictObject({ status: z.enum(['live', 'ready']), zone: z.string(), gateway: z.string() })
+  .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
 
 /** Why the gateway is not ready; null if it is. As soon as a drain begins it is not, so that load balancers stop sending requests. */
-export function readinessObstacle({ obstacle }: Pick<GatewayPorts, 'obstacle'>, drain: Pick<Drain, 'announced'>, warmUp: Pick<WarmUp, 'isOver'>): TriptychError | null {
+export function readinessObstacle(
+  { obstacle }: Pick<GatewayPorts, 'obstacle'>,
+  drain: Pick<Drain, 'announced'>,
+  warmUp: Pick<WarmUp, 'isOver'>,
+): TriptychError | null {
   if (drain.announced) return new TriptychError('STORE_DRAINING', 'this gateway is shutting down');
   const why = obstacle();
   if (why !== null) return why;
@@ -35,7 +41,8 @@ export function healthRoutes(ports: GatewayPorts, drain: Drain, warmUp: WarmUp):
       ...common,
       path: 'health/ready',
       operationId: 'getReadiness',
-      summary: 'Succeeds if the gateway can serve requests: it knows the ring, can read lists at a quorum, and is neither starting nor shutting down',
+      summary:
+        'Succeeds if the gateway can serve requests: it knows the ring, can read lists at a quorum, and is neither starting nor shutting down',
       refusals: [503],
       answer() {
         const why = readinessObstacle(ports, drain, warmUp);

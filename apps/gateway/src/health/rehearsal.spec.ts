@@ -11,7 +11,9 @@ beforeEach(async () => void (gateway = await testGateway({ levels: new AchievedL
 afterEach(() => gateway.close());
 
 const run = (): Promise<null> =>
-  lastValueFrom(rehearse(gateway.ports, { store: gateway.store, sessionMemory: countingSessionMemory }, 20), { defaultValue: null });
+  lastValueFrom(rehearse(gateway.ports, { store: gateway.store, sessionMemory: countingSessionMemory }, 20), {
+    defaultValue: null,
+  });
 
 it('the rehearsal serves adds and lists over HTTP, but only reads rows that no user can have, and is not counted', async () => {
   const [write, get, list] = [vi.spyOn(gateway.store, 'write'), vi.spyOn(gateway.store, 'get'), vi.spyOn(gateway.store, 'list')];
@@ -19,7 +21,11 @@ it('the rehearsal serves adds and lists over HTTP, but only reads rows that no u
   expect(gateway.logged).toMatchObject([{ msg: 'warmed up', adds: 20, lists: 20 }]);
   const rows = [...get.mock.calls, ...list.mock.calls].map(([{ row }]) => row);
   expect([rows.length, rows.filter((row) => ID_PATTERN.test(row)), write.mock.calls]).toEqual([40, [], []]);
-  expect([gateway.counters.routes, gateway.ports.levels!.byLevel.size, gateway.admission.state().lines.write.admitted]).toEqual([[], 0, 0]);
+  expect([gateway.counters.routes, gateway.ports.levels!.byLevel.size, gateway.admission.state().lines.write.admitted]).toEqual([
+    [],
+    0,
+    0,
+  ]);
 });
 
 it('the rehearsal ends although the store fails', async () => {

@@ -15,7 +15,11 @@ beforeEach(() => {
   fakes = new FakeServices();
   fakes.catalog(...readFilms().slice(0, 60));
   obstacle = null;
-  warmUp = new WarmUp(serviceLayerOver(fakes), { clock: fakes.clock, sessionMemory: countingSessionMemory, obstacle: () => obstacle });
+  warmUp = new WarmUp(serviceLayerOver(fakes), {
+    clock: fakes.clock,
+    sessionMemory: countingSessionMemory,
+    obstacle: () => obstacle,
+  });
 });
 
 /** @returns how long it took, ms */

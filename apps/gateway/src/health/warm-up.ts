@@ -4,7 +4,21 @@
  * run. So it reads the lists behind the rows one after the other, and then builds pages until one is complete. Both steps have a timeout,
  * because a cold gateway is better than none.
  */
-import { catchError, concat, concatMap, defer, EMPTY, expand, filter, from, ignoreElements, map, type Observable, of, take } from 'rxjs';
+import {
+  catchError,
+  concat,
+  concatMap,
+  defer,
+  EMPTY,
+  expand,
+  filter,
+  from,
+  ignoreElements,
+  map,
+  type Observable,
+  of,
+  take,
+} from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
 import type { CallContext, TriptychError } from '@app/contracts';
 import { type SessionMemory, SessionToken } from '@app/list-store';
@@ -65,7 +79,9 @@ export class WarmUp {
     const { rows } = this.layer.ports.services;
     return defer(() => rows.rows({ user: USER, limit: PAGE.rows }, this.#context(LIST_TIMEOUT_MS))).pipe(
       concatMap(({ rows: listed }) => from(listed)),
-      concatMap(({ id }) => rows.films({ user: USER, row: id, limit: PAGE.columns }, this.#context(LIST_TIMEOUT_MS)).pipe(catchError(() => EMPTY))),
+      concatMap(({ id }) =>
+        rows.films({ user: USER, row: id, limit: PAGE.columns }, this.#context(LIST_TIMEOUT_MS)).pipe(catchError(() => EMPTY)),
+      ),
       ignoreElements(),
       catchError(() => EMPTY),
     );
@@ -74,7 +90,12 @@ export class WarmUp {
   #makePages(): Observable<never> {
     return this.#repeatedly(() => {
       const session = SessionToken.begin(this.ports.sessionMemory);
-      const services = servicesFor(this.layer, { context: this.#context(home.deadlineMs), levels: {}, session, settings: DEFAULT_SETTINGS });
+      const services = servicesFor(this.layer, {
+        context: this.#context(home.deadlineMs),
+        levels: {},
+        session,
+        settings: DEFAULT_SETTINGS,
+      });
       return home.respond(services, { path: { userId: USER }, query: PAGE }).pipe(
         map(({ degraded }) => degraded.length === 0),
         catchError(() => of(false)),
@@ -93,6 +114,11 @@ export class WarmUp {
   }
 
   #context(timeoutMs: number): CallContext {
-    return { deadlineMs: this.ports.clock.monotonicMs() + timeoutMs, traceId: 'warm-up', priority: 'read', principal: { kind: 'service', name: 'warm-up' } };
+    return {
+      deadlineMs: this.ports.clock.monotonicMs() + timeoutMs,
+      traceId: 'warm-up',
+      priority: 'read',
+      principal: { kind: 'service', name: 'warm-up' },
+    };
   }
 }

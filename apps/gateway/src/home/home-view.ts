@@ -16,12 +16,15 @@ export const HomeCell = z
       'Null and listed in `degraded`: the film exists but its data was not available in time; show the cell without a title. Null and ' +
         'not listed: the catalog has no such film; leave the cell out.',
     ),
-    bookmark: z.strictObject({ secondsWatched: z.int(), at: z.string() }).nullable().describe('Null: none, unless listed in `degraded`.'),
+    bookmark: z
+      .strictObject({ secondsWatched: z.int(), at: z.string() })
+      .nullable()
+      .describe('Null: none, unless listed in `degraded`.'),
     rating: z.strictObject({ stars: z.int(), at: z.string() }).nullable().describe('Null: none, unless listed in `degraded`.'),
     isFavorite: z.boolean().nullable().describe('Null only if listed in `degraded`.'),
-    degraded: z.array(z.enum(CELL_PARTS)).describe(
-      'Parts of this cell that are missing, or for `film` possibly out of date. Empty if the cell is complete.',
-    ),
+    degraded: z
+      .array(z.enum(CELL_PARTS))
+      .describe('Parts of this cell that are missing, or for `film` possibly out of date. Empty if the cell is complete.'),
   })
   .meta({ id: 'HomeCell' });
 export type HomeCell = z.output<typeof HomeCell>;
@@ -30,7 +33,9 @@ export const HomeRow = z
   .strictObject({
     id: Id,
     title: z.string(),
-    degraded: z.boolean().describe('True if the films of this row were not available: the row shows an earlier answer, or no films.'),
+    degraded: z
+      .boolean()
+      .describe('True if the films of this row were not available: the row shows an earlier answer, or no films.'),
     cells: z.array(HomeCell),
   })
   .meta({ id: 'HomeRow' });

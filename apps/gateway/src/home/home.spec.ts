@@ -14,7 +14,9 @@ const GENRES = ['Drama', 'Comedy', 'Action', 'Adventure', 'Thriller/Suspense'];
 
 /** Enough films for six rows of 25 different ones. */
 const CATALOG: Film[] = [
-  ...GENRES.flatMap((genre, at) => Array.from({ length: 25 }, (_, number) => aFilm(`g${at}-${number}`, { genre, imdbVotes: 10 }))),
+  ...GENRES.flatMap((genre, at) =>
+    Array.from({ length: 25 }, (_, number) => aFilm(`g${at}-${number}`, { genre, imdbVotes: 10 })),
+  ),
   ...Array.from({ length: 25 }, (_, number) => aFilm(`best-${number}`, { genre: 'Western', imdbRating: 9 - number / 100 })),
 ];
 
@@ -26,7 +28,8 @@ beforeEach(() => {
   layer = serviceLayerOver(fakes);
 });
 
-const page$ = (call: TestCall = {}, rows = 6, columns = 25) => home.respond(requestServices(fakes, layer, call), { path: { userId: 'ada' }, query: { rows, columns } });
+const page$ = (call: TestCall = {}, rows = 6, columns = 25) =>
+  home.respond(requestServices(fakes, layer, call), { path: { userId: 'ada' }, query: { rows, columns } });
 
 /** Requests a page in virtual time. Checks its schema, and that nothing is left behind. */
 function ask(call: TestCall = {}, rows = 6, columns = 25) {
@@ -55,13 +58,28 @@ describe('the home page', () => {
     fakes.favorite('bob', 'g0-2').bookmark('bob', 'g1-1', 80).rate('bob', 'best-1', 1);
     const { page, cells } = ask({}, 7);
     expect(page.rows.map(({ id, cells: { length } }) => `${id} ${length}`)).toEqual([
-      'top-rated 25', 'because.g0-1 24', 'genre.drama 25', 'genre.comedy 25', 'genre.action 25', 'genre.adventure 25', 'genre.thriller-suspense 25',
+      'top-rated 25',
+      'because.g0-1 24',
+      'genre.drama 25',
+      'genre.comedy 25',
+      'genre.action 25',
+      'genre.adventure 25',
+      'genre.thriller-suspense 25',
     ]);
     expect(page.degraded).toEqual([]);
     const cell = (id: string) => cells.findLast(({ filmId }) => filmId === id)!;
-    expect(cell('g1-0')).toEqual({ filmId: 'g1-0', film: CATALOG.find(({ id }) => id === 'g1-0'), bookmark: { secondsWatched: 90, at: expect.any(String) }, rating: null, isFavorite: false, degraded: [] });
+    expect(cell('g1-0')).toEqual({
+      filmId: 'g1-0',
+      film: CATALOG.find(({ id }) => id === 'g1-0'),
+      bookmark: { secondsWatched: 90, at: expect.any(String) },
+      rating: null,
+      isFavorite: false,
+      degraded: [],
+    });
     expect(cell('best-0').rating).toEqual({ stars: 4, at: expect.any(String) });
-    const marked = cells.filter((each) => each.isFavorite || each.bookmark !== null || each.rating !== null).map(({ filmId }) => filmId);
+    const marked = cells
+      .filter((each) => each.isFavorite || each.bookmark !== null || each.rating !== null)
+      .map(({ filmId }) => filmId);
     expect(marked).toEqual(['best-0', 'g0-1', 'g1-0']);
   });
 
@@ -83,7 +101,13 @@ describe('the home page', () => {
   });
 
   it('takes at most a tenth longer than its slowest path', () => {
-    fakes.slow('rows.rows', 15).slow('rows.films', 25).slow('films.lookup', 40).slow('bookmarks', 10).slow('ratings', 30).slow('favorites.lookup', 20);
+    fakes
+      .slow('rows.rows', 15)
+      .slow('rows.films', 25)
+      .slow('films.lookup', 40)
+      .slow('bookmarks', 10)
+      .slow('ratings', 30)
+      .slow('favorites.lookup', 20);
     expect(ask().tookMs).toBe(15 + 25 + 2 + 40);
     expect(82 / 80).toBeLessThan(1.1);
   });
@@ -110,7 +134,9 @@ describe('a degraded home page', () => {
     fakes.hanging(`${name}.lookup`);
     const { page, cells, tookMs } = ask();
     expect(cells.every((cell) => cell[PART_OF[name]] === null && cell.degraded.length === 1)).toBe(true);
-    expect(page.degraded).toEqual([expect.objectContaining({ part: PART_OF[name], cause: expect.stringMatching(/^(DEADLINE_EXCEEDED|CIRCUIT_TIMEOUT)$/) })]);
+    expect(page.degraded).toEqual([
+      expect.objectContaining({ part: PART_OF[name], cause: expect.stringMatching(/^(DEADLINE_EXCEEDED|CIRCUIT_TIMEOUT)$/) }),
+    ]);
     expect(tookMs).toBeLessThanOrEqual(240);
   });
 
@@ -137,14 +163,25 @@ describe('a degraded home page', () => {
     fakes.favorite('ada', 'g0-1').bookmark('ada', 'g1-0', 90).rate('ada', 'best-0', 4);
     ask();
     fakes.failing('favorites.lookup').failing('bookmarks').failing('ratings');
-    for (const cell of ask().cells) expect(cell).toMatchObject({ bookmark: null, rating: null, isFavorite: null, degraded: ['bookmark', 'rating', 'isFavorite'] });
+    for (const cell of ask().cells)
+      expect(cell).toMatchObject({
+        bookmark: null,
+        rating: null,
+        isFavorite: null,
+        degraded: ['bookmark', 'rating', 'isFavorite'],
+      });
   });
 
   it('marks a row whose films are unavailable, and shows the others', () => {
     fakes.failing('rows.films', { key: 'genre.comedy' });
     const { page } = ask();
     expect(page.rows.map(({ id, degraded, cells }) => [id, degraded, cells.length])).toEqual([
-      ['top-rated', false, 25], ['genre.drama', false, 25], ['genre.comedy', true, 0], ['genre.action', false, 25], ['genre.adventure', false, 25], ['genre.thriller-suspense', false, 25],
+      ['top-rated', false, 25],
+      ['genre.drama', false, 25],
+      ['genre.comedy', true, 0],
+      ['genre.action', false, 25],
+      ['genre.adventure', false, 25],
+      ['genre.thriller-suspense', false, 25],
     ]);
     expect(page.degraded).toEqual([{ part: 'row', cause: 'STORE_QUORUM_UNAVAILABLE', earlier: false, where: ['genre.comedy'] }]);
   });
@@ -160,7 +197,10 @@ describe('a degraded home page', () => {
 
   it('without the rows service shows earlier rows, or is empty and says why', () => {
     fakes.failing('rows.rows');
-    expect(ask().page).toEqual({ rows: [], degraded: [{ part: 'rows', cause: 'STORE_QUORUM_UNAVAILABLE', earlier: false, where: [] }] });
+    expect(ask().page).toEqual({
+      rows: [],
+      degraded: [{ part: 'rows', cause: 'STORE_QUORUM_UNAVAILABLE', earlier: false, where: [] }],
+    });
     fakes.healed();
     ask();
     fakes.failing('rows.rows');
@@ -206,8 +246,14 @@ describe('the deadline of a home page', () => {
       const isIll = (at: number) => troubles[at] === 'failing' || troubles[at] === 'hanging';
       expect(cells.length, troubles.join()).toBe(isIll(0) || isIll(1) ? 0 : 9);
       expect(cells.every(({ film }) => (film === null) === isIll(2))).toBe(true);
-      const expected = isIll(0) ? ['rows'] : isIll(1) ? ['row'] : [2, 3, 4].filter(isIll).map((at) => ['film', 'bookmark', 'isFavorite'][at - 2]);
-      expect([...new Set(page.degraded.map(({ part }) => part))].sort(), troubles.join()).toEqual(expected.toSorted((a, b) => String(a).localeCompare(String(b))));
+      const expected = isIll(0)
+        ? ['rows']
+        : isIll(1)
+          ? ['row']
+          : [2, 3, 4].filter(isIll).map((at) => ['film', 'bookmark', 'isFavorite'][at - 2]);
+      expect([...new Set(page.degraded.map(({ part }) => part))].sort(), troubles.join()).toEqual(
+        expected.toSorted((a, b) => String(a).localeCompare(String(b))),
+      );
     }
   });
 
@@ -227,7 +273,10 @@ describe('the deadline of a home page', () => {
     fakes.hanging('rows').slow('films', 100);
     const { page, cells, tookMs } = ask();
     expect([cells.length, cells.every(({ degraded }) => degraded.length === 0)]).toEqual([150, true]);
-    expect(page.degraded.map(({ part, earlier }) => [part, earlier])).toEqual([['rows', true], ['row', true]]);
+    expect(page.degraded.map(({ part, earlier }) => [part, earlier])).toEqual([
+      ['rows', true],
+      ['row', true],
+    ]);
     expect(tookMs).toBeLessThanOrEqual(240);
   });
 
@@ -253,17 +302,29 @@ describe('the timing of a home page', () => {
   const expectDrawn = (script: (fakes: FakeServices<Clock>) => void, picture: string, summary: string) =>
     marbles(({ fakes: of, expectObservable }) => {
       script(of.catalog(aFilm('heat')));
-      const page = home.respond(requestServices(of, undefined, { timeoutMs: 100 }), { path: { userId: 'ada' }, query: { rows: 1, columns: 1 } });
-      const summary$ = page.pipe(map(({ rows: [row], degraded }) => `${row?.cells[0]?.film?.title}, without ${degraded.map(({ part }) => part).join() || 'nothing'}`));
+      const page = home.respond(requestServices(of, undefined, { timeoutMs: 100 }), {
+        path: { userId: 'ada' },
+        query: { rows: 1, columns: 1 },
+      });
+      const summary$ = page.pipe(
+        map(
+          ({ rows: [row], degraded }) =>
+            `${row?.cells[0]?.film?.title}, without ${degraded.map(({ part }) => part).join() || 'nothing'}`,
+        ),
+      );
       expectObservable(summary$).toBe(picture, { p: summary });
       expectObservable(summary$, '-----!').toBe('');
     });
 
   it('adds up its levels: 2 ms for the rows, 3 for their films, 2 to combine lookups, 4 for the film data', () => {
-    expectDrawn((of) => of.slow('rows.rows', 2).slow('rows.films', 3).slow('films.lookup', 4).slow('ratings', 1), '-----------(p|)', 'heat, without nothing');
+    expectDrawn(
+      (of) => of.slow('rows.rows', 2).slow('rows.films', 3).slow('films.lookup', 4).slow('ratings', 1),
+      '-----------(p|)',
+      'heat, without nothing',
+    );
   });
 
-  it('ends without a hanging service, after that service\'s share', () => {
+  it("ends without a hanging service, after that service's share", () => {
     expectDrawn((of) => of.hanging('ratings'), '80ms (p|)', 'heat, without rating');
     expectDrawn((of) => of.hanging('films.lookup'), '80ms (p|)', 'undefined, without film');
   });
@@ -280,7 +341,7 @@ describe('a device that hangs up', () => {
     }
   });
 
-  it('does not count against the services\' circuits', () => {
+  it("does not count against the services' circuits", () => {
     for (const name of DEPENDENCIES) fakes.slow(name, 20);
     const leaving = page$().subscribe();
     fakes.clock.advance(50);
@@ -294,7 +355,9 @@ describe('many pages at once', () => {
     fakes.rate('ada', 'best-0', 5).rate('bob', 'best-0', 1);
     const pages: HomePage[] = [];
     for (const user of ['ada', 'bob']) {
-      home.respond(requestServices(fakes, layer), { path: { userId: user }, query: { rows: 1, columns: 3 } }).subscribe((page) => pages.push(page));
+      home
+        .respond(requestServices(fakes, layer), { path: { userId: user }, query: { rows: 1, columns: 3 } })
+        .subscribe((page) => pages.push(page));
     }
     fakes.clock.advance(10);
     const firstCell = (page: HomePage | undefined): HomeCell | undefined => page?.rows[0]?.cells[0];

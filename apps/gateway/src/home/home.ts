@@ -32,7 +32,7 @@ export const home = defineEndpoint({
   summary: 'Returns rows of films, each film with its bookmark, rating and favorite status',
   description:
     'A valid request gets status 200 even if services fail: parts that are not available in time are marked and listed in `degraded`, ' +
-      'and the rest is returned.',
+    'and the rest is returned.',
   inputs: {
     path: z.strictObject({ userId: Id }),
     query: z.strictObject({
@@ -49,7 +49,11 @@ export const home = defineEndpoint({
       .rows(rows)
       .pipe(
         orMissing(null),
-        switchMap((listed) => forkJoinAll(listed.value?.rows ?? [], (row) => gridRow(services, userId, row, columns)).pipe(map((grid) => pageOf(listed, grid)))),
+        switchMap((listed) =>
+          forkJoinAll(listed.value?.rows ?? [], (row) => gridRow(services, userId, row, columns)).pipe(
+            map((grid) => pageOf(listed, grid)),
+          ),
+        ),
       ),
 });
 
@@ -91,7 +95,13 @@ function gridCells(services: RequestServices, userId: string, films: readonly st
     isFavorite: user.areFavorites(films).pipe(eachOrMissing(films.length, null)),
   }).pipe(
     map(({ film, bookmark, rating, isFavorite }) =>
-      films.map((filmId, at) => ({ filmId, film: film[at]!, bookmark: bookmark[at]!, rating: rating[at]!, isFavorite: isFavorite[at]! })),
+      films.map((filmId, at) => ({
+        filmId,
+        film: film[at]!,
+        bookmark: bookmark[at]!,
+        rating: rating[at]!,
+        isFavorite: isFavorite[at]!,
+      })),
     ),
   );
 }

@@ -23,7 +23,11 @@ const line = { length: 2, standingLength: 2, burstWaitMs: 100, standingWaitMs: 1
 /** One request at a time, two waiting per priority. */
 const NARROW: GatewayAdmissionPolicy = {
   ...defaultAdmission,
-  queue: { limit: { ...gatewayLimit, initial: 1, min: 1, max: 1 }, lines: { write: line, read: line, prefetch: line }, lowerEvery: 10 },
+  queue: {
+    limit: { ...gatewayLimit, initial: 1, min: 1, max: 1 },
+    lines: { write: line, read: line, prefetch: line },
+    lowerEvery: 10,
+  },
 };
 
 async function open(policy: Partial<GatewayAdmissionPolicy> = {}, endpoints?: readonly Endpoint[]): Promise<void> {
@@ -55,7 +59,16 @@ const WRITE = 'PUT /v1/users/ada/favorites/alien-1979';
 const EVENTS = 'GET /v1/users/ada/favorites/events';
 const QUESTION = 'POST /v1/question';
 /** Never answers, with a deadline of 50 ms. */
-const question = defineEndpoint({ method: 'POST', path: 'v1/question', tag: 'test', summary: 'For a test', inputs: {}, output: z.strictObject({}), deadlineMs: 50, respond: () => NEVER });
+const question = defineEndpoint({
+  method: 'POST',
+  path: 'v1/question',
+  tag: 'test',
+  summary: 'For a test',
+  inputs: {},
+  output: z.strictObject({}),
+  deadlineMs: 50,
+  respond: () => NEVER,
+});
 const state = () => gateway.admission.state();
 const waiting = () => Object.values(state().lines).map((of) => of.waiting);
 const status = (answer: { text: string }) => Number(answer.text.slice(9, 12));
@@ -113,7 +126,10 @@ describe('an overloaded gateway', () => {
   it('releases the permit however the response ends', async () => {
     await open({ queue: { ...NARROW.queue, limit: { ...NARROW.queue.limit, initial: 8, min: 8, max: 8 } } });
     const left = device(READ);
-    const refused = [device('GET /v1/users/ada/favorites?limit=nonsense'), device(WRITE, 'Content-Type: application/json\r\nContent-Length: 3\r\n', 'no!')];
+    const refused = [
+      device('GET /v1/users/ada/favorites?limit=nonsense'),
+      device(WRITE, 'Content-Type: application/json\r\nContent-Length: 3\r\n', 'no!'),
+    ];
     const unknown = device('GET /v1/films/no-such-film');
     await until(() => state().inFlight === 2 && refused.every((answer) => status(answer) === 400));
     left.socket.destroy();
@@ -148,7 +164,9 @@ describe('an overloaded gateway', () => {
   });
 
   it('returns the retry token of a refused write, whether refused at once or after waiting', async () => {
-    await open({ queue: { ...NARROW.queue, lines: { write: { ...line, length: 1, standingLength: 1 }, read: line, prefetch: line } } });
+    await open({
+      queue: { ...NARROW.queue, lines: { write: { ...line, length: 1, standingLength: 1 }, read: line, prefetch: line } },
+    });
     device(READ);
     await until(() => state().inFlight === 1);
     const waits = device(WRITE, 'Retry-Token: one\r\nContent-Length: 0\r\n');
@@ -172,7 +190,10 @@ describe('an overloaded gateway', () => {
     await until(() => refused.text.includes('}') && status(other) === 503);
     gateway.clock.advance(line.burstWaitMs);
     await until(() => waits.text.includes('}'));
-    for (const [{ text }, why] of [[refused, 'line-full'], [waits, 'waited']] as const) {
+    for (const [{ text }, why] of [
+      [refused, 'line-full'],
+      [waits, 'waited'],
+    ] as const) {
       const [head = '', body = ''] = text.split('\r\n\r\n');
       expect(head).toContain('200 OK');
       expect(head.toLowerCase()).toContain('content-type: text/event-stream\r');
@@ -190,7 +211,7 @@ describe('an overloaded gateway', () => {
   });
 
   it.each([
-    ['does not lower its limit because of devices with deadlines shorter than the route\'s', 20, 20],
+    ["does not lower its limit because of devices with deadlines shorter than the route's", 20, 20],
     ['lowers its limit when routes exceed their own deadline', 1_000, 18],
   ])('%s', async (_, patienceMs, limit) => {
     await open({ queue: { ...NARROW.queue, limit: { ...gatewayLimit, initial: 20, min: 1, max: 20 } } }, [question]);

@@ -11,7 +11,16 @@
  */
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
-import { type AdmissionPolicy, type AdmissionPriority, AdmissionQueue, type AdmissionRefusal, type AdmissionState, gatewayAdmission, type Visit, type VisitEnd } from '@app/circuit';
+import {
+  type AdmissionPolicy,
+  type AdmissionPriority,
+  AdmissionQueue,
+  type AdmissionRefusal,
+  type AdmissionState,
+  gatewayAdmission,
+  type Visit,
+  type VisitEnd,
+} from '@app/circuit';
 import { TriptychError } from '@app/contracts';
 import type { Settings } from '@app/settings';
 import type { Clock, Random } from '@app/time';
@@ -83,7 +92,11 @@ export class Admission {
   ) {
     this.#queue = new AdmissionQueue(policy.queue, ports.clock);
     this.eventLoopLag = new EventLoopLag(ports.clock, policy.lagForMs);
-    const problemsOf = (priority: AdmissionPriority) => Object.fromEntries(REFUSAL_REASONS.map((why) => [why, preparedProblem(refusalError(priority, why))])) as Record<RefusalReason, PreparedProblem>;
+    const problemsOf = (priority: AdmissionPriority) =>
+      Object.fromEntries(REFUSAL_REASONS.map((why) => [why, preparedProblem(refusalError(priority, why))])) as Record<
+        RefusalReason,
+        PreparedProblem
+      >;
     this.#problems = { write: problemsOf('write'), read: problemsOf('read'), prefetch: problemsOf('prefetch') };
   }
 
@@ -121,7 +134,12 @@ export class Admission {
   }
 
   state(): GatewayAdmissionState {
-    return { ...this.#queue.state(), latenessMs: this.eventLoopLag.lagMs, refusedLate: { ...this.#refusedLate }, streams: { ...this.#streams } };
+    return {
+      ...this.#queue.state(),
+      latenessMs: this.eventLoopLag.lagMs,
+      refusedLate: { ...this.#refusedLate },
+      streams: { ...this.#streams },
+    };
   }
 
   /** The reason to refuse a request immediately; null if there is none. */

@@ -7,7 +7,13 @@ import { consistencyAchieved, servedBy } from './consistency-header.js';
 import type { Call } from './request-context.js';
 import { sessionAfter, setSessionToken } from './session-token-header.js';
 
-export function setAnswerHeaders(reply: FastifyReply, { achieved, seen }: RowReply, row: RowKey, { context, session }: Call, ports: GatewayPorts): void {
+export function setAnswerHeaders(
+  reply: FastifyReply,
+  { achieved, seen }: RowReply,
+  row: RowKey,
+  { context, session }: Call,
+  ports: GatewayPorts,
+): void {
   ports.levels?.count(achieved);
   setSessionToken(reply, sessionAfter(session, row, seen), context, ports.secrets);
   void reply.header('served-by', servedBy(ports, achieved)).header('consistency-achieved', consistencyAchieved(achieved));

@@ -24,16 +24,38 @@ const SUCCESSES: Readonly<Record<string, readonly Request[]>> = {
     ['PUT', `${USER}/favorites/in-no-catalog`, { body: { position: null, device: null } }],
   ],
   moveFavorite: [['PATCH', `${USER}/favorites/${FILM}`, { body: { position: { after: 'in-no-catalog' } } }]],
-  listFavorites: [['GET', `${USER}/favorites?limit=1`], ['GET', `${USER}/favorites?limit=500&device=TV`], ['GET', `${USER}/favorites?include=film`]],
-  setBookmark: [['PUT', `${USER}/bookmarks/${FILM}`, { body: { secondsWatched: 100 } }], ['PUT', `${USER}/bookmarks/in-no-catalog`, { body: { secondsWatched: 100 } }]],
+  listFavorites: [
+    ['GET', `${USER}/favorites?limit=1`],
+    ['GET', `${USER}/favorites?limit=500&device=TV`],
+    ['GET', `${USER}/favorites?include=film`],
+  ],
+  setBookmark: [
+    ['PUT', `${USER}/bookmarks/${FILM}`, { body: { secondsWatched: 100 } }],
+    ['PUT', `${USER}/bookmarks/in-no-catalog`, { body: { secondsWatched: 100 } }],
+  ],
   getBookmark: [['GET', `${USER}/bookmarks/${FILM}`]],
-  listBookmarks: [['GET', `${USER}/bookmarks`], ['GET', `${USER}/bookmarks?include=film`]],
+  listBookmarks: [
+    ['GET', `${USER}/bookmarks`],
+    ['GET', `${USER}/bookmarks?include=film`],
+  ],
   setRating: [['PUT', `${USER}/ratings/${FILM}`, { body: { stars: 5 } }]],
   getRating: [['GET', `${USER}/ratings/${FILM}`]],
-  listRatings: [['GET', `${USER}/ratings`], ['GET', `${USER}/ratings?include=film`]],
-  getHome: [['GET', `${USER}/home`], ['GET', `${USER}/home?rows=1&columns=1`], ['GET', '/v1/users/nobody/home', { headers: { 'deadline-ms': '1' } }]],
+  listRatings: [
+    ['GET', `${USER}/ratings`],
+    ['GET', `${USER}/ratings?include=film`],
+  ],
+  getHome: [
+    ['GET', `${USER}/home`],
+    ['GET', `${USER}/home?rows=1&columns=1`],
+    ['GET', '/v1/users/nobody/home', { headers: { 'deadline-ms': '1' } }],
+  ],
   getContinueWatching: [['GET', `${USER}/continue-watching`]],
-  listFilms: [['GET', '/v1/films?limit=500'], ['GET', '/v1/films?genre=drama'], ['GET', `/v1/films?ids=${FILM},none`], ['GET', '/v1/films?search=love']],
+  listFilms: [
+    ['GET', '/v1/films?limit=500'],
+    ['GET', '/v1/films?genre=drama'],
+    ['GET', `/v1/films?ids=${FILM},none`],
+    ['GET', '/v1/films?search=love'],
+  ],
   listGenres: [['GET', '/v1/genres']],
   getFilm: FILMS.map(({ id }) => ['GET', `/v1/films/${id}`]),
   getSimilarFilms: [['GET', `/v1/films/${FILM}/similar`]],
@@ -63,7 +85,12 @@ beforeAll(async () => {
       operations.set(operation.operationId, { operation, pointer: `/paths/${path.replaceAll('/', '~1')}/${method}` });
     }
   }
-  const context = { deadlineMs: 1000, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'loader' } } as const;
+  const context = {
+    deadlineMs: 1000,
+    traceId: 't',
+    priority: 'background',
+    principal: { kind: 'service', name: 'loader' },
+  } as const;
   for (const { films, row } of catalogRows(FILMS)) {
     for (const film of films) {
       const operation = { kind: 'add', value: Buffer.from(JSON.stringify(film)) } as const;
@@ -98,7 +125,8 @@ function misfits(id: string, { status, headers, body }: Omit<Reply, 'text'>): un
   const known = Object.keys(described.headers ?? {}).map((name) => name.toLowerCase());
   const unknown = Object.keys(headers).filter((name) => !PLAIN_HTTP.test(name) && !known.includes(name));
   if (unknown.length > 0) return [`${id}: ${status} has the undescribed headers ${unknown.join(', ')}`];
-  if (body?.code !== undefined && !described.description.includes(body.code)) return [`${id}: ${status} does not name ${body.code}`];
+  if (body?.code !== undefined && !described.description.includes(body.code))
+    return [`${id}: ${status} does not name ${body.code}`];
   if (described.content === undefined) return body === undefined ? [] : [`${id}: ${status} has no body`];
   const type = headers['content-type']!.split(';')[0]!;
   if (described.content[type] === undefined) return [`${id}: ${status} is not described as ${type}`];
@@ -125,13 +153,22 @@ describe('the description at /docs/json', () => {
   });
 
   it('fits the refusals of every route', async () => {
-    const closed = await testGateway({ accessPolicy: { mayAccess: () => false }, obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'x', { needed: 2, alive: 1 }) });
+    const closed = await testGateway({
+      accessPolicy: { mayAccess: () => false },
+      obstacle: () => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'x', { needed: 2, alive: 1 }),
+    });
     const statuses = new Set<number>();
     for (const [id, [[method, url, options] = ['', '']]] of Object.entries(SUCCESSES)) {
       const hasBody = operations.get(id)!.operation.requestBody !== undefined;
-      const bodies: AskOptions[] = [{ body: '{' }, { body: 'x'.repeat(9_000) }, { body: '{}', headers: { 'content-type': 'text/plain' } }];
+      const bodies: AskOptions[] = [
+        { body: '{' },
+        { body: 'x'.repeat(9_000) },
+        { body: '{}', headers: { 'content-type': 'text/plain' } },
+      ];
       const refusals = [
-        ...(url.startsWith('/v1/') ? [await ask(gateway, [method, url, { ...options, headers: { 'session-token': 'wrong' } }])] : []),
+        ...(url.startsWith('/v1/')
+          ? [await ask(gateway, [method, url, { ...options, headers: { 'session-token': 'wrong' } }])]
+          : []),
         ...(await Promise.all((hasBody ? bodies : []).map((wrong) => ask(gateway, [method, url, wrong])))),
         await ask(closed, [method, url, options]),
       ];
@@ -151,11 +188,21 @@ describe('the description at /docs/json', () => {
     for (const [id, [[method, url] = ['', '']]] of Object.entries(SUCCESSES)) {
       const retried = method === 'GET' ? {} : { 'retry-token': 'earlier' };
       const body = { authorization: 'ada', 'content-length': '1', 'content-type': 'text/plain' };
-      for (const headers of [{ 'x-long': 'x'.repeat(40_000) }, { expect: 'magic' }, retried, ...(method === 'GET' ? [] : [body])]) {
+      for (const headers of [
+        { 'x-long': 'x'.repeat(40_000) },
+        { expect: 'magic' },
+        retried,
+        ...(method === 'GET' ? [] : [body]),
+      ]) {
         const reply = await new Promise<Omit<Reply, 'text'>>((resolve, reject) => {
           httpRequest(origin + url, { method, headers, agent: false }, (got) => {
-            json(got).then((parsed) => resolve({ status: got.statusCode!, headers: got.headers as Reply['headers'], body: parsed }), reject);
-          }).on('error', reject).end(headers === body ? 'x' : undefined);
+            json(got).then(
+              (parsed) => resolve({ status: got.statusCode!, headers: got.headers as Reply['headers'], body: parsed }),
+              reject,
+            );
+          })
+            .on('error', reject)
+            .end(headers === body ? 'x' : undefined);
         });
         statuses.add(reply.status);
         expect(misfits(id, reply)).toEqual([]);
@@ -168,7 +215,11 @@ describe('the description at /docs/json', () => {
   });
 
   it('fits the response for a missing item', async () => {
-    for (const [id, url] of Object.entries({ getFilm: '/v1/films/x', getRating: `${USER}/ratings/x`, getSimilarFilms: '/v1/films/x/similar' })) {
+    for (const [id, url] of Object.entries({
+      getFilm: '/v1/films/x',
+      getRating: `${USER}/ratings/x`,
+      getSimilarFilms: '/v1/films/x/similar',
+    })) {
       const reply = await ask(gateway, ['GET', url]);
       expect([reply.status, misfits(id, reply)]).toEqual([404, []]);
     }
@@ -192,7 +243,9 @@ describe('the description at /docs/json', () => {
     }
     for (const stream of streams) stream.disconnect();
     await down.close();
-    const events = streams.flatMap(({ events: all, headers }) => all.map(({ event, data, id }) => ({ headers, event, data, id })));
+    const events = streams.flatMap(({ events: all, headers }) =>
+      all.map(({ event, data, id }) => ({ headers, event, data, id })),
+    );
     expect(new Set(events.map(({ event }) => event))).toEqual(new Set(['list', 'added', 'moved', 'removed', 'unavailable']));
     for (const { headers, event, data, id } of events) {
       const reply = { status: 200, headers: headers as Reply['headers'] };
@@ -202,9 +255,16 @@ describe('the description at /docs/json', () => {
   });
 
   it('allows exactly the bodies that are accepted', async () => {
-    const positions = [null, 'first', 'middle', { before: 'a' }, { before: 'a', after: 'a' }, {}].map((position) => ({ position }));
-    const devices = [null, '', 'x'.repeat(128), 'x'.repeat(129), '🎬'.repeat(128), '🎬'.repeat(129)].map((device) => ({ device }));
-    const numbers = [null, -1, 0, 1, 1.5, 5, 6, 86_400, 86_401, '3'].flatMap((value) => [{ stars: value }, { secondsWatched: value }]);
+    const positions = [null, 'first', 'middle', { before: 'a' }, { before: 'a', after: 'a' }, {}].map((position) => ({
+      position,
+    }));
+    const devices = [null, '', 'x'.repeat(128), 'x'.repeat(129), '🎬'.repeat(128), '🎬'.repeat(129)].map((device) => ({
+      device,
+    }));
+    const numbers = [null, -1, 0, 1, 1.5, 5, 6, 86_400, 86_401, '3'].flatMap((value) => [
+      { stars: value },
+      { secondsWatched: value },
+    ]);
     for (const [id, { operation, pointer }] of operations) {
       if (operation.requestBody === undefined) continue;
       const isAllowed = validatorAt(`${pointer}/requestBody/content/application~1json/schema`);
@@ -217,7 +277,9 @@ describe('the description at /docs/json', () => {
 
   it('allows exactly the numbers that a query accepts', async () => {
     for (const [id, { operation }] of operations) {
-      for (const { name, schema } of operation.parameters.filter((each: any) => each.in === 'query' && each.schema.type === 'integer')) {
+      for (const { name, schema } of operation.parameters.filter(
+        (each: any) => each.in === 'query' && each.schema.type === 'integer',
+      )) {
         for (const value of [schema.minimum - 1, schema.minimum, schema.minimum + 0.5, schema.maximum, schema.maximum + 1]) {
           const { status } = await ask(gateway, ['GET', `${SUCCESSES[id]![0]![1].split('?')[0]}?${name}=${value}`]);
           expect([id, name, value, status !== 400]).toEqual([id, name, value, ajv.validate(schema, value)]);
@@ -229,13 +291,23 @@ describe('the description at /docs/json', () => {
   it('offers only the levels that the tables allow, and no default that would override the settings', () => {
     const { schema } = operations.get('addFavorite')!.operation.parameters.find(({ name }: any) => name === 'Consistency');
     expect(FILM_TABLES.filter((table) => 'sloppy' in table)).toEqual([]);
-    expect(['any', 'quorum, any', 'session', 'quorum, one'].map((value) => ajv.validate(schema, value))).toEqual([false, false, true, true]);
+    expect(['any', 'quorum, any', 'session', 'quorum, one'].map((value) => ajv.validate(schema, value))).toEqual([
+      false,
+      false,
+      true,
+      true,
+    ]);
     expect(schema).not.toHaveProperty('default');
   });
 
   it('has `ids` as a list, which works with commas and repeated', async () => {
     const ids = operations.get('listFilms')!.operation.parameters.find(({ name }: any) => name === 'ids');
-    expect(ids).toMatchObject({ style: 'form', explode: false, required: false, schema: { type: 'array', minItems: 1, maxItems: 500 } });
+    expect(ids).toMatchObject({
+      style: 'form',
+      explode: false,
+      required: false,
+      schema: { type: 'array', minItems: 1, maxItems: 500 },
+    });
     for (const separator of [',', '%2C', '&ids=']) {
       const { body } = await ask(gateway, ['GET', `/v1/films?ids=${FILMS[1]!.id}${separator}${FILM}`]);
       expect(body.items).toMatchObject([{ id: FILMS[1]!.id }, { id: FILM }]);
@@ -251,7 +323,9 @@ describe('the description at /docs/json', () => {
   });
 
   it('has no pattern that RE2 refuses, which Go and Rust use', () => {
-    const patterns = [...JSON.stringify(document).matchAll(/"pattern":("(?:[^"\\]|\\.)*")/g)].map(([, text]) => JSON.parse(text!) as string);
+    const patterns = [...JSON.stringify(document).matchAll(/"pattern":("(?:[^"\\]|\\.)*")/g)].map(
+      ([, text]) => JSON.parse(text!) as string,
+    );
     expect(patterns.length).toBeGreaterThan(10);
     // Lookaround, references to groups, atomic groups, and repetitions over 1,000.
     expect(patterns.filter((pattern) => /\(\?<?[=!]|\(\?>|\\[1-9]|\\k|\{\d*,?\d{4,}\}/.test(pattern))).toEqual([]);

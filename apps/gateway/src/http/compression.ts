@@ -31,6 +31,9 @@ export function compressLongAnswers(server: FastifyInstance): void {
 
 /** `gzip;q=0` refuses an encoding. */
 function acceptedEncodings(header: string): string[] {
-  const parts = header.toLowerCase().split(',').map((part) => part.trim().split(/\s*;\s*/));
+  const parts = header
+    .toLowerCase()
+    .split(',')
+    .map((part) => part.trim().split(/\s*;\s*/));
   return parts.filter(([, quality = '']) => !/^q=0(?:\.0*)?$/.test(quality)).map(([name = '']) => name);
 }

@@ -22,16 +22,22 @@ export interface RequestedLevels {
 /** Letter case does not matter, and an empty header counts as none. @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS */
 export function levelsOf(header: string | readonly string[] | undefined): RequestedLevels {
   if (!header) return {};
-  const [level, fallback, ...more] = String(header).split(',').map((name) => parseLevel(name.trim()));
-  if (more.length > 0) throw new TriptychError('LEVEL_UNKNOWN', 'only one fallback is allowed', { level: String(header).slice(0, 64) });
+  const [level, fallback, ...more] = String(header)
+    .split(',')
+    .map((name) => parseLevel(name.trim()));
+  if (more.length > 0)
+    throw new TriptychError('LEVEL_UNKNOWN', 'only one fallback is allowed', { level: String(header).slice(0, 64) });
   return fallback === undefined ? { level: level! } : { level: level!, fallback };
 }
 
 export function consistencyAchieved(achieved: Achieved): string {
   const { level, replicas, replicationFactor, zones, versions, repaired, hedged, fallback, tokenAhead, sloppy } = achieved;
   const counts =
-    part('replicas', replicas && `${replicas.length}/${replicationFactor}`) + part('zones', zones?.join(',')) + part('versions', versions);
-  const flags = part('repaired', repaired) + part('hedged', hedged) + part('fallback', fallback) + part('token-ahead', tokenAhead);
+    part('replicas', replicas && `${replicas.length}/${replicationFactor}`) +
+    part('zones', zones?.join(',')) +
+    part('versions', versions);
+  const flags =
+    part('repaired', repaired) + part('hedged', hedged) + part('fallback', fallback) + part('token-ahead', tokenAhead);
   return level.toLowerCase() + counts + flags + part('sloppy', sloppy);
 }
 
@@ -41,7 +47,10 @@ function part(name: string, value: string | number | boolean | undefined): strin
 }
 
 /** @param achieved absent if no coordinator answered; then only the gateway is named */
-export function servedBy({ zone, gatewayId }: { readonly zone: string; readonly gatewayId: string }, achieved?: Achieved): string {
+export function servedBy(
+  { zone, gatewayId }: { readonly zone: string; readonly gatewayId: string },
+  achieved?: Achieved,
+): string {
   const gateway = `zone=${zone}; gateway=${gatewayId}`;
   return achieved?.node === undefined ? gateway : `${gateway}; node=${achieved.node}`;
 }

@@ -32,16 +32,25 @@ function ask(method: string, path: string, headers: Readonly<Record<string, stri
   });
 }
 const preflight = (path: string, headers = {}) => ask('OPTIONS', path, { 'access-control-request-method': 'PUT', ...headers });
-const READABLE = { 'access-control-allow-origin': ORIGIN, 'access-control-expose-headers': EXPOSED_HEADERS.join(', '), vary: expect.stringMatching(/^Origin\b/) };
+const READABLE = {
+  'access-control-allow-origin': ORIGIN,
+  'access-control-expose-headers': EXPOSED_HEADERS.join(', '),
+  vary: expect.stringMatching(/^Origin\b/),
+};
 
 describe('a page of an allowed origin', () => {
   it('has its preflights answered, with any header, for a day', async () => {
     await gatewayWith();
-    const names = 'authorization,consistency,content-type,deadline-ms,last-event-id,priority,retry-token,session-token,traceparent';
+    const names =
+      'authorization,consistency,content-type,deadline-ms,last-event-id,priority,retry-token,session-token,traceparent';
     for (const path of [LIST, `${LIST}/heat-1995`, '/v1/films', '/health/ready', '/unknown']) {
       const { status, headers } = await preflight(path, { 'access-control-request-headers': names });
       expect([path, status]).toEqual([path, 204]);
-      expect(headers).toMatchObject({ 'access-control-allow-origin': ORIGIN, 'access-control-allow-headers': names, 'access-control-max-age': '86400' });
+      expect(headers).toMatchObject({
+        'access-control-allow-origin': ORIGIN,
+        'access-control-allow-headers': names,
+        'access-control-max-age': '86400',
+      });
       for (const method of ['GET', 'PUT', 'PATCH', 'DELETE']) expect(headers['access-control-allow-methods']).toContain(method);
     }
   });
@@ -89,7 +98,9 @@ describe('a page of an allowed origin', () => {
   it('can read every header that the API describes', async () => {
     await gatewayWith();
     const { paths } = (await gateway.ask('GET', '/docs/json')).body;
-    const answers = Object.values<any>(paths).flatMap((methods) => Object.values<any>(methods)).flatMap(({ responses }) => Object.values<any>(responses));
+    const answers = Object.values<any>(paths)
+      .flatMap((methods) => Object.values<any>(methods))
+      .flatMap(({ responses }) => Object.values<any>(responses));
     const described = new Set(answers.flatMap(({ headers }) => Object.keys(headers ?? {})));
     expect(described.size).toBeGreaterThan(3);
     expect([...described].filter((name) => !EXPOSED_HEADERS.some((exposed) => exposed === name))).toEqual([]);

@@ -28,7 +28,10 @@ describe('a cursor', () => {
 
   it('is valid only for its row', () => {
     const cursor = sealCursor(end, row, 'anonymous', SECRETS);
-    for (const other of [{ table: 'favorites', row: 'bob' }, { table: 'catalog', row: 'ada' }]) {
+    for (const other of [
+      { table: 'favorites', row: 'bob' },
+      { table: 'catalog', row: 'ada' },
+    ]) {
       expect(code(() => openCursor(cursor, other, 'anonymous', SECRETS))).toBe('CURSOR_INVALID');
     }
   });
@@ -36,7 +39,8 @@ describe('a cursor', () => {
   it('is valid only for the caller who got it; those from before access control are valid for everyone who may read the row', () => {
     const cursor = sealCursor(end, row, 'ada', SECRETS);
     expect(openCursor(cursor, row, 'ada', SECRETS)).toEqual(end);
-    for (const other of ['bob', 'anonymous', 'ad', '']) expect(code(() => openCursor(cursor, row, other, SECRETS))).toBe('CURSOR_INVALID');
+    for (const other of ['bob', 'anonymous', 'ad', ''])
+      expect(code(() => openCursor(cursor, row, other, SECRETS))).toBe('CURSOR_INVALID');
     expect(openCursor(golden('cursor-v1.txt'), row, 'ada', SECRETS)).toEqual(end);
   });
 

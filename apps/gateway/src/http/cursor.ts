@@ -51,4 +51,5 @@ function macOf(body: Uint8Array, { table, row }: RowKey, owner: string, { key }:
   return createHmac('sha256', key).update(`${domain}\0${table}\0${row}\0`).update(body).digest().subarray(0, MAC_BYTES);
 }
 
-const invalid = (): TriptychError => new TriptychError('CURSOR_INVALID', 'the cursor is invalid or belongs to another list or user');
+const invalid = (): TriptychError =>
+  new TriptychError('CURSOR_INVALID', 'the cursor is invalid or belongs to another list or user');

@@ -4,7 +4,9 @@ import { CONSISTENCY_LEVELS } from '@app/contracts';
 import { SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
 
 /** No table of this API allows ANY. */
-const LEVEL_NAMES = CONSISTENCY_LEVELS.filter((level) => level !== 'ANY').map((level) => level.toLowerCase()).join('|');
+const LEVEL_NAMES = CONSISTENCY_LEVELS.filter((level) => level !== 'ANY')
+  .map((level) => level.toLowerCase())
+  .join('|');
 
 export const CONSISTENCY_HEADER: ParameterObject = {
   name: 'Consistency',
@@ -12,9 +14,9 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   required: false,
   description:
     'How many replicas the answer is based on, or `session` (everything this session has seen, from a single replica if possible), or ' +
-      '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
-      'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
-      'or the store is Cassandra.',
+    '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
+    'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
+    'or the store is Cassandra.',
   // No default: generated clients would send it, and override the operators' choice.
   schema: { type: 'string', pattern: `^(${LEVEL_NAMES})( *, *(${LEVEL_NAMES}))?$` },
 };
@@ -32,7 +34,8 @@ export const RETRY_TOKEN_HEADER: ParameterObject = {
   name: 'Retry-Token',
   in: 'header',
   required: false,
-  description: 'The `Retry-Token` of the failed attempt. The repeated request, through any gateway, then counts as the same operation.',
+  description:
+    'The `Retry-Token` of the failed attempt. The repeated request, through any gateway, then counts as the same operation.',
   schema: { type: 'string' },
 };
 
@@ -47,13 +50,14 @@ export const GATEWAY_HEADERS = {
 /** Headers that every request may include. */
 export const TRACE_HEADERS: readonly ParameterObject[] = [
   { name: 'traceparent', ...text('W3C Trace Context. Its trace id becomes the `Trace-Id`. An invalid value is ignored.') },
-  { name: 'X-Request-Id', ...text('Becomes the `Trace-Id` if it has 1 to 64 characters of A-Z a-z 0-9 . _ ~ - and there is no `traceparent`.') },
+  {
+    name: 'X-Request-Id',
+    ...text('Becomes the `Trace-Id` if it has 1 to 64 characters of A-Z a-z 0-9 . _ ~ - and there is no `traceparent`.'),
+  },
 ].map((header) => ({ ...header, in: 'header', required: false }));
 
 /** Of answers that come from several rows. */
-export const PAGE_HEADERS = {
-  'Session-Token': text('Send it with the next request.'),
-};
+export const PAGE_HEADERS = { 'Session-Token': text('Send it with the next request.') };
 
 /** Of answers that come from one row. */
 export const ANSWER_HEADERS = {

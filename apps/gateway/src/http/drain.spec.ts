@@ -89,7 +89,10 @@ describe('a drain', () => {
 
   it('cuts remaining connections at the timeout', async () => {
     gateway.store.delayMs = 1000;
-    const stuck = ask('/v1/users/ada/favorites').then(() => 'answered', () => 'cut off');
+    const stuck = ask('/v1/users/ada/favorites').then(
+      () => 'answered',
+      () => 'cut off',
+    );
     await until(() => gateway.clock.pending === 1);
     begin();
     expect(await stuck).toBe('cut off');

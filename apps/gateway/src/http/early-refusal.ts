@@ -28,7 +28,10 @@ export interface EarlyRefusalPorts {
 }
 
 /** @param server Fastify's server, with its one listener */
-export function refuseEarly(server: Server, { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors }: EarlyRefusalPorts): void {
+export function refuseEarly(
+  server: Server,
+  { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors }: EarlyRefusalPorts,
+): void {
   const [handle] = server.listeners('request') as RequestListener[];
   server.removeAllListeners('request');
   const knownSockets = new WeakSet<Socket>();

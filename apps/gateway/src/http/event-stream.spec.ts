@@ -7,7 +7,13 @@ import { SeededRandom, SimClock, systemClock } from '@app/time';
 import { Drain } from './drain.js';
 import { EventStream, type EventStreamPolicy, type Step } from './event-stream.js';
 
-const POLICY: EventStreamPolicy = { heartbeatMs: 15_000, bufferBytes: 100, stalledMs: 30_000, headDelayMs: 250, retryMs: [500, 1_500] };
+const POLICY: EventStreamPolicy = {
+  heartbeatMs: 15_000,
+  bufferBytes: 100,
+  stalledMs: 30_000,
+  headDelayMs: 250,
+  retryMs: [500, 1_500],
+};
 
 /** A response whose socket accepts as much as the test reads. */
 class FakeResponse extends EventEmitter {
@@ -62,12 +68,17 @@ class Scene {
         subscriber.add(() => this.openFeeds--);
         subscriber.add(this.steps.subscribe(subscriber));
       });
-    new EventStream(response as unknown as ServerResponse, { clock: this.clock, random, drain: this.drain, feed }, POLICY).start(() => ({})).catch((error: unknown) => this.refused.push(error));
+    new EventStream(response as unknown as ServerResponse, { clock: this.clock, random, drain: this.drain, feed }, POLICY)
+      .start(() => ({}))
+      .catch((error: unknown) => this.refused.push(error));
     return response;
   }
 }
 
-const step = (...films: string[]): Step => ({ events: films.map((film) => ({ event: 'added', data: { film } })), id: `id-${films.at(-1)}` });
+const step = (...films: string[]): Step => ({
+  events: films.map((film) => ({ event: 'added', data: { film } })),
+  id: `id-${films.at(-1)}`,
+});
 
 describe('an event stream', () => {
   it('writes events in standard format; only the last event of a step has an id to resume from', () => {
@@ -77,10 +88,12 @@ describe('an event stream', () => {
     scene.steps.next(step('a', 'b', 'c'));
     scene.steps.next(step('d'));
     scene.steps.next({ events: [{ event: 'list', data: [] }], id: null });
-    expect(response.text.replace(/^retry: \d+\n\n/, '')).toBe(`id: 0\n${added('a')}${added('b')}id: id-c\n${added('c')}id: id-d\n${added('d')}id: 0\nevent: list\ndata: []\n\n`);
+    expect(response.text.replace(/^retry: \d+\n\n/, '')).toBe(
+      `id: 0\n${added('a')}${added('b')}id: id-c\n${added('c')}id: id-d\n${added('d')}id: 0\nevent: list\ndata: []\n\n`,
+    );
   });
 
-  it('unsubscribes while the device\'s buffer is full, and resumes after it has read', () => {
+  it("unsubscribes while the device's buffer is full, and resumes after it has read", () => {
     const scene = new Scene();
     const response = scene.open();
     response.reads = false;
@@ -102,10 +115,14 @@ describe('an event stream', () => {
     const bytes = 16_000_000;
     const feed = (): Observable<Step> => concat(of({ events: [{ event: 'list', data: 'x'.repeat(bytes) }], id: 'one' }), NEVER);
     const ports = { clock: systemClock, random: new SeededRandom(1), drain: new Drain(systemClock), feed };
-    const server = createServer((_request, response) => void new EventStream(response, ports, { ...POLICY, stalledMs }).start(() => ({})));
+    const server = createServer(
+      (_request, response) => void new EventStream(response, ports, { ...POLICY, stalledMs }).start(() => ({})),
+    );
     await once(server.listen(0, '127.0.0.1'), 'listening');
     const device = connect((server.address() as AddressInfo).port, '127.0.0.1');
-    const closed = new Promise<string>((resolve) => server.on('connection', (socket) => socket.on('close', () => resolve('closed'))));
+    const closed = new Promise<string>((resolve) =>
+      server.on('connection', (socket) => socket.on('close', () => resolve('closed'))),
+    );
     const read = new Promise<string>((resolve) => {
       let left = bytes;
       if (pauseMs > 0) {
@@ -180,7 +197,8 @@ describe('an event stream', () => {
       if (random.fraction() < 0.3) scene.steps.next(step('x'.repeat(random.below(200))));
       if (random.fraction() < 0.05) scene.clock.advance(random.below(20_000));
       if (random.fraction() < 0.2) random.pick(open).read();
-      while (open.length > 60 || (open.length > 0 && random.fraction() < 0.45)) open.splice(random.below(open.length), 1)[0]!.emit('close');
+      while (open.length > 60 || (open.length > 0 && random.fraction() < 0.45))
+        open.splice(random.below(open.length), 1)[0]!.emit('close');
     }
     expect(scene.openFeeds).toBeGreaterThan(0);
     expect(scene.drain.listenerCount).toBeGreaterThan(0);

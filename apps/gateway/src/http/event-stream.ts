@@ -44,7 +44,13 @@ export interface EventStreamPolicy {
   readonly retryMs: readonly [number, number];
 }
 
-export const EVENT_STREAM_POLICY: EventStreamPolicy = { heartbeatMs: 15_000, bufferBytes: 256 * 1024, stalledMs: 30_000, headDelayMs: 250, retryMs: [500, 1_500] };
+export const EVENT_STREAM_POLICY: EventStreamPolicy = {
+  heartbeatMs: 15_000,
+  bufferBytes: 256 * 1024,
+  stalledMs: 30_000,
+  headDelayMs: 250,
+  retryMs: [500, 1_500],
+};
 
 export interface EventStreamPorts {
   readonly clock: Clock;

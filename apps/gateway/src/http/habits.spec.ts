@@ -13,13 +13,33 @@ const LIST = '/v1/users/ada/favorites';
 const FILM = `${LIST}/heat-1995`;
 
 describe('a request', () => {
-  it.each([`${LIST}/`, `${LIST}/?limit=1`, `${LIST}?_=1766268000000`, `${LIST}?cursor=&genre=&device=&limit=`, '/v1/films/', '/v1/films?_=1&cursor=', '/health/ready/'])('may be written as %s', async (url) => {
+  it.each([
+    `${LIST}/`,
+    `${LIST}/?limit=1`,
+    `${LIST}?_=1766268000000`,
+    `${LIST}?cursor=&genre=&device=&limit=`,
+    '/v1/films/',
+    '/v1/films?_=1&cursor=',
+    '/health/ready/',
+  ])('may be written as %s', async (url) => {
     expect((await gateway.ask('GET', url)).status).toBe(200);
   });
 
   it('may have empty headers for values that the client does not have yet', async () => {
-    const empty = { 'session-token': '', 'retry-token': '', 'consistency': '', 'deadline-ms': '', 'priority': '', 'traceparent': '', 'x-request-id': '' };
-    for (const [method, url] of [['GET', LIST], ['PUT', FILM], ['GET', '/v1/films']] as const) {
+    const empty = {
+      'session-token': '',
+      'retry-token': '',
+      consistency: '',
+      'deadline-ms': '',
+      priority: '',
+      traceparent: '',
+      'x-request-id': '',
+    };
+    for (const [method, url] of [
+      ['GET', LIST],
+      ['PUT', FILM],
+      ['GET', '/v1/films'],
+    ] as const) {
       const reply = await gateway.ask(method, url, { headers: empty });
       expect([method, url, reply.status, reply.headers['retry-token']]).toEqual([method, url, 200, undefined]);
     }

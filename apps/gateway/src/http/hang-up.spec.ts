@@ -46,7 +46,7 @@ describe('a device that hangs up', () => {
   });
 });
 
-it('a device that hangs up while its token is checked takes neither a permit nor one of its user\'s event streams', async () => {
+it("a device that hangs up while its token is checked takes neither a permit nor one of its user's event streams", async () => {
   const { authenticator, accessPolicy } = knownCallers();
   const checked = Promise.withResolvers<void>();
   let asked = 0;

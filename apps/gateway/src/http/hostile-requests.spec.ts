@@ -45,7 +45,9 @@ function faultsOf({ status, headers, body, text }: Reply): string[] {
     'another trace id within': status >= 400 && text !== '' && body?.instance !== headers['trace-id'],
     'no code': status >= 400 && text !== '' && !(body?.code in ERRORS),
   };
-  return Object.entries(faults).filter(([, found]) => found).map(([fault]) => fault);
+  return Object.entries(faults)
+    .filter(([, found]) => found)
+    .map(([fault]) => fault);
 }
 
 describe('ids', () => {
@@ -148,15 +150,27 @@ describe('bodies', () => {
   });
 
   it('of another content type, or without one, get 415', async () => {
-    for (const type of ['text/plain', 'application/x-www-form-urlencoded', 'application/xml', 'multipart/form-data; boundary=x', 'nonsense', 'application/jsonx', '']) {
+    for (const type of [
+      'text/plain',
+      'application/x-www-form-urlencoded',
+      'application/xml',
+      'multipart/form-data; boundary=x',
+      'nonsense',
+      'application/jsonx',
+      '',
+    ]) {
       const reply = await gateway.ask('PUT', URL_OF, { body: '{}', headers: { 'content-type': type } });
       expectProblem(reply, 415, 'MEDIA_TYPE_UNSUPPORTED');
     }
-    expect((await gateway.ask('PUT', URL_OF, { body: '{}', headers: { 'content-type': 'Application/JSON; charset=utf-8' } })).status).toBe(200);
+    expect(
+      (await gateway.ask('PUT', URL_OF, { body: '{}', headers: { 'content-type': 'Application/JSON; charset=utf-8' } })).status,
+    ).toBe(200);
   });
 
-  it('that are empty may have any content type, as with curl -d \'\'', async () => {
-    expect((await gateway.ask('PUT', URL_OF, { body: '', headers: { 'content-type': 'application/x-www-form-urlencoded' } })).status).toBe(200);
+  it("that are empty may have any content type, as with curl -d ''", async () => {
+    expect(
+      (await gateway.ask('PUT', URL_OF, { body: '', headers: { 'content-type': 'application/x-www-form-urlencoded' } })).status,
+    ).toBe(200);
   });
 
   it('without a length are not answered in place of the previous request', async () => {
@@ -167,7 +181,17 @@ describe('bodies', () => {
 
 describe('routes and methods', () => {
   it('that do not exist get 404', async () => {
-    for (const path of ['/', '/v1', '/v1/users', '/v1/users/ada', '/v2/users/ada/favorites', '/v1/users//favorites', '/V1/films', '//v1/films', '/admin/state']) {
+    for (const path of [
+      '/',
+      '/v1',
+      '/v1/users',
+      '/v1/users/ada',
+      '/v2/users/ada/favorites',
+      '/v1/users//favorites',
+      '/V1/films',
+      '//v1/films',
+      '/admin/state',
+    ]) {
       const reply = await gateway.ask('GET', path);
       expectProblem(reply, 404, 'ROUTE_UNKNOWN');
       expect(reply.headers['allow']).toBeUndefined();
@@ -218,32 +242,62 @@ const hostileText = fc.oneof(
 );
 const hostileValue = fc.oneof(
   fc.jsonValue(),
-  fc.record({ position: fc.oneof(hostileText, fc.jsonValue(), fc.dictionary(hostileText, hostileText)), device: fc.oneof(hostileText, fc.jsonValue()) }, { requiredKeys: [] }),
+  fc.record(
+    {
+      position: fc.oneof(hostileText, fc.jsonValue(), fc.dictionary(hostileText, hostileText)),
+      device: fc.oneof(hostileText, fc.jsonValue()),
+    },
+    { requiredKeys: [] },
+  ),
   fc.dictionary(hostileText, fc.jsonValue()),
 );
-const body = fc.oneof(fc.constantFrom('{}', '{"position":"first"}'), hostileValue.map((value) => JSON.stringify(value)), hostileText, fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes).toString('latin1')));
+const body = fc.oneof(
+  fc.constantFrom('{}', '{"position":"first"}'),
+  hostileValue.map((value) => JSON.stringify(value)),
+  hostileText,
+  fc.uint8Array({ maxLength: 200 }).map((bytes) => Buffer.from(bytes).toString('latin1')),
+);
 /** Half of the input is valid, or nothing would get past the first check. */
-const segment = fc.oneof({ weight: 2, arbitrary: fc.constantFrom('ada', 'alien-1979') }, hostileText.map(encodeURIComponentSafely), hostileText.map((text) => text.replaceAll(/[^\x21-\x7e]|[#?]/g, '_')));
-const path = fc.oneof(
-  { weight: 3, arbitrary: fc.tuple(segment, segment).map(([user, film]) => `/v1/users/${user}/favorites/${film}`) },
-  segment.map((user) => `/v1/users/${user}/favorites`),
-  fc.tuple(segment, hostileText, hostileText).map(([user, limit, cursor]) => `/v1/users/${user}/favorites?limit=${encodeURIComponentSafely(limit)}&cursor=${encodeURIComponentSafely(cursor)}`),
-  fc.tuple(hostileText, hostileText).map(([key, value]) => `/v1/films?${encodeURIComponentSafely(key)}=${encodeURIComponentSafely(value)}&genre=${encodeURIComponentSafely(value)}`),
-  fc.array(segment, { maxLength: 6 }).map((segments) => `/${segments.join('/')}`),
-  // Requests that the injection itself cannot parse never reach the gateway.
-).filter((url) => URL.canParse(url, 'http://localhost'));
+const segment = fc.oneof(
+  { weight: 2, arbitrary: fc.constantFrom('ada', 'alien-1979') },
+  hostileText.map(encodeURIComponentSafely),
+  hostileText.map((text) => text.replaceAll(/[^\x21-\x7e]|[#?]/g, '_')),
+);
+const path = fc
+  .oneof(
+    { weight: 3, arbitrary: fc.tuple(segment, segment).map(([user, film]) => `/v1/users/${user}/favorites/${film}`) },
+    segment.map((user) => `/v1/users/${user}/favorites`),
+    fc
+      .tuple(segment, hostileText, hostileText)
+      .map(
+        ([user, limit, cursor]) =>
+          `/v1/users/${user}/favorites?limit=${encodeURIComponentSafely(limit)}&cursor=${encodeURIComponentSafely(cursor)}`,
+      ),
+    fc
+      .tuple(hostileText, hostileText)
+      .map(
+        ([key, value]) =>
+          `/v1/films?${encodeURIComponentSafely(key)}=${encodeURIComponentSafely(value)}&genre=${encodeURIComponentSafely(value)}`,
+      ),
+    fc.array(segment, { maxLength: 6 }).map((segments) => `/${segments.join('/')}`),
+    // Requests that the injection itself cannot parse never reach the gateway.
+  )
+  .filter((url) => URL.canParse(url, 'http://localhost'));
 const headerText = hostileText.map((text) => text.replaceAll(/[^\x20-\x7e]/g, '?'));
-const headers = fc.oneof(fc.constant({}), fc.record(
-  {
-    'content-type': fc.constantFrom('application/json', 'text/plain', 'application/json; charset=x', 'x'),
-    consistency: fc.oneof(fc.constantFrom('one', 'all'), headerText),
-    'retry-token': headerText,
-    traceparent: headerText,
-    'x-request-id': headerText,
-    cookie: headerText,
-  },
-  { requiredKeys: [] },
-));
+const headers = fc.oneof(
+  fc.constant({}),
+  fc.record(
+    {
+      'content-type': fc.constantFrom('application/json', 'text/plain', 'application/json; charset=x', 'x'),
+      consistency: fc.oneof(fc.constantFrom('one', 'all'), headerText),
+      'retry-token': headerText,
+      traceparent: headerText,
+      'x-request-id': headerText,
+      cookie: headerText,
+    },
+    { requiredKeys: [] },
+  ),
+);
 
 function encodeURIComponentSafely(text: string): string {
   return encodeURIComponent(text.replaceAll(/\p{Surrogate}/gu, '?'));
@@ -253,12 +307,18 @@ describe('a random request', () => {
   it('is answered or refused with a problem, never with a 500 or a stack', async () => {
     const statuses = new Map<number, number>();
     await fc.assert(
-      fc.asyncProperty(fc.constantFrom('GET', 'PUT', 'PATCH', 'DELETE', 'POST', 'HEAD'), path, headers, fc.option(body, { nil: undefined, freq: 1 }), async (method, url, sent, payload) => {
-        const reply = await gateway.ask(method, url, { body: payload, headers: sent as Record<string, string> });
-        statuses.set(reply.status, (statuses.get(reply.status) ?? 0) + 1);
-        expect([200, 204, 400, 404, 405, 409, 413, 415]).toContain(reply.status);
-        expect(faultsOf(reply)).toEqual([]);
-      }),
+      fc.asyncProperty(
+        fc.constantFrom('GET', 'PUT', 'PATCH', 'DELETE', 'POST', 'HEAD'),
+        path,
+        headers,
+        fc.option(body, { nil: undefined, freq: 1 }),
+        async (method, url, sent, payload) => {
+          const reply = await gateway.ask(method, url, { body: payload, headers: sent as Record<string, string> });
+          statuses.set(reply.status, (statuses.get(reply.status) ?? 0) + 1);
+          expect([200, 204, 400, 404, 405, 409, 413, 415]).toContain(reply.status);
+          expect(faultsOf(reply)).toEqual([]);
+        },
+      ),
       { numRuns: 1000 },
     );
     expect(gateway.logged).toEqual([]);

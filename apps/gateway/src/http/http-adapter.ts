@@ -33,7 +33,13 @@ declare module 'fastify' {
   }
 }
 
-export function httpAdapter(ports: GatewayPorts, filter: ProblemFilter, drain: Drain, counters: RequestCounters, admission: Admission): FastifyAdapter {
+export function httpAdapter(
+  ports: GatewayPorts,
+  filter: ProblemFilter,
+  drain: Drain,
+  counters: RequestCounters,
+  admission: Admission,
+): FastifyAdapter {
   const traceIdOf = traceIds(ports.random);
   const cors = new Cors(ports.corsOrigins);
   const protocolErrors = new ProtocolErrors(ports.clock, () => traceIdOf({}));
@@ -79,7 +85,16 @@ export function httpAdapter(ports: GatewayPorts, filter: ProblemFilter, drain: D
     if (ports.authenticator !== undefined) lock(route, ports.authenticator, fairUse);
   });
   const gateway = servedBy(ports);
-  refuseEarly(server.server, { admission, fairUse, authenticator: ports.authenticator, counters, traceIdOf, servedBy: gateway, drain, cors });
+  refuseEarly(server.server, {
+    admission,
+    fairUse,
+    authenticator: ports.authenticator,
+    counters,
+    traceIdOf,
+    servedBy: gateway,
+    drain,
+    cors,
+  });
   keepRequestOrder(server.server);
   protocolErrors.follow(server.server);
   server.addHook('onRequest', (request, reply, done) => {

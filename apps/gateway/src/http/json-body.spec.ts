@@ -20,7 +20,11 @@ describe('a body', () => {
   });
 
   it.each([
-    ['Latin-1', Buffer.from('{"position":"first",\n"device":"Küche"}', 'latin1'), 'not in line 2: it may be Latin-1 or Windows-1252'],
+    [
+      'Latin-1',
+      Buffer.from('{"position":"first",\n"device":"Küche"}', 'latin1'),
+      'not in line 2: it may be Latin-1 or Windows-1252',
+    ],
     ['UTF-16', utf16(MOVE), 'is UTF-16'],
     ['UTF-16 with a mark', utf16(`\ufeff${MOVE}`), 'is UTF-16'],
     ['UTF-16 in big endian', utf16(`\ufeff${MOVE}`).swap16(), 'is UTF-16'],
@@ -46,7 +50,11 @@ describe('a body', () => {
   });
 
   it('may say that it is UTF-8, in every spelling', async () => {
-    for (const type of ['application/json;charset=UTF-8', 'application/json; charset="utf8"', 'application/json; charset=us-ascii']) {
+    for (const type of [
+      'application/json;charset=UTF-8',
+      'application/json; charset="utf8"',
+      'application/json; charset=us-ascii',
+    ]) {
       expect([type, (await put('{}', { 'content-type': type, 'content-encoding': 'identity' })).status]).toEqual([type, 200]);
     }
   });

@@ -19,7 +19,9 @@ export class KnownRoutes {
   /** The methods of a path, sorted; empty if the path is unknown. @param url as in the request line */
   methodsOf(url: string): string[] {
     // The router ignores a slash at the end.
-    const segments = routedPath(url).replace(/(?<=.)\/$/, '').split('/');
+    const segments = routedPath(url)
+      .replace(/(?<=.)\/$/, '')
+      .split('/');
     const methods = this.#routes.filter((route) => matches(route.segments, segments)).flatMap((route) => [...route.methods]);
     return [...new Set(methods)].sort();
   }

@@ -42,7 +42,7 @@ describe('the sockets of a gateway', () => {
     expect(turns).toBeLessThan(80);
   });
 
-  it('send data immediately (TCP_NODELAY) like Node\'s own, so that events are not delayed', () => {
+  it("send data immediately (TCP_NODELAY) like Node's own, so that events are not delayed", () => {
     const sockets = [gateway.app.getHttpServer(), ...extraServers] as { noDelay?: boolean }[];
     expect(sockets.map(({ noDelay }) => noDelay)).toEqual(sockets.map(() => true));
   });

@@ -9,6 +9,9 @@ import { listenOnSharedPort } from '@app/http';
  * @returns the additional sockets, to be closed with the application
  * @throws EADDRINUSE and other errors of binding
  */
-export function listen(app: NestFastifyApplication, address: { readonly host: string; readonly port: number }): Promise<readonly Server[]> {
+export function listen(
+  app: NestFastifyApplication,
+  address: { readonly host: string; readonly port: number },
+): Promise<readonly Server[]> {
   return listenOnSharedPort(app.getHttpServer() as HttpServer, address, (options) => app.listen(options));
 }

@@ -44,7 +44,9 @@ export function errorResponsesOf(route: Route): Record<number, ResponseObject> {
     ...(refusals.length === 0 ? [] : [...refusals, 500]),
   ];
   const content = { [PROBLEM_JSON]: { schema: PROBLEM_REFERENCE } };
-  return Object.fromEntries(statuses.map((status) => [status, { description: codesOf(status), headers: headersOf(status, route), content }]));
+  return Object.fromEntries(
+    statuses.map((status) => [status, { description: codesOf(status), headers: headersOf(status, route), content }]),
+  );
 }
 
 function codesOf(status: number): string {

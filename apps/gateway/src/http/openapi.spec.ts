@@ -54,7 +54,11 @@ describe('the OpenAPI description', () => {
     const parameter = (name: string) => list.parameters.find((one: any) => one.name === name);
     expect(parameter('userId')).toMatchObject({ in: 'path', required: true, schema: { type: 'string' } });
     const isId = new RegExp(parameter('userId').schema.pattern);
-    expect(['a', 'a'.repeat(128), '...', '', '.', '..', 'a'.repeat(129), 'a/b'].filter((id) => isId.test(id))).toEqual(['a', 'a'.repeat(128), '...']);
+    expect(['a', 'a'.repeat(128), '...', '', '.', '..', 'a'.repeat(129), 'a/b'].filter((id) => isId.test(id))).toEqual([
+      'a',
+      'a'.repeat(128),
+      '...',
+    ]);
     expect(parameter('device')).toMatchObject({ in: 'query', required: false, schema: { maxLength: 128 } });
     expect(parameter('genre')).toMatchObject({ in: 'query', required: false });
     expect(parameter('limit')).toMatchObject({ in: 'query', required: false, schema: { minimum: 1, maximum: 500, default: 50 } });
@@ -65,7 +69,9 @@ describe('the OpenAPI description', () => {
   });
 
   it('has unique operation ids, and separate descriptions for bookmarks and ratings', () => {
-    const operations = Object.values(document.paths).flatMap((methods) => Object.values(methods as Record<string, any>).map(({ operationId }) => operationId));
+    const operations = Object.values(document.paths).flatMap((methods) =>
+      Object.values(methods as Record<string, any>).map(({ operationId }) => operationId),
+    );
     expect(new Set(operations).size).toBe(operations.length);
     const bodyOf = (path: string) => resolve(document.paths[path].put.requestBody.content['application/json'].schema).properties;
     expect(bodyOf('/v1/users/{userId}/bookmarks/{filmId}')).toMatchObject({ secondsWatched: { minimum: 0, maximum: 86_400 } });
@@ -75,7 +81,10 @@ describe('the OpenAPI description', () => {
   it('describes how the home page shows missing parts', () => {
     const { get } = document.paths['/v1/users/{userId}/home'];
     const parameter = (name: string) => get.parameters.find((one: any) => one.name === name).schema;
-    expect([parameter('rows'), parameter('columns')]).toMatchObject([{ minimum: 1, maximum: 12, default: 6 }, { minimum: 1, maximum: 50, default: 25 }]);
+    expect([parameter('rows'), parameter('columns')]).toMatchObject([
+      { minimum: 1, maximum: 12, default: 6 },
+      { minimum: 1, maximum: 50, default: 25 },
+    ]);
     const page = resolve(get.responses['200'].content['application/json'].schema).properties;
     expect(Object.keys(resolve(page.degraded.items).properties)).toEqual(['part', 'cause', 'earlier', 'where']);
     const cell = resolve(resolve(page.rows.items).properties.cells.items).properties;
@@ -86,8 +95,26 @@ describe('the OpenAPI description', () => {
 
   it('describes every error as problem+json with its codes', () => {
     const { responses } = document.paths['/v1/users/{userId}/favorites/{filmId}'].put;
-    expect(Object.keys(responses)).toEqual(['200', '400', '401', '403', '408', '409', '413', '415', '417', '429', '431', '500', '502', '503', '504']);
-    expect(responses['503'].content).toEqual({ 'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } } });
+    expect(Object.keys(responses)).toEqual([
+      '200',
+      '400',
+      '401',
+      '403',
+      '408',
+      '409',
+      '413',
+      '415',
+      '417',
+      '429',
+      '431',
+      '500',
+      '502',
+      '503',
+      '504',
+    ]);
+    expect(responses['503'].content).toEqual({
+      'application/problem+json': { schema: { $ref: '#/components/schemas/Problem' } },
+    });
     expect(responses['503'].description).toContain('STORE_QUORUM_UNAVAILABLE');
     expect(responses['503'].headers['Retry-After'].description).toContain('GATEWAY_OVERLOADED');
     expect(document.components.schemas.Problem.properties.code.enum).toEqual(Object.keys(PROBLEMS));

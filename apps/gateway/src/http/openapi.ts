@@ -4,7 +4,14 @@
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
-import { type OpenAPIObject, type OperationObject, type ParameterObject, type ResponseObject, type SchemaObject, SwaggerModule } from '@nestjs/swagger';
+import {
+  type OpenAPIObject,
+  type OperationObject,
+  type ParameterObject,
+  type ResponseObject,
+  type SchemaObject,
+  SwaggerModule,
+} from '@nestjs/swagger';
 import type { ZodType } from 'zod';
 import { EVENT_STREAM } from '@app/http';
 import { needsToken } from '../access/authenticate.js';
@@ -17,11 +24,16 @@ type Schemas = Record<string, SchemaObject>;
 /** The files of Swagger UI. The build puts them beside the program; a gateway without them, as in tests, uses those of the package. */
 const PAGES = path.join(import.meta.dirname, 'docs');
 
-const USER_DESCRIPTION = 'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
+const USER_DESCRIPTION =
+  'The id of the user. If the gateway maps users (TRIPTYCH_AUTH_MAP_USERS), `me` is the user of the token.';
 
 export function serveDocs(app: NestFastifyApplication, routes: readonly Route[], hasAccessControl: boolean): void {
   const pages = existsSync(PAGES) ? { customSwaggerUiPath: PAGES } : {};
-  SwaggerModule.setup('docs', app, () => describe(routes, hasAccessControl), { jsonDocumentUrl: 'docs/json', raw: ['json'], ...pages });
+  SwaggerModule.setup('docs', app, () => describe(routes, hasAccessControl), {
+    jsonDocumentUrl: 'docs/json',
+    raw: ['json'],
+    ...pages,
+  });
 }
 
 function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIObject {
@@ -35,7 +47,10 @@ function describe(routes: readonly Route[], hasAccessControl: boolean): OpenAPIO
     paths[url] = { ...paths[url], [route.method.toLowerCase()]: operation };
   }
   const info = { title: 'Triptych', description: 'A favorites queue that survives losing a zone.', version: '1' };
-  const components = { schemas: { ...schemas, Problem: PROBLEM_SCHEMA }, securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } } };
+  const components = {
+    schemas: { ...schemas, Problem: PROBLEM_SCHEMA },
+    securitySchemes: { bearer: { type: 'http', scheme: 'bearer', bearerFormat: 'JWT' } },
+  };
   const tags = [...new Set(routes.map(({ tag }) => tag))].map((name) => ({ name }));
   // Relative to this description, because a gateway does not know the address under which clients reach it.
   const servers = [{ url: '/', description: 'The gateway or load balancer that serves this description.' }];
@@ -58,7 +73,12 @@ function operationOf(route: Route, schemas: Schemas): OperationObject {
       ...(isRead ? [PRIORITY_HEADER] : []),
       ...TRACE_HEADERS,
     ],
-    ...(body && { requestBody: { required: !body.safeParse(undefined).success, content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } } } }),
+    ...(body && {
+      requestBody: {
+        required: !body.safeParse(undefined).success,
+        content: { 'application/json': { schema: schemaOf(body, 'input', schemas) } },
+      },
+    }),
     responses: { [output === null ? 204 : 200]: successOf(route, schemas), ...errorResponsesOf(route) },
   };
 }
@@ -67,7 +87,8 @@ function successOf({ output, events, success }: Route, schemas: Schemas): Respon
   return {
     description: output === null ? 'Done.' : 'Success.',
     ...(events !== undefined && { content: { [EVENT_STREAM]: { schema: eventsSchemaOf(events, schemas) } } }),
-    ...(events === undefined && output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
+    ...(events === undefined &&
+      output !== null && { content: { 'application/json': { schema: schemaOf(output, 'output', schemas) } } }),
     ...success,
     headers: { ...GATEWAY_HEADERS, ...success?.headers },
   };
@@ -80,7 +101,11 @@ function eventsSchemaOf(events: NonNullable<Route['events']>, schemas: Schemas):
   for (const [event, data] of [...described, ['unavailable', PROBLEM_REFERENCE] as const]) {
     const name = `${event.charAt(0).toUpperCase()}${event.slice(1)}Event`;
     const id = { type: 'string', description: 'Send the latest event id as `Last-Event-ID` to resume.' };
-    schemas[name] = { type: 'object', required: ['event', 'data'], properties: { event: { type: 'string', enum: [event] }, id, data } };
+    schemas[name] = {
+      type: 'object',
+      required: ['event', 'data'],
+      properties: { event: { type: 'string', enum: [event] }, id, data },
+    };
     mapping[event] = `#/components/schemas/${name}`;
   }
   return {
@@ -95,8 +120,16 @@ function parametersOf(fields: ZodType, place: 'path' | 'query', schemas: Schemas
   return Object.entries(properties as Record<string, SchemaObject>).map(([name, schema]) => {
     const { description = place === 'path' && name === 'userId' ? USER_DESCRIPTION : undefined } = schema;
     // Only built-in schemas accept comma-separated values. Endpoint schemas use the default: one parameter per value.
-    const list = (schema as { readonly 'x-comma-separated'?: true })['x-comma-separated'] && ({ style: 'form', explode: false } as const);
-    return { name, required: required.includes(name), in: place, ...(description !== undefined && { description }), ...list, schema };
+    const list =
+      (schema as { readonly 'x-comma-separated'?: true })['x-comma-separated'] && ({ style: 'form', explode: false } as const);
+    return {
+      name,
+      required: required.includes(name),
+      in: place,
+      ...(description !== undefined && { description }),
+      ...list,
+      schema,
+    };
   });
 }
 
@@ -114,5 +147,7 @@ function schemaOf(schema: ZodType, direction: 'input' | 'output', schemas: Schem
 function corrected(key: string, part: unknown): unknown {
   if (key === '$ref') return String(part).replace('#/definitions/', '#/components/schemas/');
   const { nullable, allOf, anyOf = allOf, ...rest } = (part ?? {}) as SchemaObject;
-  return nullable === true && anyOf !== undefined ? { ...rest, anyOf: [...anyOf, { type: 'object', nullable: true, enum: [null] }] } : part;
+  return nullable === true && anyOf !== undefined
+    ? { ...rest, anyOf: [...anyOf, { type: 'object', nullable: true, enum: [null] }] }
+    : part;
 }

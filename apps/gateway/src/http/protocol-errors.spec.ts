@@ -30,7 +30,11 @@ const problemIn = (text: string): unknown => JSON.parse(text.slice(text.indexOf(
 
 describe('what Node would refuse by itself', () => {
   it.each([
-    ['an expectation that nobody can meet', `PUT ${FILM} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nExpect: nothing\r\n\r\n`, 417],
+    [
+      'an expectation that nobody can meet',
+      `PUT ${FILM} HTTP/1.1\r\nHost: x\r\nContent-Length: 0\r\nExpect: nothing\r\n\r\n`,
+      417,
+    ],
     ['HTTP/1.1 without a host', 'GET /health/live HTTP/1.1\r\n\r\n', 400],
   ])('%s gets a problem', async (_, request, status) => {
     const socket = client();
@@ -100,7 +104,9 @@ it('a client that wants its connection closed reads the 413 too, and is not rese
   const socket = client();
   const errors: Error[] = [];
   socket.on('error', (error) => errors.push(error));
-  socket.write(`PUT ${FILM} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: ${4 << 20}\r\n\r\n`);
+  socket.write(
+    `PUT ${FILM} HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: application/json\r\nContent-Length: ${4 << 20}\r\n\r\n`,
+  );
   socket.write('x'.repeat(4 << 20));
   await once(socket, 'end');
   expect([problemIn(socket.received), errors]).toMatchObject([{ status: 413 }, []]);

@@ -39,12 +39,20 @@ export function preparedProblem(error: TriptychError): PreparedProblem {
 /** @param seconds when to come back */
 export function refusalOf(request: IncomingMessage, { status, textFor }: PreparedProblem, seconds: number): Refusal {
   if (acceptsEvents(request.headers) && isEventStream(request)) {
-    return { status: 200, headers: EVENT_STREAM_HEADERS, bodyFor: (traceId) => unavailableStream(textFor(traceId), 1_000 * seconds) };
+    return {
+      status: 200,
+      headers: EVENT_STREAM_HEADERS,
+      bodyFor: (traceId) => unavailableStream(textFor(traceId), 1_000 * seconds),
+    };
   }
   return { status, headers: { 'retry-after': String(seconds), 'content-type': PROBLEM_JSON }, bodyFor: textFor };
 }
 
 /** Unless the reply was sent already. */
 export function sendRefusal({ id, raw }: FastifyRequest, reply: FastifyReply, { status, headers, bodyFor }: Refusal): void {
-  if (!reply.sent) void reply.code(status).headers({ ...headers, ...echoRetryToken(raw) }).send(Buffer.from(bodyFor(id)));
+  if (!reply.sent)
+    void reply
+      .code(status)
+      .headers({ ...headers, ...echoRetryToken(raw) })
+      .send(Buffer.from(bodyFor(id)));
 }

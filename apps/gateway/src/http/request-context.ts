@@ -30,9 +30,13 @@ export interface Call {
 }
 
 /** The levels for a call about this row: those of the request, or else of the settings. Without any, the table's own apply. */
-export function levelsFor({ table }: RowKey, { levels, settings, context }: Pick<Call, 'levels' | 'settings' | 'context'>): RequestedLevels {
+export function levelsFor(
+  { table }: RowKey,
+  { levels, settings, context }: Pick<Call, 'levels' | 'settings' | 'context'>,
+): RequestedLevels {
   if (levels.level !== undefined) return levels;
-  const ofTables: Readonly<Record<string, RequestedLevels>> = context.priority === 'write' ? settings.writeLevels : settings.readLevels;
+  const ofTables: Readonly<Record<string, RequestedLevels>> =
+    context.priority === 'write' ? settings.writeLevels : settings.readLevels;
   return ofTables[table] ?? levels;
 }
 
@@ -43,7 +47,12 @@ export function consistencyFor(row: RowKey, call: Call, session = call.session):
 }
 
 /** @param timeoutMs of the route, counted from the request's arrival   @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID */
-export function callOf(request: FastifyRequest, priority: Priority, { settings: { current: settings }, secrets, sessionMemory }: GatewayPorts, timeoutMs = settings.requestTimeoutMs): Call {
+export function callOf(
+  request: FastifyRequest,
+  priority: Priority,
+  { settings: { current: settings }, secrets, sessionMemory }: GatewayPorts,
+  timeoutMs = settings.requestTimeoutMs,
+): Call {
   const { principal } = request.caller;
   const context: CallContext = {
     deadlineMs: request.arrivedMs + timeoutMs,

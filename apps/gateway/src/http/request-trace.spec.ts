@@ -32,8 +32,15 @@ async function list(headers: Record<string, string> = {}): Promise<Headers> {
 it('a request is a child of its caller, and is named after its route', async () => {
   await list({ traceparent: `00-${TRACE}-${CALLER}-01`, tracestate: 'ot=th:8' });
   expect(begun).toEqual([{ traceId: TRACE, span: CALLER, isSampled: true, state: 'ot=th:8' }]);
-  const attributes = { 'http.request.method': 'GET', 'http.route': '/v1/users/:userId/favorites', 'http.response.status_code': 200 };
-  await vi.waitFor(() => expect(ended).toEqual([{ name: 'GET /v1/users/:userId/favorites', isFailed: false, attributes }]), 30_000);
+  const attributes = {
+    'http.request.method': 'GET',
+    'http.route': '/v1/users/:userId/favorites',
+    'http.response.status_code': 200,
+  };
+  await vi.waitFor(
+    () => expect(ended).toEqual([{ name: 'GET /v1/users/:userId/favorites', isFailed: false, attributes }]),
+    30_000,
+  );
 });
 
 it('a request without a caller begins a trace with its own id', async () => {
@@ -51,10 +58,13 @@ it('an invalid traceparent begins a new trace', async () => {
   expect(begun).toEqual([{ traceId: headers.get('trace-id') }]);
 });
 
-it.each(['9f1c2b7e-51d4-4c0a-8e33-6a7b0c9d1e2f', 'mine', '0'.repeat(32)])('a request with the X-Request-Id %s is traced into the store', async (id) => {
-  const read = vi.spyOn(gateway.store, 'list');
-  expect((await list({ 'x-request-id': id })).get('trace-id')).toBe(id);
-  expect(begun).toEqual([{ traceId: expect.stringMatching(/^(?!0{32})[0-9a-f]{32}$/) }]);
-  expect(read.mock.calls[0]![1]).toMatchObject({ traceId: begun[0]!.traceId, span: 'aaaaaaaaaaaaaaaa' });
-  await vi.waitFor(() => expect(ended).toMatchObject([{ attributes: { 'triptych.request_id': id } }]), 30_000);
-});
+it.each(['9f1c2b7e-51d4-4c0a-8e33-6a7b0c9d1e2f', 'mine', '0'.repeat(32)])(
+  'a request with the X-Request-Id %s is traced into the store',
+  async (id) => {
+    const read = vi.spyOn(gateway.store, 'list');
+    expect((await list({ 'x-request-id': id })).get('trace-id')).toBe(id);
+    expect(begun).toEqual([{ traceId: expect.stringMatching(/^(?!0{32})[0-9a-f]{32}$/) }]);
+    expect(read.mock.calls[0]![1]).toMatchObject({ traceId: begun[0]!.traceId, span: 'aaaaaaaaaaaaaaaa' });
+    await vi.waitFor(() => expect(ended).toMatchObject([{ attributes: { 'triptych.request_id': id } }]), 30_000);
+  },
+);

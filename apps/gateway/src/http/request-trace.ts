@@ -19,6 +19,10 @@ export function traceRequest(request: FastifyRequest, { raw }: FastifyReply, tra
       ...(raw.writableFinished && { 'http.response.status_code': raw.statusCode }),
       ...(parent.traceId !== request.id && { 'triptych.request_id': request.id }),
     };
-    span.end({ name: path === '' ? request.method : `${method} ${path}`, isFailed: !raw.writableFinished || raw.statusCode >= 500, attributes });
+    span.end({
+      name: path === '' ? request.method : `${method} ${path}`,
+      isFailed: !raw.writableFinished || raw.statusCode >= 500,
+      attributes,
+    });
   });
 }

@@ -25,7 +25,12 @@ export function pendingOf(
 export type Failure = Partial<WriteFailure> | null | undefined;
 
 /** Adds the token to the reply before the error filter sends it. */
-export function setRetryToken(reply: FastifyReply, failure: Failure, { principal }: CallContext, secrets: readonly SealSecret[]): void {
+export function setRetryToken(
+  reply: FastifyReply,
+  failure: Failure,
+  { principal }: CallContext,
+  secrets: readonly SealSecret[],
+): void {
   const token = failure?.pending === undefined ? null : sealRetryToken(failure.pending, principal.name, secrets);
   if (token !== null) void reply.header('retry-token', token);
 }

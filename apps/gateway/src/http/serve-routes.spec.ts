@@ -19,7 +19,8 @@ const answers = {
   thrown: (): never => {
     throw new TriptychError('LEVEL_UNKNOWN', 'no such level');
   },
-  'value-and-error': () => new Observable((subscriber) => (subscriber.next(1), subscriber.error(new TriptychError('LIST_FULL', 'full')))),
+  'value-and-error': () =>
+    new Observable((subscriber) => (subscriber.next(1), subscriber.error(new TriptychError('LIST_FULL', 'full')))),
   'no-json': () => of({ number: 1n }),
 } as const satisfies Record<string, () => Observable<unknown>>;
 
@@ -129,7 +130,9 @@ describe('a device that hangs up', () => {
   it('adds one listener per connection, not per request', async () => {
     const socket = await device('');
     const listeners: number[] = [];
-    gateway.app.getHttpServer().on('request', (request: IncomingMessage) => listeners.push(request.socket.listenerCount('close')));
+    gateway.app
+      .getHttpServer()
+      .on('request', (request: IncomingMessage) => listeners.push(request.socket.listenerCount('close')));
     for (let count = 1; count <= 5; count++) {
       socket.write(get('answers/plain'));
       await until(() => gateway.counters.counts().answered['2xx'] === count);

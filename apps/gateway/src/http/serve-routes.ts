@@ -32,7 +32,9 @@ function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
     }
     if (request.raw.socket.destroyed) return;
     try {
-      route.answer(inputsOf((inputs ??= route.isEndpoint ? route.inputs : compiled(route.inputs)), request), request, reply).subscribe(new AnswerSubscriber(request, reply, status, filter));
+      route
+        .answer(inputsOf((inputs ??= route.isEndpoint ? route.inputs : compiled(route.inputs)), request), request, reply)
+        .subscribe(new AnswerSubscriber(request, reply, status, filter));
     } catch (error) {
       filter.refuse(error, request, reply);
     }
@@ -47,7 +49,11 @@ function hasEmptySegment(params: Readonly<Record<string, string>>): boolean {
 
 /** Compiled schemas accept valid inputs in a fraction of the time, and leave all others to the originals. */
 function compiled({ path, query, body }: RouteInputs): RouteInputs {
-  return { ...(path && { path: z.compile(path) }), ...(query && { query: z.compile(query) }), ...(body && { body: z.compile(body) }) };
+  return {
+    ...(path && { path: z.compile(path) }),
+    ...(query && { query: z.compile(query) }),
+    ...(body && { body: z.compile(body) }),
+  };
 }
 
 /** @throws REQUEST_INVALID */

@@ -19,7 +19,9 @@ interface SessionCall {
 export function sessionOf(request: FastifyRequest, secrets: readonly SealSecret[], memory: SessionMemory): SessionToken {
   const token = request.headers['session-token'];
   // Many clients send an empty header for a value that they do not have yet.
-  return !token ? SessionToken.begin(memory) : openFor(request, (owner) => SessionToken.open(String(token), owner, secrets, memory));
+  return !token
+    ? SessionToken.begin(memory)
+    : openFor(request, (owner) => SessionToken.open(String(token), owner, secrets, memory));
 }
 
 /** The session after a reply about the row. Hosted services that keep no such record reply with an empty `seen`. */
@@ -27,11 +29,22 @@ export function sessionAfter(session: SessionToken, row: RowKey, seen: Uint8Arra
   return seen.length === 0 ? session : session.after(row, seen);
 }
 
-export function setSessionToken(reply: FastifyReply, session: SessionToken, { principal }: CallContext, secrets: readonly SealSecret[]): void {
+export function setSessionToken(
+  reply: FastifyReply,
+  session: SessionToken,
+  { principal }: CallContext,
+  secrets: readonly SealSecret[],
+): void {
   void reply.header('session-token', session.seal(principal.name, secrets));
 }
 
 /** Adds the token of a session with a write of unknown outcome to the reply, before the error filter sends it. */
-export function setSessionTokenOfFailure(reply: FastifyReply, failure: Failure, row: RowKey, { session, context }: SessionCall, secrets: readonly SealSecret[]): void {
+export function setSessionTokenOfFailure(
+  reply: FastifyReply,
+  failure: Failure,
+  row: RowKey,
+  { session, context }: SessionCall,
+  secrets: readonly SealSecret[],
+): void {
   if (failure?.seen !== undefined) setSessionToken(reply, sessionAfter(session, row, failure.seen), context, secrets);
 }

@@ -6,7 +6,8 @@ it('gives each subscriber a turn of its own, in the order of their arrival, and 
   const clock = new SimClock();
   const turns = new Turns(clock);
   const done: string[] = [];
-  const wait = (name: string) => turns.next$().subscribe({ next: () => done.push(name), complete: () => done.push(`${name} ends`) });
+  const wait = (name: string) =>
+    turns.next$().subscribe({ next: () => done.push(name), complete: () => done.push(`${name} ends`) });
   const [, b] = ['a', 'b', 'c'].map(wait);
   expect(done).toEqual([]);
   b!.unsubscribe();
@@ -15,7 +16,11 @@ it('gives each subscriber a turn of its own, in the order of their arrival, and 
     atEachTurn.push(done.splice(0));
     if (atEachTurn.length === 2) wait('d');
   }
-  expect(atEachTurn).toEqual([['a', 'a ends'], ['c', 'c ends'], ['d', 'd ends']]);
+  expect(atEachTurn).toEqual([
+    ['a', 'a ends'],
+    ['c', 'c ends'],
+    ['d', 'd ends'],
+  ]);
 });
 
 it('gives a turn to work that asks for one while it runs', () => {

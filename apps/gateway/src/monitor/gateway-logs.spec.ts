@@ -20,7 +20,10 @@ it('rejected requests are logged by cause, without ids from their path; successe
   errorLog.flush();
   const cause = { code: 'LEVEL_UNKNOWN', status: 400, reason: expect.any(String) };
   const rejection = { level: 'info', msg: 'request rejected', method: 'PUT', ...cause };
-  expect(lines).toMatchObject([{ ...rejection, count: 1 }, { ...rejection, count: 4 }]);
+  expect(lines).toMatchObject([
+    { ...rejection, count: 1 },
+    { ...rejection, count: 4 },
+  ]);
   expect(JSON.stringify(lines)).not.toContain('heat-1995');
 });
 

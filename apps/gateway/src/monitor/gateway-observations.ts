@@ -23,8 +23,11 @@ export function gatewayObservations(gateway: GatewaySnapshot): Observation[] {
 function peers({ store, connections }: GatewaySnapshot): Observation[] {
   const others = store.nodes
     .filter(({ node }) => !connections.has(node))
-    .map(({ node: peer, address, connection }) =>
-      ({ peer, address, downReason: connection === 'down' ? 'No connection.' : null }));
+    .map(({ node: peer, address, connection }) => ({
+      peer,
+      address,
+      downReason: connection === 'down' ? 'No connection.' : null,
+    }));
   return [...connections.values(), ...others].map(({ peer, address, downReason: reason }): Observation => {
     const subject = `peer ${peer}`;
     if (reason === null) return { subject, state: 'up', isNormal: true, level: 'info', message: 'peer is up', fields: { peer } };

@@ -40,7 +40,9 @@ describe('the secret check', () => {
     start('b', 'k1');
     reportedWithin(60);
     start('c', 'k2');
-    const expected = ['a: c', 'b: c', 'c: a', 'c: b'].map((pair) => expect.stringContaining(`${pair} has a different secret file`));
+    const expected = ['a: c', 'b: c', 'c: a', 'c: b'].map((pair) =>
+      expect.stringContaining(`${pair} has a different secret file`),
+    );
     expect(reportedWithin(10)).toEqual(expected);
     reportedWithin(600);
     expect(reportedWithin(1)).toEqual(expected);

@@ -72,14 +72,16 @@ export class SecretCheck {
   /** One problem for each running gateway whose keys are incompatible. */
   problems(): ProcessProblem[] {
     const own = this.ports.keyIds;
-    return [...this.#mismatches].filter(([, { isRunning }]) => isRunning).map(([gateway, { keyIds }]) => {
-      const effects = [
-        ...(own.includes(keyIds[0]!) ? [] : [`this gateway rejects the tokens of ${gateway}`]),
-        ...(keyIds.includes(own[0]!) ? [] : [`${gateway} rejects the tokens of this gateway`]),
-      ];
-      const ids = `key ids here: ${own.join(' ')}; there: ${keyIds.join(' ')}`;
-      return { kind: 'secret', detail: `${gateway} has a different secret file: ${effects.join(', and ')} (${ids})` };
-    });
+    return [...this.#mismatches]
+      .filter(([, { isRunning }]) => isRunning)
+      .map(([gateway, { keyIds }]) => {
+        const effects = [
+          ...(own.includes(keyIds[0]!) ? [] : [`this gateway rejects the tokens of ${gateway}`]),
+          ...(keyIds.includes(own[0]!) ? [] : [`${gateway} rejects the tokens of this gateway`]),
+        ];
+        const ids = `key ids here: ${own.join(' ')}; there: ${keyIds.join(' ')}`;
+        return { kind: 'secret', detail: `${gateway} has a different secret file: ${effects.join(', and ')} (${ids})` };
+      });
   }
 
   /** Returns the writes that follow from the row. */

@@ -27,15 +27,22 @@ describe('the services of a request', () => {
   it('make no call before a subscription', () => {
     const services = request();
     const ada = services.user('ada');
-    for (const call of [services.film('heat'), ada.bookmark('heat'), ada.rows(3), ada.favorites(5), services.topRated(5)]) expect(typeof call.subscribe).toBe('function');
+    for (const call of [services.film('heat'), ada.bookmark('heat'), ada.rows(3), ada.favorites(5), services.topRated(5)])
+      expect(typeof call.subscribe).toBe('function');
     fakes.clock.advance(100);
-    expect(['films', 'favorites', 'bookmarks', 'ratings', 'rows'].map((name) => fakes.calls(name as 'films').made)).toEqual([0, 0, 0, 0, 0]);
+    expect(['films', 'favorites', 'bookmarks', 'ratings', 'rows'].map((name) => fakes.calls(name as 'films').made)).toEqual([
+      0, 0, 0, 0, 0,
+    ]);
   });
 
   it('combine lookups into calls of at most 200 films', () => {
     const films = Array.from({ length: 450 }, (_, number) => request().film(`film-${number}`));
     expect(all(...films).error).toBeUndefined();
-    expect(requestsOf('films.lookup').map(({ films: names }) => (names as string[]).length)).toEqual([LOOKUP_MAX, LOOKUP_MAX, 50]);
+    expect(requestsOf('films.lookup').map(({ films: names }) => (names as string[]).length)).toEqual([
+      LOOKUP_MAX,
+      LOOKUP_MAX,
+      50,
+    ]);
     const ada = request().user('ada');
     expect(all(...Array.from({ length: 300 }, (_, number) => ada.rating(`film-${number}`))).error).toBeUndefined();
     expect(fakes.calls('ratings.lookup').made).toBe(2);
@@ -43,29 +50,50 @@ describe('the services of a request', () => {
 
   it('refuse what is no id of a film, without failing others who share the lookup', () => {
     const invalid: { error?: unknown }[] = [{}, {}];
-    request().film('The Matrix').subscribe({ error: (error: unknown) => (invalid[0]!.error = error) });
-    request().films(['heat', 'The Matrix']).subscribe({ error: (error: unknown) => (invalid[1]!.error = error) });
+    request()
+      .film('The Matrix')
+      .subscribe({ error: (error: unknown) => (invalid[0]!.error = error) });
+    request()
+      .films(['heat', 'The Matrix'])
+      .subscribe({ error: (error: unknown) => (invalid[1]!.error = error) });
     expect(all(request().film('heat')).error).toBeUndefined();
-    expect(invalid).toEqual([{ error: expect.objectContaining({ code: 'REQUEST_INVALID' }) }, { error: expect.objectContaining({ code: 'REQUEST_INVALID' }) }]);
+    expect(invalid).toEqual([
+      { error: expect.objectContaining({ code: 'REQUEST_INVALID' }) },
+      { error: expect.objectContaining({ code: 'REQUEST_INVALID' }) },
+    ]);
     expect(requestsOf('films.lookup').map(({ films }) => films)).toEqual([['heat']]);
   });
 
   it('make equal calls once per request', () => {
     const services = request();
-    const ask = (of: BoundServices) => all<unknown>(of.film('heat'), of.film('heat'), of.user('ada').isFavorite('heat'), of.user('ada').isFavorite('heat'), of.user('ada').favorites(5));
+    const ask = (of: BoundServices) =>
+      all<unknown>(
+        of.film('heat'),
+        of.film('heat'),
+        of.user('ada').isFavorite('heat'),
+        of.user('ada').isFavorite('heat'),
+        of.user('ada').favorites(5),
+      );
     ask(services);
     ask(services);
-    expect([fakes.calls('films.lookup').made, fakes.calls('favorites.lookup').made, fakes.calls('favorites.page').made]).toEqual([1, 1, 1]);
+    expect([fakes.calls('films.lookup').made, fakes.calls('favorites.lookup').made, fakes.calls('favorites.page').made]).toEqual([
+      1, 1, 1,
+    ]);
     ask(request());
-    expect([fakes.calls('films.lookup').made, fakes.calls('favorites.lookup').made, fakes.calls('favorites.page').made]).toEqual([2, 2, 2]);
+    expect([fakes.calls('films.lookup').made, fakes.calls('favorites.lookup').made, fakes.calls('favorites.page').made]).toEqual([
+      2, 2, 2,
+    ]);
   });
 
   it('share catalog calls at ONE between requests, but not calls for user data', () => {
     fakes.favorite('ada', 'heat');
     const [first, second] = [request({ level: 'QUORUM' }), request({ level: 'ONE' })];
     const answers = all<{ value: unknown }>(
-      first.film('heat'), second.film('alien'),
-      first.user('ada').isFavorite('heat'), first.user('bob').isFavorite('heat'), second.user('ada').isFavorite('heat'),
+      first.film('heat'),
+      second.film('alien'),
+      first.user('ada').isFavorite('heat'),
+      first.user('bob').isFavorite('heat'),
+      second.user('ada').isFavorite('heat'),
     );
     expect(answers.value?.slice(2).map(({ value }) => value)).toEqual([true, false, true]);
     expect(requestsOf('films.lookup')).toEqual([{ films: ['heat', 'alien'], level: 'ONE' }]);
@@ -83,7 +111,11 @@ describe('the services of a request', () => {
     const seen = first.session.seenOf(ada);
     expect(seen).toBeDefined();
     const second = request({ session: SessionToken.begin(countingSessionMemory).after(ada, seen!) });
-    all<unknown>(second.user('ada').isFavorite('heat'), second.user('bob').isFavorite('heat'), second.user('ada').bookmark('heat'));
+    all<unknown>(
+      second.user('ada').isFavorite('heat'),
+      second.user('bob').isFavorite('heat'),
+      second.user('ada').bookmark('heat'),
+    );
     expect(requestsOf('favorites.lookup').map((asked) => asked['seen'])).toEqual([undefined, seen, undefined]);
     expect(requestsOf('bookmarks.lookup').map((asked) => asked['seen'])).toEqual([undefined]);
     // A later call of the same request includes what the first answer has shown.
@@ -93,10 +125,19 @@ describe('the services of a request', () => {
 
   it('check access to each row once, before any call', () => {
     const asked: string[] = [];
-    layer = serviceLayerOver(fakes, { mayAccess: (_principal, action, table, row) => (asked.push(`${action} ${table}/${row}`), table !== 'ratings') });
+    layer = serviceLayerOver(fakes, {
+      mayAccess: (_principal, action, table, row) => (asked.push(`${action} ${table}/${row}`), table !== 'ratings'),
+    });
     const services = request();
     const ada = services.user('ada');
-    all<unknown>(services.film('heat'), services.film('alien'), ada.isFavorite('heat'), ada.bookmark('heat'), ada.rows(1), ada.favorites(1));
+    all<unknown>(
+      services.film('heat'),
+      services.film('alien'),
+      ada.isFavorite('heat'),
+      ada.bookmark('heat'),
+      ada.rows(1),
+      ada.favorites(1),
+    );
     expect(asked).toEqual(['read catalog/films', 'read favorites/ada', 'read bookmarks/ada']);
     expect(all(ada.rating('heat')).error?.code).toBe('ACCESS_DENIED');
     expect(fakes.calls('ratings').made).toBe(0);
@@ -106,29 +147,50 @@ describe('the services of a request', () => {
     const ask = (experiments: Record<string, number>) => {
       const ada = request({ experiments }).user('ada');
       all<unknown>(ada.rows(2), ada.rowFilms('top-rated', 2));
-      return fakes.calls('rows').requests.slice(-2).map((asked) => (asked as { experiments?: unknown }).experiments);
+      return fakes
+        .calls('rows')
+        .requests.slice(-2)
+        .map((asked) => (asked as { experiments?: unknown }).experiments);
     };
-    expect(ask({ one: 1, none: 0, other: 1 })).toEqual([['one', 'other'], ['one', 'other']]);
+    expect(ask({ one: 1, none: 0, other: 1 })).toEqual([
+      ['one', 'other'],
+      ['one', 'other'],
+    ]);
     expect(ask({ none: 0 })).toEqual([undefined, undefined]);
   });
 
   it('read long lists page by page, to the end or the limit', () => {
     for (let number = 0; number < 1_200; number++) fakes.bookmark('ada', `film-${number}`, number);
-    const read = (limit: number) => all(request().user('ada').bookmarks(limit)).value?.[0]?.value.map(({ secondsWatched }) => secondsWatched);
+    const read = (limit: number) =>
+      all(request().user('ada').bookmarks(limit)).value?.[0]?.value.map(({ secondsWatched }) => secondsWatched);
     expect(read(10_000)).toEqual(Array.from({ length: 1_200 }, (_, number) => number));
     expect(requestsOf('bookmarks.page').map(({ limit }) => limit)).toEqual([500, 500, 500]);
     expect(read(700)).toHaveLength(700);
-    expect(requestsOf('bookmarks.page').map(({ limit }) => limit).slice(3)).toEqual([500, 200]);
+    expect(
+      requestsOf('bookmarks.page')
+        .map(({ limit }) => limit)
+        .slice(3),
+    ).toEqual([500, 200]);
   });
 
   it('read the first page of a list as linearizable, and the next ones at least as new', () => {
     for (let number = 0; number < 1_200; number++) fakes.bookmark('ada', `film-${number}`, number);
     const termsAt = (levels: TestCall): unknown[] => {
       expect(all(request(levels).user('ada').bookmarks(1_200)).value?.[0]?.value).toHaveLength(1_200);
-      return requestsOf('bookmarks.page').slice(-3).map(({ level, fallback, seen }) => [level, fallback, seen !== undefined]);
+      return requestsOf('bookmarks.page')
+        .slice(-3)
+        .map(({ level, fallback, seen }) => [level, fallback, seen !== undefined]);
     };
-    expect(termsAt({ level: 'LINEARIZABLE', fallback: 'ONE' })).toEqual([['LINEARIZABLE', 'ONE', false], ['QUORUM', 'ONE', true], ['QUORUM', 'ONE', true]]);
-    expect(termsAt({ level: 'ALL', fallback: 'LINEARIZABLE' })).toEqual([['ALL', 'LINEARIZABLE', false], ['ALL', 'QUORUM', true], ['ALL', 'QUORUM', true]]);
+    expect(termsAt({ level: 'LINEARIZABLE', fallback: 'ONE' })).toEqual([
+      ['LINEARIZABLE', 'ONE', false],
+      ['QUORUM', 'ONE', true],
+      ['QUORUM', 'ONE', true],
+    ]);
+    expect(termsAt({ level: 'ALL', fallback: 'LINEARIZABLE' })).toEqual([
+      ['ALL', 'LINEARIZABLE', false],
+      ['ALL', 'QUORUM', true],
+      ['ALL', 'QUORUM', true],
+    ]);
   });
 });
 
@@ -148,7 +210,10 @@ describe('a share of the deadline', () => {
     const services = request();
     services.by(0.9).film('heat').subscribe();
     expect(fakes.outcome(services.by(0.1).film('heat'))).toMatchObject({ error: { code: 'DEADLINE_EXCEEDED' }, tookMs: 30 });
-    services.by(0.2).film('alien').subscribe({ error: () => {} });
+    services
+      .by(0.2)
+      .film('alien')
+      .subscribe({ error: () => {} });
     expect(fakes.outcome(services.film('alien')).value).toMatchObject({ degraded: false });
   });
 
@@ -179,21 +244,30 @@ describe('a device with a deadline too short for an answer', () => {
 });
 
 describe('a request that needs every zone', () => {
-  it.each<TestCall>([{ level: 'ALL' }, { level: 'LINEARIZABLE' }, { level: 'ONE', fallback: 'ALL' }])('waits for the slowest, and opens no circuit for everybody else: %o', (levels) => {
-    fakes.slow('bookmarks', 150);
-    for (let time = 0; time < 25; time++) {
-      const ada = request(levels).user('ada');
-      expect(all<unknown>(ada.bookmark('heat'), ada.bookmarks(3)).error).toBeUndefined();
-    }
-    expect(layer.protections.circuits.circuit('bookmarks').state).toBe('closed');
-  });
+  it.each<TestCall>([{ level: 'ALL' }, { level: 'LINEARIZABLE' }, { level: 'ONE', fallback: 'ALL' }])(
+    'waits for the slowest, and opens no circuit for everybody else: %o',
+    (levels) => {
+      fakes.slow('bookmarks', 150);
+      for (let time = 0; time < 25; time++) {
+        const ada = request(levels).user('ada');
+        expect(all<unknown>(ada.bookmark('heat'), ada.bookmarks(3)).error).toBeUndefined();
+      }
+      expect(layer.protections.circuits.circuit('bookmarks').state).toBe('closed');
+    },
+  );
 });
 
 describe('an earlier answer', () => {
   it('is used for films, film lists and rows, and marked as degraded', () => {
     const ask = () => {
       const services = request();
-      const { value } = all<{ value: unknown; degraded: boolean }>(services.film('heat'), services.topRated(2), services.filmsOfGenre('romantic comedy', 3), services.user('ada').rows(2), services.user('ada').rowFilms('top-rated', 2));
+      const { value } = all<{ value: unknown; degraded: boolean }>(
+        services.film('heat'),
+        services.topRated(2),
+        services.filmsOfGenre('romantic comedy', 3),
+        services.user('ada').rows(2),
+        services.user('ada').rowFilms('top-rated', 2),
+      );
       return value!;
     };
     const before = ask();
@@ -243,7 +317,13 @@ describe('an earlier answer', () => {
 
 describe('catalog data from the last minute', () => {
   it('is reused, except for films that were missing', () => {
-    const ask = () => all<unknown>(request().films(['heat', 'unheard-of', 'alien']), request().topRated(2), request().filmsOfGenre('Romantic Comedy'), request().filmsOfGenre('Opera')).value;
+    const ask = () =>
+      all<unknown>(
+        request().films(['heat', 'unheard-of', 'alien']),
+        request().topRated(2),
+        request().filmsOfGenre('Romantic Comedy'),
+        request().filmsOfGenre('Opera'),
+      ).value;
     const calls = () => ({
       looked: requestsOf('films.lookup').map(({ films }) => String(films)),
       listed: [...requestsOf('films.topRated'), ...requestsOf('films.page')].map(({ genre = 'top-rated' }) => genre),
@@ -279,14 +359,17 @@ describe('a bug in a service', () => {
       layer = new ServiceLayer({ ...ports, services }, protections.circuits);
       return all(request().user('ada').rows(2).pipe(orMissing(null))).value?.[0];
     };
-    for (const reply of [null, { rows: [] }, { rows: null, missing: [] }]) expect(rowsOf(reply)).toMatchObject({ value: null, cause: { code: 'INTERNAL' } });
+    for (const reply of [null, { rows: [] }, { rows: null, missing: [] }])
+      expect(rowsOf(reply)).toMatchObject({ value: null, cause: { code: 'INTERNAL' } });
     expect(rowsOf({ rows: [], missing: [] })).toEqual({ value: { rows: [], missing: [] }, degraded: false });
   });
 });
 
 describe('the load of retries', () => {
   it('is at most a tenth of all calls plus twenty, over all dependencies', () => {
-    fakes.failing('films', { error: new TriptychError('WIRE_UNREACHABLE', 'no way there') }).failing('ratings', { error: new TriptychError('WIRE_UNREACHABLE', 'no way there') });
+    fakes
+      .failing('films', { error: new TriptychError('WIRE_UNREACHABLE', 'no way there') })
+      .failing('ratings', { error: new TriptychError('WIRE_UNREACHABLE', 'no way there') });
     for (let page = 0; page < 200; page++) all(request().film(`film-${page}`));
     for (let page = 0; page < 200; page++) all(request().user('ada').rating('heat'));
     const { calls, retries } = layer.statistics().extraLoad;

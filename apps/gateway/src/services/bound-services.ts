@@ -34,7 +34,8 @@ import type { ServiceLayer } from './service-layer.js';
 /** Catalog data younger than this is reused without a call, as in the rows (catalog-lists.ts). */
 const CATALOG_AGE_MAX_MS = 60_000;
 
-export const servicesFor = (layer: ServiceLayer, call: Call): BoundServices => new BoundServices(layer, new RequestState(call, layer.ports), call.context);
+export const servicesFor = (layer: ServiceLayer, call: Call): BoundServices =>
+  new BoundServices(layer, new RequestState(call, layer.ports), call.context);
 
 export class BoundServices implements RequestServices {
   readonly zone: ZoneId;
@@ -117,7 +118,14 @@ export class BoundServices implements RequestServices {
    * Like `shared`, but falls back to the last answer of any request. @param isComplete partial answers are remembered only if there is no
    * other
    */
-  orLastAnswer<T>(row: RowKey, cacheKey: string, key: string, last: LastAnswers<string, T>, call: () => Observable<T>, isComplete: (answer: T) => boolean = () => true): Observable<Served<T>> {
+  orLastAnswer<T>(
+    row: RowKey,
+    cacheKey: string,
+    key: string,
+    last: LastAnswers<string, T>,
+    call: () => Observable<T>,
+    isComplete: (answer: T) => boolean = () => true,
+  ): Observable<Served<T>> {
     return defer(() => {
       this.state.requireRead(row);
       return this.shared(cacheKey, call).pipe(
@@ -127,14 +135,21 @@ export class BoundServices implements RequestServices {
     });
   }
 
-  private filmList(key: string, limit: number, page: (request: PageRequest) => Observable<PageReply<Film>>): Observable<Served<readonly Film[]>> {
+  private filmList(
+    key: string,
+    limit: number,
+    page: (request: PageRequest) => Observable<PageReply<Film>>,
+  ): Observable<Served<readonly Film[]>> {
     const { layer, context } = this;
-    const films = (): Observable<readonly Film[]> => readInPages(limit, (request) => layer.protected$('films', () => page(request), context));
+    const films = (): Observable<readonly Film[]> =>
+      readInPages(limit, (request) => layer.protected$('films', () => page(request), context));
     return defer(() => {
       this.state.requireRead(ALL_FILMS);
       const recent = layer.lastFilmLists.recent(key, CATALOG_AGE_MAX_MS);
       // An empty list means that the catalog was not loaded yet.
-      return recent !== null && recent.value.length > 0 ? of(fresh(recent.value)) : this.orLastAnswer(ALL_FILMS, key, key, layer.lastFilmLists, films);
+      return recent !== null && recent.value.length > 0
+        ? of(fresh(recent.value))
+        : this.orLastAnswer(ALL_FILMS, key, key, layer.lastFilmLists, films);
     });
   }
 }
@@ -178,7 +193,9 @@ class BoundUserServices implements UserServices {
   }
 
   areFavorites(films: readonly string[]): Observable<readonly Served<boolean>[]> {
-    return this.lookupAll(this.#favorites, films, ({ favorites }) => favorites).pipe(map((found) => found.map((favorite) => fresh(favorite !== null))));
+    return this.lookupAll(this.#favorites, films, ({ favorites }) => favorites).pipe(
+      map((found) => found.map((favorite) => fresh(favorite !== null))),
+    );
   }
 
   bookmarksOf(films: readonly string[]): Observable<readonly Served<Bookmark | null>[]> {
@@ -190,17 +207,22 @@ class BoundUserServices implements UserServices {
   }
 
   favorites(limit: number): Observable<Served<readonly Favorite[]>> {
-    return this.list('favorites', this.#favorites, limit, (request, context) => this.layer.ports.services.favorites.page(request, context));
+    return this.list('favorites', this.#favorites, limit, (request, context) =>
+      this.layer.ports.services.favorites.page(request, context),
+    );
   }
 
   bookmarks(limit: number): Observable<Served<readonly Bookmark[]>> {
-    return this.list('bookmarks', this.#bookmarks, limit, (request, context) => this.layer.ports.services.bookmarks.page(request, context));
+    return this.list('bookmarks', this.#bookmarks, limit, (request, context) =>
+      this.layer.ports.services.bookmarks.page(request, context),
+    );
   }
 
   latestBookmarks(limit: number): Observable<Served<LatestBookmarks>> {
     const { user, state, services, layer } = this;
     const row = this.#bookmarks;
-    const page = () => layer.ports.services.bookmarks.page({ user, limit, fromEnd: true, ...state.consistencyOf(row) }, services.context);
+    const page = () =>
+      layer.ports.services.bookmarks.page({ user, limit, fromEnd: true, ...state.consistencyOf(row) }, services.context);
     return defer(() => {
       state.requireRead(row);
       const call = () => layer.protected$('bookmarks', page, services.context, state.levelsOf(row)).pipe(state.recordSeen(row));
@@ -216,7 +238,9 @@ class BoundUserServices implements UserServices {
   }
 
   ratings(limit: number): Observable<Served<readonly Rating[]>> {
-    return this.list('ratings', this.#ratings, limit, (request, context) => this.layer.ports.services.ratings.page(request, context));
+    return this.list('ratings', this.#ratings, limit, (request, context) =>
+      this.layer.ports.services.ratings.page(request, context),
+    );
   }
 
   /** Rows are derived from the favorites, so they need the same access. */
@@ -224,15 +248,30 @@ class BoundUserServices implements UserServices {
     const { user, services, layer } = this;
     const key = `${user}/rows/${limit}`;
     // Copying fails for anything but lists. Here that counts as a bug in the service; later it would fail the page.
-    const call = () => layer.ports.services.rows.rows({ user, limit, ...this.#experiments() }, services.context).pipe(map(({ rows, missing }) => ({ rows: [...rows], missing: [...missing] })));
-    return services.orLastAnswer(this.#favorites, key, key, layer.lastRows, () => layer.protected$('rows', call, services.context), ({ missing }) => missing.length === 0);
+    const call = () =>
+      layer.ports.services.rows
+        .rows({ user, limit, ...this.#experiments() }, services.context)
+        .pipe(map(({ rows, missing }) => ({ rows: [...rows], missing: [...missing] })));
+    return services.orLastAnswer(
+      this.#favorites,
+      key,
+      key,
+      layer.lastRows,
+      () => layer.protected$('rows', call, services.context),
+      ({ missing }) => missing.length === 0,
+    );
   }
 
   rowFilms(row: string, limit: number): Observable<Served<readonly string[]>> {
     const { user, services, layer } = this;
     const key = `${user}/row/${row}/${limit}`;
-    const call = () => layer.ports.services.rows.films({ user, row, limit, ...this.#experiments() }, services.context).pipe(map(({ films }) => films.filter((film) => ID_PATTERN.test(film))));
-    return services.orLastAnswer(this.#favorites, key, key, layer.lastRowFilms, () => layer.protected$('rows', call, services.context));
+    const call = () =>
+      layer.ports.services.rows
+        .films({ user, row, limit, ...this.#experiments() }, services.context)
+        .pipe(map(({ films }) => films.filter((film) => ID_PATTERN.test(film))));
+    return services.orLastAnswer(this.#favorites, key, key, layer.lastRowFilms, () =>
+      layer.protected$('rows', call, services.context),
+    );
   }
 
   private lookup<T>(row: RowKey, film: string, of: (lookups: UserLookups) => Lookups<T>): Observable<T | null> {
@@ -244,7 +283,11 @@ class BoundUserServices implements UserServices {
     });
   }
 
-  private lookupAll<T>(row: RowKey, films: readonly string[], of: (lookups: UserLookups) => Lookups<T>): Observable<readonly (T | null)[]> {
+  private lookupAll<T>(
+    row: RowKey,
+    films: readonly string[],
+    of: (lookups: UserLookups) => Lookups<T>,
+  ): Observable<readonly (T | null)[]> {
     const { state, services, user } = this;
     return defer(() => {
       state.requireRead(row);
@@ -276,7 +319,12 @@ class BoundUserServices implements UserServices {
     });
   }
 
-  private list<T>(name: DependencyName, row: RowKey, limit: number, page: ServiceCall<PageRequest & { readonly user: string }, PageReply<T>>): Observable<Served<readonly T[]>> {
+  private list<T>(
+    name: DependencyName,
+    row: RowKey,
+    limit: number,
+    page: ServiceCall<PageRequest & { readonly user: string }, PageReply<T>>,
+  ): Observable<Served<readonly T[]>> {
     const { state, services, layer, user } = this;
     const read = (request: PageRequest): Observable<PageReply<T>> => {
       const call = () => page({ user, ...request, ...consistencyOfPage(state.consistencyOf(row), request) }, services.context);
@@ -291,12 +339,14 @@ class BoundUserServices implements UserServices {
 
 /** Only the first page of a list can be linearizable. The next pages use a quorum and show at least what the session saw in the first. */
 function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { after }: PageRequest): ConsistencyOptions {
-  const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] => (after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked);
+  const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] =>
+    after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked;
   return { level: orQuorum(level), fallback: orQuorum(fallback), seen };
 }
 
 export const latestFirst = (a: Bookmark, b: Bookmark): number => (a.at > b.at ? -1 : a.at < b.at ? 1 : 0);
 
-const noId = (film: string): TriptychError => new TriptychError('REQUEST_INVALID', `${JSON.stringify(film)} is not the id of a film`);
+const noId = (film: string): TriptychError =>
+  new TriptychError('REQUEST_INVALID', `${JSON.stringify(film)} is not the id of a film`);
 
 const fresh = <T>(value: T): Served<T> => ({ value, degraded: false });

@@ -17,8 +17,11 @@ it('a failing service opens its opossum circuit, which the admin state shows and
   );
 
   fakes.failing('rows', { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens', {}) });
-  while (circuits().every(({ state }: any) => state === 'closed')) expect((await gateway.ask('GET', '/v1/users/ada/home')).status).toBe(200);
-  expect(circuits().filter(({ state }: any) => state !== 'closed')).toMatchObject([{ circuit: 'rows', machine: 'opossum', state: 'open' }]);
+  while (circuits().every(({ state }: any) => state === 'closed'))
+    expect((await gateway.ask('GET', '/v1/users/ada/home')).status).toBe(200);
+  expect(circuits().filter(({ state }: any) => state !== 'closed')).toMatchObject([
+    { circuit: 'rows', machine: 'opossum', state: 'open' },
+  ]);
   expect(opened).toHaveBeenCalled();
 
   await gateway.close();

@@ -44,7 +44,9 @@ export const CIRCUIT_POLICIES: Readonly<Record<DependencyName, CircuitPolicy>> =
 export const lookupCollapsing: CollapsePolicy = { ...pageLookups, keysMax: LOOKUP_MAX };
 
 /** The same policies with times that grow and shrink with those of the pages, so that the circuits still notice first. */
-export function circuitPolicies(settings: { readonly current: Pick<Settings, 'pageTime'> }): Readonly<Record<DependencyName, CircuitPolicy>> {
+export function circuitPolicies(settings: {
+  readonly current: Pick<Settings, 'pageTime'>;
+}): Readonly<Record<DependencyName, CircuitPolicy>> {
   const scaled = (policy: CircuitPolicy): CircuitPolicy => ({
     ...policy,
     get timeoutMs() {
@@ -60,14 +62,24 @@ export function circuitPolicies(settings: { readonly current: Pick<Settings, 'pa
     }),
   });
   const { films, favorites, bookmarks, ratings, rows } = CIRCUIT_POLICIES;
-  return { films: scaled(films), favorites: scaled(favorites), bookmarks: scaled(bookmarks), ratings: scaled(ratings), rows: scaled(rows) };
+  return {
+    films: scaled(films),
+    favorites: scaled(favorites),
+    bookmarks: scaled(bookmarks),
+    ratings: scaled(ratings),
+    rows: scaled(rows),
+  };
 }
 
 export class ServiceProtections {
   readonly #budget = new ExtraLoadBudget(tenPercentMore);
   readonly #protections: Readonly<Record<DependencyName, Protection>>;
 
-  constructor(readonly circuits: CircuitRegistry, clock: Clock, random: Random) {
+  constructor(
+    readonly circuits: CircuitRegistry,
+    clock: Clock,
+    random: Random,
+  ) {
     const extraLoad = { budget: this.#budget, random, retry: briefRetry };
     const protect = (name: DependencyName): Protection => ({
       clock,

@@ -11,11 +11,19 @@ export interface HostedServices {
 }
 
 /** @param addresses of the hosted services. Connections open now, and reopen by themselves when lost */
-export function hostedServices(addresses: Partial<Record<keyof Services, WireAddress>>, options: Omit<WireClientOptions, 'address'>): HostedServices {
-  const hosts = Object.entries(addresses).map(([name, address]) => ({ name: name as keyof Services, client: new WireClient({ ...options, address }) }));
+export function hostedServices(
+  addresses: Partial<Record<keyof Services, WireAddress>>,
+  options: Omit<WireClientOptions, 'address'>,
+): HostedServices {
+  const hosts = Object.entries(addresses).map(([name, address]) => ({
+    name: name as keyof Services,
+    client: new WireClient({ ...options, address }),
+  }));
   for (const { client } of hosts) client.connect();
   return {
-    services: Object.fromEntries(hosts.map(({ name, client }) => [name, remoteService<unknown>(serviceDeclarations[name], client)])),
+    services: Object.fromEntries(
+      hosts.map(({ name, client }) => [name, remoteService<unknown>(serviceDeclarations[name], client)]),
+    ),
     close: () => hosts.forEach(({ client }) => client.close()),
   };
 }

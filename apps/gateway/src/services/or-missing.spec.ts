@@ -24,10 +24,10 @@ it('replaces errors with a 5xx status and names the code; client errors pass', a
 });
 
 it('does not hide bugs of the page', async () => {
-  for (const bug of [new InvariantViolation('broken'), new TypeError('undefined is no function'), new Error('any other')]) await expect(of$(bug)).rejects.toBe(bug);
+  for (const bug of [new InvariantViolation('broken'), new TypeError('undefined is no function'), new Error('any other')])
+    await expect(of$(bug)).rejects.toBe(bug);
 });
 
 it('causeOf is null for parts that are not degraded', () => {
   expect(causeOf(served)).toBeNull();
 });
-

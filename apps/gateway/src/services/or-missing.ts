@@ -18,7 +18,8 @@ export function orMissing<T, M>(missing: M): OperatorFunction<Served<T>, Served<
 /** The same for `count` parts that fail together. */
 export function eachOrMissing<T, M>(count: number, missing: M): OperatorFunction<readonly Served<T>[], readonly Served<T | M>[]> {
   return catchError((cause: unknown) => {
-    if (isServerError(cause)) return of(Array.from({ length: count }, () => ({ value: missing, degraded: true, cause }) as const));
+    if (isServerError(cause))
+      return of(Array.from({ length: count }, () => ({ value: missing, degraded: true, cause }) as const));
     throw cause;
   });
 }

@@ -41,7 +41,10 @@ export class ServiceLayer {
   readonly lastRows: LastAnswers<string, FilmRows>;
   readonly lastRowFilms: LastAnswers<string, readonly string[]>;
 
-  constructor(readonly ports: ServiceLayerPorts, circuits: CircuitRegistry) {
+  constructor(
+    readonly ports: ServiceLayerPorts,
+    circuits: CircuitRegistry,
+  ) {
     const { clock, random, services } = ports;
     this.catalog = new CatalogReader(services.films, clock, ports.sessionMemory);
     this.protections = new ServiceProtections(circuits, clock, random);
@@ -67,11 +70,15 @@ export class ServiceLayer {
    * is logged with the call's trace id. @param levels see `protectionOf`
    */
   protected$<T>(name: DependencyName, call: () => Observable<T>, context: CallContext, levels?: RequestedLevels): Observable<T> {
-    return protect(defer(call), this.protections.protectionOf(name, levels), { idempotent: true, deadlineMs: context.deadlineMs }).pipe(
+    return protect(defer(call), this.protections.protectionOf(name, levels), {
+      idempotent: true,
+      deadlineMs: context.deadlineMs,
+    }).pipe(
       catchError((thrown: unknown) => {
         if (thrown instanceof InvariantViolation) throw thrown;
         const { error } = refusalOf(thrown);
-        if (error.code === 'INTERNAL') this.ports.log.error({ traceId: context.traceId, err: thrown }, `a call to ${name} failed unexpectedly`);
+        if (error.code === 'INTERNAL')
+          this.ports.log.error({ traceId: context.traceId, err: thrown }, `a call to ${name} failed unexpectedly`);
         throw error;
       }),
     );

@@ -1,7 +1,17 @@
 /** The gateway's own services, all stored in the replicated store. The rows read the catalog at ONE, because it hardly ever changes. */
 import type { ZoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import { type ConsistencyOptions, type FilmsService, type GenreOf, type Services, storedBookmarks, storedFavorites, storedFilms, storedRatings, storedRows } from '@app/services';
+import {
+  type ConsistencyOptions,
+  type FilmsService,
+  type GenreOf,
+  type Services,
+  storedBookmarks,
+  storedFavorites,
+  storedFilms,
+  storedRatings,
+  storedRows,
+} from '@app/services';
 import type { Clock } from '@app/time';
 
 export function storedServices(listStore: ListStore, zone: ZoneId, clock: Clock, genreOf: GenreOf): Services {

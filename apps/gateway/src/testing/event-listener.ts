@@ -41,7 +41,13 @@ export class EventListener {
   /** Like an EventSource, but without reconnecting. */
   constructor(url: string, { lastId, reads = true, session, origin, authorization }: ListenerOptions = {}) {
     this.lastId = lastId;
-    const headers = { accept: 'text/event-stream', ...(lastId !== undefined && { 'last-event-id': lastId }), ...(session !== undefined && { 'session-token': session }), ...(origin !== undefined && { origin }), ...(authorization !== undefined && { authorization }) };
+    const headers = {
+      accept: 'text/event-stream',
+      ...(lastId !== undefined && { 'last-event-id': lastId }),
+      ...(session !== undefined && { 'session-token': session }),
+      ...(origin !== undefined && { origin }),
+      ...(authorization !== undefined && { authorization }),
+    };
     this.#request = get(url, { agent: false, headers }, (response) => {
       this.#response = response;
       this.status = response.statusCode!;
@@ -68,13 +74,19 @@ export class EventListener {
 
   /** For example "added film-1", in order of arrival. */
   get received(): string[] {
-    return this.events.map(({ event, data }) => (event === 'list' ? `list ${data.items.map(({ filmId }: { filmId: string }) => filmId).join(' ')}`.trim() : `${event} ${data.filmId ?? data.code}`));
+    return this.events.map(({ event, data }) =>
+      event === 'list'
+        ? `list ${data.items.map(({ filmId }: { filmId: string }) => filmId).join(' ')}`.trim()
+        : `${event} ${data.filmId ?? data.code}`,
+    );
   }
 
   /** Film ids sorted by position. */
   get films(): string[] {
     const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
-    return [...this.list.values()].sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId)).map(({ filmId }) => filmId);
+    return [...this.list.values()]
+      .sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId))
+      .map(({ filmId }) => filmId);
   }
 
   #receive(text: string): void {

@@ -1,5 +1,13 @@
 /** Issues tokens as an identity provider would, with keys of its own, and tells the gateway its public ones. */
-import { CompactSign, exportJWK, generateKeyPair, type GenerateKeyPairResult, type JWK, type JWTHeaderParameters, SignJWT } from 'jose';
+import {
+  CompactSign,
+  exportJWK,
+  generateKeyPair,
+  type GenerateKeyPairResult,
+  type JWK,
+  type JWTHeaderParameters,
+  SignJWT,
+} from 'jose';
 import { pino } from 'pino';
 import type { Clock } from '@app/time';
 import { KeyRing, type KeySource } from '../access/key-ring.js';
@@ -67,7 +75,10 @@ export class IdentityProvider {
     };
   }
 
-  tokenFor(user: string, { claims = {}, header = {}, expiresInS = 3_600, kid = this.#newest }: TokenOptions = {}): Promise<string> {
+  tokenFor(
+    user: string,
+    { claims = {}, header = {}, expiresInS = 3_600, kid = this.#newest }: TokenOptions = {},
+  ): Promise<string> {
     const nowS = Math.floor(this.clock.wallMs() / 1_000);
     return new SignJWT({ sub: user, iss: ISSUER, aud: AUDIENCE, iat: nowS, exp: nowS + expiresInS, ...claims })
       .setProtectedHeader({ alg: 'ES256', kid, ...header })
@@ -76,7 +87,9 @@ export class IdentityProvider {
 
   /** For claims that JSON.stringify cannot write. @param claims JSON */
   sign(claims: string): Promise<string> {
-    return new CompactSign(Buffer.from(claims)).setProtectedHeader({ alg: 'ES256', kid: this.#newest }).sign(this.#keys.get(this.#newest)!);
+    return new CompactSign(Buffer.from(claims))
+      .setProtectedHeader({ alg: 'ES256', kid: this.#newest })
+      .sign(this.#keys.get(this.#newest)!);
   }
 
   /** What locks a gateway with this provider's keys. */

@@ -13,7 +13,11 @@ import { CIRCUIT_POLICIES } from '../services/dependencies.js';
 import { ServiceLayer } from '../services/service-layer.js';
 
 /** The service layer of one process. Requests made over the same one share circuits and last answers. */
-export function serviceLayerOver(fakes: FakeServices<Clock>, accessPolicy: AccessPolicy = allowEverything, log: ErrorLog = { error: () => {} }): ServiceLayer {
+export function serviceLayerOver(
+  fakes: FakeServices<Clock>,
+  accessPolicy: AccessPolicy = allowEverything,
+  log: ErrorLog = { error: () => {} },
+): ServiceLayer {
   const { services, clock } = fakes;
   const circuits = new CircuitRegistry(CIRCUIT_POLICIES, (name, policy) => ownCircuit(name, policy, clock));
   return new ServiceLayer({ services, zone: zoneId('zone-a'), accessPolicy, clock, random: new SeededRandom(1), log }, circuits);
@@ -30,6 +34,15 @@ export interface TestCall {
 }
 
 /** Services of a request that starts now. */
-export function requestServices(fakes: FakeServices<Clock>, layer = serviceLayerOver(fakes), { timeoutMs = 300, session = SessionToken.begin(countingSessionMemory), experiments = {}, ...levels }: TestCall = {}): BoundServices {
-  return servicesFor(layer, { context: fakes.context(timeoutMs), session, levels, settings: { ...DEFAULT_SETTINGS, experiments } });
+export function requestServices(
+  fakes: FakeServices<Clock>,
+  layer = serviceLayerOver(fakes),
+  { timeoutMs = 300, session = SessionToken.begin(countingSessionMemory), experiments = {}, ...levels }: TestCall = {},
+): BoundServices {
+  return servicesFor(layer, {
+    context: fakes.context(timeoutMs),
+    session,
+    levels,
+    settings: { ...DEFAULT_SETTINGS, experiments },
+  });
 }

@@ -50,7 +50,12 @@ export interface TestGatewayOptions extends Partial<GatewayPorts> {
   readonly endpoints?: readonly Endpoint[];
 }
 
-export async function testGateway({ genreOf = () => of(null), endpoints, store: shared, ...over }: TestGatewayOptions = {}): Promise<TestGateway> {
+export async function testGateway({
+  genreOf = () => of(null),
+  endpoints,
+  store: shared,
+  ...over
+}: TestGatewayOptions = {}): Promise<TestGateway> {
   const clock = over.clock instanceof SimClock ? over.clock : new SimClock();
   const store = shared ?? new MemoryListStore(clock);
   const logged: Record<string, any>[] = [];
@@ -86,7 +91,8 @@ export async function testGateway({ genreOf = () => of(null), endpoints, store: 
     },
     close: () => gateway.app.close(),
     async ask(method, url, { body, headers = {} } = {}) {
-      const payload = body === undefined ? {} : { payload: typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body) };
+      const payload =
+        body === undefined ? {} : { payload: typeof body === 'string' || Buffer.isBuffer(body) ? body : JSON.stringify(body) };
       const type = body === undefined ? {} : { 'content-type': 'application/json' };
       const reply = await gateway.app.inject({ method: method as 'GET', url, headers: { ...type, ...headers }, ...payload });
       const json = reply.body !== '' && /json/.test(String(reply.headers['content-type']));

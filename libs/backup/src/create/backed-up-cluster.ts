@@ -3,7 +3,10 @@ import type { BackupStanding, Mark, MarkAnswer } from '@app/store';
 import type { ArchiveCipher, CopiedFiles, NodeCopier } from '@app/store/adapters';
 import type { Moment } from '../format/restore-point.js';
 
-export interface BackedUpCluster extends Pick<Moment, 'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey'> {
+export interface BackedUpCluster extends Pick<
+  Moment,
+  'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey'
+> {
   /** The keys that sign the tokens of devices; null if the backup does not get them. */
   readonly secret: Uint8Array | null;
   /** Opens the store nodes, before the mark is sent. @throws CommandError */
@@ -33,5 +36,13 @@ export function absentStore(name: string, why: string): BackedUpStore {
   const fail = (): never => {
     throw new Error(excuse);
   };
-  return { name, standing: async () => excuse, mark: async () => excuse, copy: fail, completed: fail, isLost: () => true, close: () => {} };
+  return {
+    name,
+    standing: async () => excuse,
+    mark: async () => excuse,
+    copy: fail,
+    completed: fail,
+    isLost: () => true,
+    close: () => {},
+  };
 }

@@ -36,10 +36,15 @@ export function readReport(dataDirectory: string): BackupReport {
 export function writeReport(dataDirectory: string, location: string, state: Partial<BackupState>): void {
   const all = readReport(dataDirectory);
   // A place that never worked was probably mistyped.
-  const report = typeof state.coveredMs === 'number' ? Object.fromEntries(Object.entries(all).filter(([, { coveredMs }]) => coveredMs !== null)) : all;
+  const report =
+    typeof state.coveredMs === 'number'
+      ? Object.fromEntries(Object.entries(all).filter(([, { coveredMs }]) => coveredMs !== null))
+      : all;
   const before = report[location] ?? { coveredMs: null, withinMs: null, failure: null };
   const file = path.join(dataDirectory, BACKUPS_FILE);
-  writeFileSync(`${file}.next`, `${JSON.stringify({ ...report, [location]: { ...before, ...state } }, null, 2)}\n`, { mode: 0o600 });
+  writeFileSync(`${file}.next`, `${JSON.stringify({ ...report, [location]: { ...before, ...state } }, null, 2)}\n`, {
+    mode: 0o600,
+  });
   renameSync(`${file}.next`, file);
 }
 
@@ -49,7 +54,10 @@ export const isBehind = ({ coveredMs, withinMs, failure }: BackupState, nowMs: n
 /** A line for each backup. */
 export function reportLines(report: BackupReport, nowMs: number): string[] {
   return Object.entries(report).map(([location, state]) => {
-    const covered = state.coveredMs === null ? `${location}: nothing is in it yet` : `${location} has everything until ${new Date(state.coveredMs).toISOString()}`;
+    const covered =
+      state.coveredMs === null
+        ? `${location}: nothing is in it yet`
+        : `${location} has everything until ${new Date(state.coveredMs).toISOString()}`;
     if (!isBehind(state, nowMs)) return `backup ${covered}`;
     const reason = state.failure ?? 'the process that makes it has stopped, or is still copying';
     return `BACKUP ${state.withinMs === null ? 'FAILED' : 'BEHIND'}: ${covered}: ${reason}`;

@@ -23,7 +23,9 @@ describe('a backup over the network', () => {
   afterEach(() => cluster.end());
   const filesOf = (node: string): Map<string, number> => {
     const folder = cluster.in('backup', `${node}-000001`);
-    return new Map((fs.existsSync(folder) ? fs.readdirSync(folder) : []).map((name) => [name, fs.statSync(path.join(folder, name)).ino]));
+    return new Map(
+      (fs.existsSync(folder) ? fs.readdirSync(folder) : []).map((name) => [name, fs.statSync(path.join(folder, name)).ino]),
+    );
   };
 
   it('has every list, and later runs copy only what was written since', async () => {
@@ -33,7 +35,9 @@ describe('a backup over the network', () => {
     cluster.said.length = 0;
     await cluster.backUp();
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
-    expect(cluster.said).toEqual(expect.arrayContaining(['a1', 'b1', 'c1'].map((node) => expect.stringMatching(`^${node}: 1 new file, `) as unknown)));
+    expect(cluster.said).toEqual(
+      expect.arrayContaining(['a1', 'b1', 'c1'].map((node) => expect.stringMatching(`^${node}: 1 new file, `) as unknown)),
+    );
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('a1'))).toEqual(['a1-000001']);
   });
 
@@ -67,7 +71,9 @@ describe('a backup over the network', () => {
 
     await cluster.stopNode('b1');
     await cluster.stopNode('c1');
-    await expect(cluster.backUp()).rejects.toThrow('would lack acknowledged writes, because b1 and c1 are down or not up to date');
+    await expect(cluster.backUp()).rejects.toThrow(
+      'would lack acknowledged writes, because b1 and c1 are down or not up to date',
+    );
   });
 
   it('that was interrupted goes on with the files that are missing or damaged', async () => {
@@ -81,7 +87,10 @@ describe('a backup over the network', () => {
     expect(await interrupted()).toEqual(copied);
     const [[name, inode]] = copied as [[string, number]];
     const file = cluster.in('backup', 'a1-000001', name);
-    fs.writeFileSync(file, fs.readFileSync(file).map((byte, at) => (at === 100 ? byte ^ 1 : byte)));
+    fs.writeFileSync(
+      file,
+      fs.readFileSync(file).map((byte, at) => (at === 100 ? byte ^ 1 : byte)),
+    );
     await cluster.backUp();
     expect(filesOf('a1').get(name)).not.toBe(inode);
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
@@ -95,7 +104,9 @@ describe('a backup over the network', () => {
     await firstValueFrom(old.listen({ host, port }));
     try {
       await cluster.backUp();
-      expect(cluster.said).toContain('c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it); skipping this node');
+      expect(cluster.said).toContain(
+        'c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it); skipping this node',
+      );
     } finally {
       await lastValueFrom(old.drain(0), { defaultValue: null });
     }
@@ -105,7 +116,14 @@ describe('a backup over the network', () => {
     await cluster.backUp();
     expect(cluster.said[0]).toContain('does not get the keys that sign the tokens of devices');
     const said: string[] = [];
-    const restore = (name: string): Promise<void> => restoreCluster({ backup: cluster.in('backup'), atMs: null, dataDirectory: cluster.in(name), layout: {}, say: (line) => said.push(line) });
+    const restore = (name: string): Promise<void> =>
+      restoreCluster({
+        backup: cluster.in('backup'),
+        atMs: null,
+        dataDirectory: cluster.in(name),
+        layout: {},
+        say: (line) => said.push(line),
+      });
     await restore('without');
     expect(readClusterFile(cluster.in('without'))).toMatchObject({ zones: 3, nodesPerZone: 1 });
     expect(said).toContainEqual(expect.stringContaining('has no keys'));
@@ -116,27 +134,41 @@ describe('a backup over the network', () => {
   });
 
   it('says why nobody answers', async () => {
-    await expect(cluster.backUp({}, { clusterId: 'other' })).rejects.toThrow(/no store node answers:\n127.0.0.1:\d+: The peer belongs to another cluster/);
+    await expect(cluster.backUp({}, { clusterId: 'other' })).rejects.toThrow(
+      /no store node answers:\n127.0.0.1:\d+: The peer belongs to another cluster/,
+    );
   });
 });
 
 it('with TLS, a backup has a certificate of its own, which reads everything and changes nothing', async () => {
   const certificates = fs.mkdtempSync(path.join(tmpdir(), 'wire-certificates-'));
-  const processes = ['store/a1', 'store/b1', 'store/c1', 'gateway/app', 'backup/backup'].map((text) => ({ role: text.split('/')[0]!, name: text.split('/')[1]! }));
+  const processes = ['store/a1', 'store/b1', 'store/c1', 'gateway/app', 'backup/backup'].map((text) => ({
+    role: text.split('/')[0]!,
+    name: text.split('/')[1]!,
+  }));
   makeCertificates({ directory: certificates, clusterId: CLUSTER_ID, processes, nowMs: Date.now() });
   const directoryOf = (role: string, name: string): string => certificateDirectory(certificates, { role, name });
-  const networkOf = (role: string, name: string) => tlsNetwork({ mode: 'required', directory: directoryOf(role, name), clock: systemClock });
+  const networkOf = (role: string, name: string) =>
+    tlsNetwork({ mode: 'required', directory: directoryOf(role, name), clock: systemClock });
   const cluster = await WireCluster.start({ networkOf: (node) => networkOf('store', node) });
   try {
     await cluster.add('alien');
     await cluster.backUp({}, { tls: { mode: 'required', directory: directoryOf('backup', 'backup') } });
     expect(await cluster.films()).toEqual(['alien']);
-    await expect(cluster.backUp({}, { nodeId: 'app', tls: { mode: 'required', directory: directoryOf('gateway', 'app') } })).rejects.toThrow(/claims another name.*needs a certificate of that name: npm run certificates -- backup\/app/);
+    await expect(
+      cluster.backUp({}, { nodeId: 'app', tls: { mode: 'required', directory: directoryOf('gateway', 'app') } }),
+    ).rejects.toThrow(/claims another name.*needs a certificate of that name: npm run certificates -- backup\/app/);
 
     const { address, context } = cluster.nodes.get('a1')!;
     const ask = async (role: string, name: string, pattern: string): Promise<unknown> => {
       const identity = processIdentity({ clusterId: CLUSTER_ID, name, role });
-      const client = new WireClient({ address, identity, network: networkOf(role, name), clock: systemClock, random: systemRandom });
+      const client = new WireClient({
+        address,
+        identity,
+        network: networkOf(role, name),
+        clock: systemClock,
+        random: systemRandom,
+      });
       return firstValueFrom(client.call(pattern, { kind: 'begin', run: 'x' }, context())).finally(() => client.close());
     };
     await expect(ask('gateway', 'app', PATTERNS.backup)).rejects.toMatchObject({ code: 'ACCESS_DENIED' });

@@ -24,14 +24,22 @@ export interface WirePorts {
 }
 
 /** @throws CommandError if the certificates cannot be used */
-export async function wirePorts({ clusterId, nodeId, tls }: BackupConfiguration, release: string | null, bytesPerSecond: number): Promise<WirePorts> {
+export async function wirePorts(
+  { clusterId, nodeId, tls }: BackupConfiguration,
+  release: string | null,
+  bytesPerSecond: number,
+): Promise<WirePorts> {
   const identity = processIdentity({ clusterId, name: nodeId, role: BACKUP_ROLE, ...(release !== null && { release }) });
-  const network = tls === undefined ? tcpNetwork() : await orRefuse(tls.directory, () => tlsNetwork({ ...tls, clock: systemClock }));
+  const network =
+    tls === undefined ? tcpNetwork() : await orRefuse(tls.directory, () => tlsNetwork({ ...tls, clock: systemClock }));
   return { identity, network, bytesPerSecond };
 }
 
 /** Asks for the members. @throws CommandError if no seed answers, with the reasons */
-export async function clusterOverWire({ clusterId, seeds, secretFile, tls }: BackupConfiguration, ports: WirePorts): Promise<BackedUpCluster> {
+export async function clusterOverWire(
+  { clusterId, seeds, secretFile, tls }: BackupConfiguration,
+  ports: WirePorts,
+): Promise<BackedUpCluster> {
   const { members, replicationFactor } = await ringAt(seeds, ports);
   const inZone = new Map<string, number>();
   for (const { zone } of members) inZone.set(zone, (inZone.get(zone) ?? 0) + 1);
@@ -53,7 +61,9 @@ async function ringAt(seeds: readonly Address[], ports: WirePorts): Promise<Ring
   for (const address of seeds) {
     const client = new WireClient({ ...ports, address, clock: systemClock, random: systemRandom });
     try {
-      return (await firstValueFrom(client.call(PATTERNS.ring, {}, backgroundCall(systemClock, 'backup', RING_TIMEOUT_MS)))) as RingReply;
+      return (await firstValueFrom(
+        client.call(PATTERNS.ring, {}, backgroundCall(systemClock, 'backup', RING_TIMEOUT_MS)),
+      )) as RingReply;
     } catch (error) {
       reasons.push(`${address.host}:${address.port}: ${reasonOf(error, ports)}`);
     } finally {
@@ -64,7 +74,12 @@ async function ringAt(seeds: readonly Address[], ports: WirePorts): Promise<Ring
 }
 
 /** One that does not answer takes no part. */
-async function storeOverWire(member: RingMember, run: string, cipher: ArchiveCipher | null, ports: WirePorts): Promise<BackedUpStore> {
+async function storeOverWire(
+  member: RingMember,
+  run: string,
+  cipher: ArchiveCipher | null,
+  ports: WirePorts,
+): Promise<BackedUpStore> {
   const name = member.node;
   // Also if a file is damaged.
   const isLost = (error: unknown): boolean => error instanceof TriptychError;
@@ -82,7 +97,15 @@ async function storeOverWire(member: RingMember, run: string, cipher: ArchiveCip
     }
   };
   const standing = () => node.standing().catch((error: unknown) => `${name} does not respond (${reasonOf(error, ports)})`);
-  return { name, standing, mark, completed: (sent) => node.completed(sent), copy: (...words) => node.copy(...words), isLost, close: () => node.close() };
+  return {
+    name,
+    standing,
+    mark,
+    completed: (sent) => node.completed(sent),
+    copy: (...words) => node.copy(...words),
+    isLost,
+    close: () => node.close(),
+  };
 }
 
 function reasonOf(error: unknown, { identity }: WirePorts): string {

@@ -31,7 +31,16 @@ describe('a continuous backup', () => {
   const run = (more: Partial<ContinuousRequest> = {}): Promise<boolean> => {
     const keyFile = cluster.in('key');
     const report = (changed: Partial<BackupState>): void => void (state = { ...state, ...changed });
-    return keepBackingUp({ ...cluster.request, to: BACKUP, keyFile, readCluster: () => cluster.backedUp(), everyMs: 60_000, ending: ending.signal, report, ...more });
+    return keepBackingUp({
+      ...cluster.request,
+      to: BACKUP,
+      keyFile,
+      readCluster: () => cluster.backedUp(),
+      everyMs: 60_000,
+      ending: ending.signal,
+      report,
+      ...more,
+    });
   };
   const films = (): Promise<string[]> => cluster.films(BACKUP, cluster.in('key'));
 
@@ -46,7 +55,9 @@ describe('a continuous backup', () => {
     server.faultFor = () => null;
     await vi.waitUntil(() => state.failure === null, WAIT);
     expect(await films()).toEqual(['alien', 'brazil']);
-    expect(cluster.said).toEqual(expect.arrayContaining([expect.stringMatching(/AccessDenied.*trying again in 1 s/), 'the backup is up to date again']));
+    expect(cluster.said).toEqual(
+      expect.arrayContaining([expect.stringMatching(/AccessDenied.*trying again in 1 s/), 'the backup is up to date again']),
+    );
     ending.abort();
     await running;
   });
@@ -96,8 +107,12 @@ describe('the report for status', () => {
     expect(isBehind(upToDate, 1_100_000)).toBe(true);
     expect(isBehind({ ...upToDate, withinMs: null }, 9_000_000)).toBe(false);
     expect(reportLines({ '/a': upToDate }, 1_010_000)).toEqual(['backup /a has everything until 1970-01-01T00:16:40.000Z']);
-    expect(reportLines({ '/a': upToDate }, 9_000_000)).toEqual(['BACKUP BEHIND: /a has everything until 1970-01-01T00:16:40.000Z: the process that makes it has stopped, or is still copying']);
-    expect(reportLines({ '/a': { coveredMs: null, withinMs: null, failure: 'no space' } }, 0)).toEqual(['BACKUP FAILED: /a: nothing is in it yet: no space']);
+    expect(reportLines({ '/a': upToDate }, 9_000_000)).toEqual([
+      'BACKUP BEHIND: /a has everything until 1970-01-01T00:16:40.000Z: the process that makes it has stopped, or is still copying',
+    ]);
+    expect(reportLines({ '/a': { coveredMs: null, withinMs: null, failure: 'no space' } }, 0)).toEqual([
+      'BACKUP FAILED: /a: nothing is in it yet: no space',
+    ]);
   });
 
   it('is kept for each place', () => {
@@ -107,7 +122,10 @@ describe('the report for status', () => {
       writeReport(directory, '/a', upToDate);
       writeReport(directory, 's3://b', { failure: 'x' });
       writeReport(directory, '/a', { failure: 'y' });
-      expect(readReport(directory)).toEqual({ '/a': { ...upToDate, failure: 'y' }, 's3://b': { coveredMs: null, withinMs: null, failure: 'x' } });
+      expect(readReport(directory)).toEqual({
+        '/a': { ...upToDate, failure: 'y' },
+        's3://b': { coveredMs: null, withinMs: null, failure: 'x' },
+      });
       // A mistyped place is forgotten with the next success elsewhere.
       writeReport(directory, '/a', upToDate);
       expect(readReport(directory)).toEqual({ '/a': upToDate });

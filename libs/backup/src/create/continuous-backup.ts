@@ -54,7 +54,9 @@ export async function keepBackingUp(request: ContinuousRequest): Promise<boolean
       report({ failure: (error as Error).message });
       if (state.coveredMs === null) throw error;
       waitMs = backoffMs(++failures, FIRST_RETRY_MS, LONGEST_RETRY_MS, systemRandom.fraction());
-      const behind = isBehind(state, Date.now()) ? `THE BACKUP IS BEHIND, it has everything until ${new Date(state.coveredMs).toISOString()}` : 'this backup failed';
+      const behind = isBehind(state, Date.now())
+        ? `THE BACKUP IS BEHIND, it has everything until ${new Date(state.coveredMs).toISOString()}`
+        : 'this backup failed';
       print(`${behind}: ${(error as Error).message}; trying again in ${Math.ceil(waitMs / 1_000)} s`);
     }
     await delay(Math.max(0, waitMs), null, { signal: ending }).catch(() => {});

@@ -29,12 +29,17 @@ export interface NodeToCopy {
 export class NodeLost extends CommandError {}
 
 /** @throws NodeLost, also if one of its files is damaged; CommandError if the backup cannot be written */
-export async function copyNode(backup: Backup, { marked, mark, previous, sinceMs, ending }: NodeToCopy, print: (line: string) => void): Promise<ChainPart> {
+export async function copyNode(
+  backup: Backup,
+  { marked, mark, previous, sinceMs, ending }: NodeToCopy,
+  print: (line: string) => void,
+): Promise<ChainPart> {
   const { store, segment, directory, isComplete } = marked;
   const { name } = store;
   const last = previous?.part;
   const continued = last?.directory === directory ? { ...last, ...(await backup.chainOf(last)) } : null;
-  const isOld = continued !== null && (continued.chainSize.fileCount > FILES_MAX || (sinceMs !== null && continued.beganAtMs < sinceMs));
+  const isOld =
+    continued !== null && (continued.chainSize.fileCount > FILES_MAX || (sinceMs !== null && continued.beganAtMs < sinceMs));
   const chain = continued && { ...continued, sizeBytes: continued.chainSize.sizeBytes, isOld };
   try {
     const folders = { old: last?.folder ?? backup.newFolder(name), new: backup.newFolder(name) };
@@ -45,7 +50,13 @@ export async function copyNode(backup: Backup, { marked, mark, previous, sinceMs
     };
     let copiedBytes = 0;
     let printedMs = performance.now();
-    const { files: added, throughLsn, markLsn, checkpointLsn, ...copied } = await withCleanUp(removeUnfinished, async (): Promise<CopiedFiles> => {
+    const {
+      files: added,
+      throughLsn,
+      markLsn,
+      checkpointLsn,
+      ...copied
+    } = await withCleanUp(removeUnfinished, async (): Promise<CopiedFiles> => {
       for (;;) {
         const step = await copying.next();
         if (step.done === true) return step.value;
@@ -77,7 +88,8 @@ export async function copyNode(backup: Backup, { marked, mark, previous, sinceMs
     };
   } catch (error) {
     if (store.isLost(error)) throw new NodeLost(`${name} could not be copied (${(error as Error).message})`, { cause: error });
-    const why = error instanceof TriptychError ? error.message : `${backup.location} cannot be written: ${(error as Error).message}`;
+    const why =
+      error instanceof TriptychError ? error.message : `${backup.location} cannot be written: ${(error as Error).message}`;
     throw new CommandError(`the backup of ${name} failed: ${why}`, { cause: error });
   }
 }

@@ -38,16 +38,22 @@ export interface BackupRequest {
 export async function backUp(request: BackupRequest): Promise<number> {
   const { cluster, to, keyFile, print, warn = print } = request;
   const backup = await Backup.open({ to, clusterId: cluster.clusterId, keyFile, print });
-  const markedMs = await withCleanUp(() => backup.close(), () => {
-    describeProtection(request);
-    return addMoment(backup, request);
-  });
+  const markedMs = await withCleanUp(
+    () => backup.close(),
+    () => {
+      describeProtection(request);
+      return addMoment(backup, request);
+    },
+  );
   warn(`the cluster can be restored to ${timeOf(markedMs)}`);
   return markedMs;
 }
 
 function describeProtection({ cluster, to, keyFile, print }: BackupRequest): void {
-  if (cluster.secret === null) print('the backup does not get the keys that sign the tokens of devices, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file elsewhere');
+  if (cluster.secret === null)
+    print(
+      'the backup does not get the keys that sign the tokens of devices, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file elsewhere',
+    );
   const content = cluster.secret === null ? 'has all lists' : 'has the keys that sign the tokens of devices';
   if (keyFile === null) print(`${to} is not encrypted, and ${content}: protect it, or begin an encrypted backup with --key FILE`);
 }
@@ -62,20 +68,33 @@ async function addMoment(backup: Backup, request: BackupRequest): Promise<number
   const notRemoved = await prune(backup, sinceMs, print);
   const markedMs = await markAndCopy(backup, request, sinceMs).catch(async (error: unknown) => {
     // A shorter --keep also makes chains too old, and new ones may need more space than the pruning has freed.
-    if (!isDiskFull(error) || backup.moments.length === 0 || !(await orRefuse(backup.location, () => backup.removeNewFolders()))) throw error;
-    warn(`${backup.location} has no room for a new full copy, so this run tries to continue the old one: enlarge the disk, or --keep cannot remove that copy`);
+    if (!isDiskFull(error) || backup.moments.length === 0 || !(await orRefuse(backup.location, () => backup.removeNewFolders())))
+      throw error;
+    warn(
+      `${backup.location} has no room for a new full copy, so this run tries to continue the old one: enlarge the disk, or --keep cannot remove that copy`,
+    );
     return markAndCopy(backup, request, null);
   });
-  if (notRemoved !== null) throw new CommandError(`this moment was added, but older ones could not be removed: ${notRemoved.message}`, { cause: notRemoved });
+  if (notRemoved !== null)
+    throw new CommandError(`this moment was added, but older ones could not be removed: ${notRemoved.message}`, {
+      cause: notRemoved,
+    });
   return markedMs;
 }
 
 const isDiskFull = (error: unknown): boolean =>
-  error instanceof Error && (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause));
+  error instanceof Error &&
+  (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause));
 
 /** @param sinceMs as in NodeToCopy   @returns when the mark was sent, ms since 1970 */
 async function markAndCopy(backup: Backup, request: BackupRequest, sinceMs: number | null): Promise<number> {
-  const { cluster: { open, secret, ...settings }, print, warn = print, everyMs, ending } = request;
+  const {
+    cluster: { open, secret, ...settings },
+    print,
+    warn = print,
+    everyMs,
+    ending,
+  } = request;
   const { replicationFactor } = settings;
   const stores = await open(backup.cipher);
   let closing: Promise<unknown> | undefined;
@@ -110,13 +129,17 @@ async function reportCompleted(marked: readonly MarkedStore[], mark: Mark, warn:
   const failures = outcomes.filter((outcome) => outcome.status === 'rejected');
   if (failures.length < outcomes.length) return;
   warn(
-    'no store node recorded this backup, so the metrics still show an earlier backup: ' +
-      (failures[0]!.reason as Error).message,
+    'no store node recorded this backup, so the metrics still show an earlier backup: ' + (failures[0]!.reason as Error).message,
   );
 }
 
 /** One node after the other. Goes on without nodes that are lost meanwhile, unless they are needed. */
-async function copyNodes(backup: Backup, { cluster, print, warn = print, ending }: BackupRequest, { marked, mark, members }: MarkedCluster, sinceMs: number | null): Promise<ChainPart[]> {
+async function copyNodes(
+  backup: Backup,
+  { cluster, print, warn = print, ending }: BackupRequest,
+  { marked, mark, members }: MarkedCluster,
+  sinceMs: number | null,
+): Promise<ChainPart[]> {
   const parts: ChainPart[] = [];
   let left = marked;
   for (const one of marked) {

@@ -5,7 +5,16 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RingMember } from '@app/contracts';
-import { judgeMark, latestOf, missingFor, replicaSets, ringOf, type BackupStanding, type Mark, type MarkAnswer } from '@app/store';
+import {
+  judgeMark,
+  latestOf,
+  missingFor,
+  replicaSets,
+  ringOf,
+  type BackupStanding,
+  type Mark,
+  type MarkAnswer,
+} from '@app/store';
 import { CommandError } from '@app/terminal';
 import type { BackedUpStore } from './backed-up-cluster.js';
 
@@ -61,7 +70,10 @@ export async function markNodes(stores: readonly BackedUpStore[], request: MarkR
 }
 
 /** The nodes to send a mark to; null if the nodes are between two epochs. */
-async function readyStores(all: readonly BackedUpStore[], replicationFactor: number): Promise<{ stores: BackedUpStore[]; excuses: string[] } | null> {
+async function readyStores(
+  all: readonly BackedUpStore[],
+  replicationFactor: number,
+): Promise<{ stores: BackedUpStore[]; excuses: string[] } | null> {
   const { answers, excuses } = await askStandings(all);
   const standings = known(answers);
   const stores = all.filter(({ name }) => answers.has(name));
@@ -90,22 +102,30 @@ async function askStandings(stores: readonly BackedUpStore[]): Promise<Responses
  * Returns null if the nodes were between two epochs.
  * @param earlier why the other nodes are skipped
  */
-async function sendMark(stores: readonly BackedUpStore[], earlier: readonly string[], request: MarkRequest): Promise<MarkedCluster | null> {
+async function sendMark(
+  stores: readonly BackedUpStore[],
+  earlier: readonly string[],
+  request: MarkRequest,
+): Promise<MarkedCluster | null> {
   const mark = { id: randomUUID(), sentAtMs: Date.now() };
   const { answers, excuses }: Responses<MarkAnswer> = { answers: new Map(), excuses: [...earlier] };
-  await Promise.all(stores.map(async (store) => {
-    const answer = await store.mark(mark);
-    if (typeof answer === 'string') excuses.push(answer);
-    else answers.set(store.name, answer);
-  }));
+  await Promise.all(
+    stores.map(async (store) => {
+      const answer = await store.mark(mark);
+      if (typeof answer === 'string') excuses.push(answer);
+      else answers.set(store.name, answer);
+    }),
+  );
   const verdict = requireComplete({ answers, excuses }, request.replicationFactor);
   if (verdict === null) return null;
   for (const excuse of excuses) request.print(`${excuse}; skipping this node`);
   const { epoch, members, complete } = verdict;
-  const marked = stores.filter(({ name }) => answers.has(name) && isAmong(members, name)).map((store) => {
-    const { segment, directory } = answers.get(store.name)!;
-    return { store, segment, directory, isComplete: complete.has(store.name) };
-  });
+  const marked = stores
+    .filter(({ name }) => answers.has(name) && isAmong(members, name))
+    .map((store) => {
+      const { segment, directory } = answers.get(store.name)!;
+      return { store, segment, directory, isComplete: complete.has(store.name) };
+    });
   return { mark, epoch, members, marked };
 }
 
@@ -121,7 +141,11 @@ function requireComplete({ answers, excuses }: Responses<BackupStanding>, replic
 }
 
 /** @param marked the nodes that still take part   @throws CommandError if they may lack acknowledged writes */
-export function requireAllWrites(marked: readonly MarkedStore[], members: readonly RingMember[], replicationFactor: number): void {
+export function requireAllWrites(
+  marked: readonly MarkedStore[],
+  members: readonly RingMember[],
+  replicationFactor: number,
+): void {
   const complete = new Set(marked.filter(({ isComplete }) => isComplete).map(({ store }) => store.name));
   const missing = missingFor(replicaSets(ringOf(members, replicationFactor)).sets, complete);
   if (missing !== null) throw wouldLackWrites(missing, []);

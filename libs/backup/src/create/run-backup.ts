@@ -48,12 +48,16 @@ export function runBackup(words: BackupWords, { dataDirectory, readCluster, ...p
 }
 
 /** @returns the exit code: 1 if a continuous backup was behind when it was ended   @throws CommandError */
-export async function runBackupOf({ to, keep, every }: BackupWords, { keyFile, readCluster, report: reportOf, print }: BackupPorts): Promise<number> {
+export async function runBackupOf(
+  { to, keep, every }: BackupWords,
+  { keyFile, readCluster, report: reportOf, print }: BackupPorts,
+): Promise<number> {
   const location = backupLocation(to);
   const keepMs = keep === undefined ? null : readDuration('--keep', keep);
   const request = { to: location, keyFile, keepMs, print };
   const everyMs = every === undefined ? null : readDuration('--every', every);
-  if (everyMs !== null && everyMs < SHORTEST_MS) throw new CommandError(`--every is ${JSON.stringify(every)}: expected at least ${SHORTEST_MS / 1_000}s`);
+  if (everyMs !== null && everyMs < SHORTEST_MS)
+    throw new CommandError(`--every is ${JSON.stringify(every)}: expected at least ${SHORTEST_MS / 1_000}s`);
   let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
   const report = (change: Partial<BackupState>): void => {
     state = { ...state, ...change };

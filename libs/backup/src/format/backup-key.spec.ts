@@ -12,14 +12,20 @@ beforeEach(async () => {
 afterEach(() => cluster.end());
 
 const filesIn = (directory: string): Buffer[] =>
-  fs.readdirSync(directory, { recursive: true, encoding: 'utf8' }).map((name) => path.join(directory, name)).filter((file) => fs.statSync(file).isFile()).map((file) => fs.readFileSync(file));
+  fs
+    .readdirSync(directory, { recursive: true, encoding: 'utf8' })
+    .map((name) => path.join(directory, name))
+    .filter((file) => fs.statSync(file).isFile())
+    .map((file) => fs.readFileSync(file));
 
 describe('a backup with a key', () => {
   it('is encrypted as a whole, and can be continued and restored with that key', async () => {
     const keyFile = cluster.in('keys', 'films.key');
     await cluster.add('alien');
     await cluster.backUp({ keyFile });
-    expect(cluster.said[0]).toBe(`created ${keyFile}, the key of this backup: keep a copy on another machine, because without it nothing can be restored`);
+    expect(cluster.said[0]).toBe(
+      `created ${keyFile}, the key of this backup: keep a copy on another machine, because without it nothing can be restored`,
+    );
     expect(fs.statSync(keyFile).mode & 0o777).toBe(0o600);
     await cluster.add('brazil');
     await cluster.backUp({ keyFile });
@@ -31,7 +37,14 @@ describe('a backup with a key', () => {
     }
 
     expect(await cluster.films(cluster.in('backup'), keyFile)).toEqual(['alien', 'brazil']);
-    await restoreCluster({ backup: cluster.in('backup'), keyFile, atMs: null, dataDirectory: cluster.in('new'), layout: {}, say: () => {} });
+    await restoreCluster({
+      backup: cluster.in('backup'),
+      keyFile,
+      atMs: null,
+      dataDirectory: cluster.in('new'),
+      layout: {},
+      say: () => {},
+    });
     expect(readClusterFile(cluster.in('new'))?.zones).toBe(1);
     expect(fs.readFileSync(cluster.in('new', 'cluster.secret'))).toEqual(secret);
   });
@@ -40,9 +53,14 @@ describe('a backup with a key', () => {
     const [keyFile, otherFile, missing] = [cluster.in('key'), cluster.in('other'), cluster.in('missing')];
     await cluster.backUp({ keyFile });
     fs.writeFileSync(otherFile, `${'01'.repeat(32)}\n`, { mode: 0o600 });
-    for (const use of [(key: string | null) => cluster.films(cluster.in('backup'), key), (key: string | null) => cluster.backUp({ keyFile: key })]) {
+    for (const use of [
+      (key: string | null) => cluster.films(cluster.in('backup'), key),
+      (key: string | null) => cluster.backUp({ keyFile: key }),
+    ]) {
       await expect(use(null)).rejects.toThrow('is encrypted: name the file with its key, with --key FILE');
-      await expect(use(otherFile)).rejects.toThrow(/is encrypted with another key \(\w{8}, not \w{8}\): name the right file with --key/);
+      await expect(use(otherFile)).rejects.toThrow(
+        /is encrypted with another key \(\w{8}, not \w{8}\): name the right file with --key/,
+      );
       await expect(use(missing)).rejects.toThrow(`the key file ${missing} does not exist`);
     }
     expect(fs.existsSync(missing)).toBe(false);

@@ -11,7 +11,8 @@ import { CommandError } from '@app/terminal';
 
 /** @throws CommandError if the file is missing, has something else in it, or may be read by others than its owner */
 export function readKey(file: string): ArchiveCipher {
-  if (!existsSync(file)) throw new CommandError(`the key file ${file} does not exist: name the one that the backup was made with`);
+  if (!existsSync(file))
+    throw new CommandError(`the key file ${file} does not exist: name the one that the backup was made with`);
   const [secret, ...more] = read(file);
   if (secret === undefined || more.length > 0) throw new CommandError(`${file} must contain exactly one key`);
   return new ArchiveCipher(secret.key, secret.id);

@@ -65,7 +65,9 @@ export class Backup {
   /** @throws CommandError if it is in use, needs another key, is of another cluster, or cannot be written */
   static async open({ to, clusterId, keyFile, print }: BackupOptions): Promise<Backup> {
     if (isBucket(to) && keyFile === null) {
-      throw new CommandError(`a backup in a bucket is always encrypted: name a file for its key with --key FILE, which is created if there is none`);
+      throw new CommandError(
+        `a backup in a bucket is always encrypted: name a file for its key with --key FILE, which is created if there is none`,
+      );
     }
     if (keyFile !== null && !isBucket(to) && !path.relative(to, keyFile).startsWith('..')) {
       throw new CommandError(`${keyFile} is in the backup: keep the key elsewhere, or whoever finds the backup can read it`);
@@ -91,7 +93,10 @@ export class Backup {
   /** @throws CommandError if it has moments of another one */
   #requireCluster(clusterId: string): void {
     const other = this.moments.find((moment) => moment.clusterId !== clusterId);
-    if (other !== undefined) throw new CommandError(`${this.location} has backups of another cluster (${other.clusterId}): choose another place with --to`);
+    if (other !== undefined)
+      throw new CommandError(
+        `${this.location} has backups of another cluster (${other.clusterId}): choose another place with --to`,
+      );
   }
 
   /** For people. */
@@ -120,7 +125,8 @@ export class Backup {
       return { fileCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
     };
     // If the chain's first restore point has been pruned, the chain is older than every retained restore point.
-    const beginning = async (): Promise<number> => (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.moment.mark.sentAtMs ?? 0;
+    const beginning = async (): Promise<number> =>
+      (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.moment.mark.sentAtMs ?? 0;
     return { chainSize: chainSize ?? (await measure()), beganAtMs: beganAtMs ?? (await beginning()) };
   }
 
@@ -176,8 +182,11 @@ export class Backup {
     if (expiry === null) return;
     const oldest = expiry.kept[0]!;
     // From here on, the earlier ones do not count.
-    if (expiry.isRewritten) await this.files.write(oldest, this.cipher).catch((error: unknown) => this.#writeWithMoreRoom(expiry, error));
-    this.#recent = this.#recent.filter(({ number }) => number >= oldest.number).map((one) => (one.number === oldest.number ? oldest : one));
+    if (expiry.isRewritten)
+      await this.files.write(oldest, this.cipher).catch((error: unknown) => this.#writeWithMoreRoom(expiry, error));
+    this.#recent = this.#recent
+      .filter(({ number }) => number >= oldest.number)
+      .map((one) => (one.number === oldest.number ? oldest : one));
     this.#expiry = expiry;
   }
 
@@ -237,7 +246,9 @@ export class Backup {
     };
     if (!isWholeBackup) return [...pruned, ...this.#recent.slice(-1)].flatMap(begunBy);
     const top = new Set([...(await this.storage.list('')).keys()].map((name) => name.split('/')[0]!));
-    const used = foldersOf(momentsOf([...pruned, ...kept])).add(KEY_ID_FILE).add(INDEX_FOLDER);
+    const used = foldersOf(momentsOf([...pruned, ...kept]))
+      .add(KEY_ID_FILE)
+      .add(INDEX_FOLDER);
     // Those of later numbers belong to an interrupted run that this one continues, or to another run, which has just begun.
     return [...top].filter((name) => CHAIN_FOLDER.test(name) && !used.has(name) && runOf(name) < this.files.nextNumber);
   }
@@ -250,7 +261,11 @@ export class Backup {
 const momentsOf = (numbered: readonly NumberedMoment[]): Moment[] => numbered.map(({ moment }) => moment);
 
 /** The keys that sign the tokens of devices; null if the backup never got any. @throws CommandError if they are missing or damaged */
-export async function readSecret(backup: BackupReader, cipher: ArchiveCipher | null, { withoutKeys = false }: Moment): Promise<Uint8Array | null> {
+export async function readSecret(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  { withoutKeys = false }: Moment,
+): Promise<Uint8Array | null> {
   const secret = await backup.read(SECRET_FILE);
   if (secret !== null) return cipher?.decryptWhole(SECRET_FILE, secret) ?? secret;
   if (withoutKeys) return null;
@@ -264,6 +279,9 @@ async function claim(storage: BackupStorage, { id }: ArchiveCipher): Promise<voi
   } catch (error) {
     const other = await storage.read(KEY_ID_FILE).catch(() => null);
     if (other === null || Buffer.from(other).toString() === id) throw error;
-    throw new CommandError(`another backup to ${storage.location} has begun with another key (${Buffer.from(other).toString()}, not ${id}): name the right file with --key, or choose another place`, { cause: error });
+    throw new CommandError(
+      `another backup to ${storage.location} has begun with another key (${Buffer.from(other).toString()}, not ${id}): name the right file with --key, or choose another place`,
+      { cause: error },
+    );
   }
 }

@@ -4,7 +4,14 @@ import type { ArchiveCipher } from '@app/store/adapters';
 import type { BackupReader } from '../storage/backup-storage.js';
 import type { Moment } from './restore-point.js';
 import { planPruning } from './retention.js';
-import { oldestIn, READS_AT_ONCE, readNumbered, withLostFiles, type DamagedMoment, type NumberedMoment } from './read-restore-points.js';
+import {
+  oldestIn,
+  READS_AT_ONCE,
+  readNumbered,
+  withLostFiles,
+  type DamagedMoment,
+  type NumberedMoment,
+} from './read-restore-points.js';
 
 export interface Expiry {
   /** The restore points to remove, oldest first, including any left by an interrupted pruning. */
@@ -52,7 +59,10 @@ export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryR
 
 function expiryOf(all: readonly NumberedMoment[], sinceMs: number): Omit<Expiry, 'isWholeBackup'> {
   const oldest = oldestIn(all);
-  const plan = planPruning(all.slice(oldest).map(({ moment }) => moment), sinceMs);
+  const plan = planPruning(
+    all.slice(oldest).map(({ moment }) => moment),
+    sinceMs,
+  );
   const first = oldest + (plan?.index ?? 0);
   const kept = all.slice(first);
   if (plan !== null) kept[0] = { number: kept[0]!.number, moment: plan.oldest };

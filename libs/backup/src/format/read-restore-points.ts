@@ -33,12 +33,19 @@ export const digitsOf = (number: number): string => String(number).padStart(6, '
 export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
 
 /** The index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
-export const oldestIn = (all: readonly NumberedMoment[]): number => Math.max(0, all.findLastIndex(({ moment }) => moment.isOldest));
+export const oldestIn = (all: readonly NumberedMoment[]): number =>
+  Math.max(
+    0,
+    all.findLastIndex(({ moment }) => moment.isOldest),
+  );
 
 /** The numbers of all restore points, ascending. @throws CommandError if the backup cannot be listed */
 export async function momentNumbers(backup: BackupReader): Promise<number[]> {
   const files = await orRefuse(backup.location, () => backup.list('moment-'));
-  return [...files.keys()].flatMap((name) => MOMENT_FILE.exec(name)?.[1] ?? []).map(Number).sort((a, b) => a - b);
+  return [...files.keys()]
+    .flatMap((name) => MOMENT_FILE.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
 }
 
 /**
@@ -62,7 +69,11 @@ export async function readMoments(
  * Reads some restore points as they were written.
  * @throws CommandError if the backup cannot be read, needs another key or none, or has restore points of a newer format
  */
-export async function readNumbered(backup: BackupReader, cipher: ArchiveCipher | null, numbers: readonly number[]): Promise<FoundMoments> {
+export async function readNumbered(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  numbers: readonly number[],
+): Promise<FoundMoments> {
   const all: NumberedMoment[] = [];
   const damaged: DamagedMoment[] = [];
   for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
@@ -93,7 +104,12 @@ function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | nul
 }
 
 /** Gives each chain the files that damaged moments had added to it. */
-export async function withLostFiles(backup: BackupReader, cipher: ArchiveCipher | null, all: readonly NumberedMoment[], damaged: readonly DamagedMoment[]): Promise<readonly NumberedMoment[]> {
+export async function withLostFiles(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  all: readonly NumberedMoment[],
+  damaged: readonly DamagedMoment[],
+): Promise<readonly NumberedMoment[]> {
   if (damaged.length === 0) return all;
   /** By folder: the last moment with a part of it, and the last file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
@@ -114,12 +130,23 @@ export async function withLostFiles(backup: BackupReader, cipher: ArchiveCipher 
 }
 
 /** The files of a chain before those of a part. @param after the name of the last one that is known; empty if the beginning is not */
-async function filesBetween(backup: BackupReader, cipher: ArchiveCipher | null, { folder, files: [next], sinceLsn }: ChainPart, after: string): Promise<ChainPart['files']> {
+async function filesBetween(
+  backup: BackupReader,
+  cipher: ArchiveCipher | null,
+  { folder, files: [next], sinceLsn }: ChainPart,
+  after: string,
+): Promise<ChainPart['files']> {
   const stored = await orRefuse(`${backup.location}/${folder}`, () => backup.list(`${folder}/`));
-  const present = [...stored].map(([name, bytes]) => ({ name: path.posix.basename(name), sizeBytes: cipher?.plainBytes(bytes) ?? bytes })).sort((a, b) => (a.name < b.name ? -1 : 1));
-  const segments = present.filter(({ name }) => /^log-\d{16}$/.test(name) && name > after && (next === undefined || name < next.name));
+  const present = [...stored]
+    .map(([name, bytes]) => ({ name: path.posix.basename(name), sizeBytes: cipher?.plainBytes(bytes) ?? bytes }))
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+  const segments = present.filter(
+    ({ name }) => /^log-\d{16}$/.test(name) && name > after && (next === undefined || name < next.name),
+  );
   if (after !== '') return segments;
-  const checkpoint = present.findLast(({ name }) => /^checkpoint-\d{16}$/.test(name) && Number(name.slice('checkpoint-'.length)) <= sinceLsn);
+  const checkpoint = present.findLast(
+    ({ name }) => /^checkpoint-\d{16}$/.test(name) && Number(name.slice('checkpoint-'.length)) <= sinceLsn,
+  );
   return checkpoint === undefined ? segments : [checkpoint, ...segments];
 }
 

@@ -82,8 +82,12 @@ async function indexedNumbers(storage: BackupReader): Promise<number[] | null> {
   const range = rangeIn(await storage.read(RANGE_FILE));
   if (range === null) return null;
   const { first, last } = range;
-  const [hasFirst, hasLast, hasLater] = await Promise.all([first, last, last + 1].map(async (number) => (await storage.read(fileOf(number))) !== null));
-  return hasFirst && hasLast && !hasLater && first <= last ? Array.from({ length: last - first + 1 }, (_, index) => first + index) : null;
+  const [hasFirst, hasLast, hasLater] = await Promise.all(
+    [first, last, last + 1].map(async (number) => (await storage.read(fileOf(number))) !== null),
+  );
+  return hasFirst && hasLast && !hasLater && first <= last
+    ? Array.from({ length: last - first + 1 }, (_, index) => first + index)
+    : null;
 }
 
 function rangeIn(bytes: Uint8Array | null): z.infer<typeof rangeSchema> | null {

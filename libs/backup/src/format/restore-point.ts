@@ -85,18 +85,27 @@ export function decodeMoment(file: string, text: string, cipher: ArchiveCipher |
   const content = jsonIn(file, text);
   const { format } = (content ?? {}) as { format?: unknown };
   if (typeof format === 'number' && format > ENCRYPTED_FORMAT) {
-    throw new CommandError(`${file} was written by a newer release (format ${format}; this one reads ${ENCRYPTED_FORMAT}): use that release`);
+    throw new CommandError(
+      `${file} was written by a newer release (format ${format}; this one reads ${ENCRYPTED_FORMAT}): use that release`,
+    );
   }
-  if (format === ENCRYPTED_FORMAT) return parsed(momentSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
+  if (format === ENCRYPTED_FORMAT)
+    return parsed(momentSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
   // Or somebody without the key could exchange the lists.
-  if (cipher !== null) throw new CommandError(`${path.dirname(file)} is not encrypted: use it without --key (or TRIPTYCH_BACKUP_KEY), or choose another directory`);
+  if (cipher !== null)
+    throw new CommandError(
+      `${path.dirname(file)} is not encrypted: use it without --key (or TRIPTYCH_BACKUP_KEY), or choose another directory`,
+    );
   return parsed(momentSchema, file, content);
 }
 
 function decrypted(file: string, { key, moment }: z.infer<typeof encryptedSchema>, cipher: ArchiveCipher | null): unknown {
   const directory = path.dirname(file);
   if (cipher === null) throw new CommandError(`${directory} is encrypted: name the file with its key, with --key FILE`);
-  if (cipher.id !== key) throw new CommandError(`${directory} is encrypted with another key (${key}, not ${cipher.id}): name the right file with --key`);
+  if (cipher.id !== key)
+    throw new CommandError(
+      `${directory} is encrypted with another key (${key}, not ${cipher.id}): name the right file with --key`,
+    );
   return jsonIn(file, decryptedText(file, cipher, Buffer.from(moment, 'base64')));
 }
 

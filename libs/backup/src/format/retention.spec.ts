@@ -8,16 +8,37 @@ import { DirectoryStorage } from '../storage/directory-storage.js';
 import { OneNodeCluster } from '../testing/one-node-cluster.js';
 
 const part = (folder: string, ...names: string[]): ChainPart => ({
-  node: folder.slice(0, 2), directory: 'd', folder, files: names.map((name) => ({ name, sizeBytes: 1 })), throughLsn: 1, markLsn: 1, sinceLsn: 0, isComplete: true,
+  node: folder.slice(0, 2),
+  directory: 'd',
+  folder,
+  files: names.map((name) => ({ name, sizeBytes: 1 })),
+  throughLsn: 1,
+  markLsn: 1,
+  sinceLsn: 0,
+  isComplete: true,
 });
 const moment = (sentAtMs: number, ...nodes: ChainPart[]): Moment => ({
-  format: 1, clusterId: 'c', release: null, mark: { id: `mark-${sentAtMs}`, sentAtMs }, zones: 3, nodesPerZone: 1, replicationFactor: 3, epoch: 1,
-  members: ['a1', 'b1'].map((node) => ({ node, zone: 'z', region: 'r', host: 'h', port: 1, weight: 1 })) as never, nodes,
+  format: 1,
+  clusterId: 'c',
+  release: null,
+  mark: { id: `mark-${sentAtMs}`, sentAtMs },
+  zones: 3,
+  nodesPerZone: 1,
+  replicationFactor: 3,
+  epoch: 1,
+  members: ['a1', 'b1'].map((node) => ({ node, zone: 'z', region: 'r', host: 'h', port: 1, weight: 1 })) as never,
+  nodes,
 });
 
 describe('pruning', () => {
   it('keeps the last moment from before the time, with all files of the chains that go on from it', () => {
-    const moments = [moment(10, part('a1-1', 'log-1')), moment(20, part('a1-1', 'log-2')), moment(30, part('a1-3', 'checkpoint-2', 'log-3')), moment(40, part('a1-3', 'log-4')), moment(50, part('a1-3', 'log-5'))];
+    const moments = [
+      moment(10, part('a1-1', 'log-1')),
+      moment(20, part('a1-1', 'log-2')),
+      moment(30, part('a1-3', 'checkpoint-2', 'log-3')),
+      moment(40, part('a1-3', 'log-4')),
+      moment(50, part('a1-3', 'log-5')),
+    ];
     const { index, oldest } = planPruning(moments, 45)!;
     expect(index).toBe(3);
     const kept = [oldest, ...moments.slice(4)];
@@ -45,7 +66,10 @@ describe('pruning', () => {
   });
 
   it('does not count the last chain of an absent node as replaced, since a later run may continue it', () => {
-    const removed = [moment(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')), moment(20, part('a1-1', 'log-2'), part('b1-2', 'checkpoint-2'))];
+    const removed = [
+      moment(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
+      moment(20, part('a1-1', 'log-2'), part('b1-2', 'checkpoint-2')),
+    ];
     const kept = [moment(30, part('a1-3', 'checkpoint-3'))];
     expect(unusedFolders(removed, kept)).toEqual(['a1-1', 'b1-1', 'b1-2']);
     expect(replacedFolders(removed, kept)).toEqual(['a1-1', 'b1-1']);
@@ -69,12 +93,16 @@ describe('a backup that is kept for a time', () => {
     }
     const remove = vi.spyOn(DirectoryStorage.prototype, 'remove').mockRejectedValueOnce(new Error('interrupted'));
     await cluster.add('dune');
-    await expect(cluster.backUp({ keepMs: 1 })).rejects.toThrow('this moment was added, but older ones could not be removed: interrupted');
+    await expect(cluster.backUp({ keepMs: 1 })).rejects.toThrow(
+      'this moment was added, but older ones could not be removed: interrupted',
+    );
     expect(remove).toHaveBeenCalled();
     expect(momentFiles()).toHaveLength(4);
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune']);
     const oldest = JSON.parse(fs.readFileSync(cluster.in('backup', momentFiles()[1]!), 'utf8')) as Moment;
-    await expect(cluster.films(cluster.in('backup'), null, oldest.mark.sentAtMs - 1)).rejects.toThrow('the earliest restore point in');
+    await expect(cluster.films(cluster.in('backup'), null, oldest.mark.sentAtMs - 1)).rejects.toThrow(
+      'the earliest restore point in',
+    );
 
     await cluster.backUp({ keepMs: 3_600_000 });
     expect(momentFiles()).toEqual([2, 3, 4, 5].map((number) => `moment-00000${number}.json`));
@@ -96,7 +124,13 @@ describe('a backup that is kept for a time', () => {
     await cluster.backUp({ keyFile });
     expect(fs.existsSync(orphan)).toBe(true);
     await cluster.backUp({ keyFile, keepMs: 3_600_000 });
-    expect(fs.readdirSync(cluster.in('backup')).filter((name) => !name.startsWith('moment-'))).toEqual(['a1-000001', 'c1-000004', 'cluster.secret', 'key-000000', 'lock']);
+    expect(fs.readdirSync(cluster.in('backup')).filter((name) => !name.startsWith('moment-'))).toEqual([
+      'a1-000001',
+      'c1-000004',
+      'cluster.secret',
+      'key-000000',
+      'lock',
+    ]);
   });
 
   it('keeps its history if the clock of one run is months ahead', async () => {
@@ -123,7 +157,8 @@ describe('a backup whose disk is full', () => {
 
   const names = (): string[] => fs.readdirSync(cluster.in('backup')).filter((name) => /-\d{6}/.test(name));
   const usedBytes = (): number =>
-    fs.readdirSync(cluster.in('backup'), { recursive: true, withFileTypes: true })
+    fs
+      .readdirSync(cluster.in('backup'), { recursive: true, withFileTypes: true })
       .reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0);
 
   /** Moments on days 0, 10, 20, 30 and 40. The third begins a new chain, since the node has trimmed its log. */
@@ -161,7 +196,12 @@ describe('a backup whose disk is full', () => {
 
     await cluster.backUp({ keepMs: 5 * DAY_MS });
     allowWrites();
-    expect(names().filter((name) => name !== 'a1-000006')).toEqual(['a1-000003', 'moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
+    expect(names().filter((name) => name !== 'a1-000006')).toEqual([
+      'a1-000003',
+      'moment-000004.json',
+      'moment-000005.json',
+      'moment-000006.json',
+    ]);
     expect(await cluster.films()).toEqual(expect.arrayContaining(['alien', 'eraserhead', 'fargo']));
   });
 
@@ -175,15 +215,23 @@ describe('a backup whose disk is full', () => {
     expect(await cluster.films()).toEqual(expect.arrayContaining(['alien', 'eraserhead', 'fargo']));
   });
 
-  it.each(['cannot be written', 'cannot reach the cluster'] as const)('keeps the time before its last moment, however long it %s', async (how) => {
-    await fiveMoments();
-    const dayThirtyMs = Date.now() - 20 * DAY_MS;
-    const before = [await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)];
-    const allowWrites = refuseWrites(() => how === 'cannot be written');
-    const backedUp = await cluster.backedUp(how === 'cannot be written' ? {} : { processes: [] });
-    for (; days < 500; days += 100) await expect(cluster.backUp({ cluster: backedUp, keepMs: 15 * DAY_MS })).rejects.toThrow(/ENOSPC|no store node took part/);
-    allowWrites();
-    expect(names()).toEqual(expect.arrayContaining(['a1-000003', 'moment-000003.json', 'moment-000004.json', 'moment-000005.json']));
-    expect([await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)]).toEqual(before);
-  });
+  it.each(['cannot be written', 'cannot reach the cluster'] as const)(
+    'keeps the time before its last moment, however long it %s',
+    async (how) => {
+      await fiveMoments();
+      const dayThirtyMs = Date.now() - 20 * DAY_MS;
+      const before = [await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)];
+      const allowWrites = refuseWrites(() => how === 'cannot be written');
+      const backedUp = await cluster.backedUp(how === 'cannot be written' ? {} : { processes: [] });
+      for (; days < 500; days += 100)
+        await expect(cluster.backUp({ cluster: backedUp, keepMs: 15 * DAY_MS })).rejects.toThrow(
+          /ENOSPC|no store node took part/,
+        );
+      allowWrites();
+      expect(names()).toEqual(
+        expect.arrayContaining(['a1-000003', 'moment-000003.json', 'moment-000004.json', 'moment-000005.json']),
+      );
+      expect([await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)]).toEqual(before);
+    },
+  );
 });

@@ -19,7 +19,10 @@ export function planPruning(moments: readonly Moment[], sinceMs: number): Prunin
   if (index <= 0) return null;
   const moment = moments[index]!;
   const earlier = moments.slice(0, index).flatMap(({ nodes }) => nodes);
-  const wholeChain = (part: ChainPart): ChainPart => ({ ...part, files: [...earlier.filter(({ folder }) => folder === part.folder), part].flatMap(({ files }) => files) });
+  const wholeChain = (part: ChainPart): ChainPart => ({
+    ...part,
+    files: [...earlier.filter(({ folder }) => folder === part.folder), part].flatMap(({ files }) => files),
+  });
   return { index, oldest: { ...moment, isOldest: true, nodes: moment.nodes.map(wholeChain) } };
 }
 
@@ -42,4 +45,5 @@ function hasAllContinued(moments: readonly Moment[], index: number): boolean {
   return [...foldersOf(moments.slice(0, index))].every((folder) => own.has(folder) || !later.has(folder));
 }
 
-export const foldersOf = (moments: readonly Moment[]): Set<string> => new Set(moments.flatMap(({ nodes }) => nodes.map(({ folder }) => folder)));
+export const foldersOf = (moments: readonly Moment[]): Set<string> =>
+  new Set(moments.flatMap(({ nodes }) => nodes.map(({ folder }) => folder)));

@@ -5,7 +5,9 @@ import { restoreCluster } from '@app/local-cluster';
 import { WireCluster } from '../testing/wire-cluster.js';
 
 const RATINGS = { table: 'ratings', row: 'ann' };
-const NOTHING_LOST = expect.stringMatching(/^found no lost writes in the backup as of 20.*: if .* choose an earlier time with --at$/);
+const NOTHING_LOST = expect.stringMatching(
+  /^found no lost writes in the backup as of 20.*: if .* choose an earlier time with --at$/,
+);
 const WAIT = { timeout: 30_000, interval: 10 };
 
 let cluster: WireCluster;
@@ -16,7 +18,8 @@ afterEach(() => cluster.end());
 
 const textOf = (ms: number): string => new Date(ms).toISOString();
 const restore = (...words: string[]): Promise<string[]> => cluster.run('restore', '--from', cluster.in('backup'), ...words);
-const rate = (film: string, stars: string): Promise<void> => cluster.write(film, { kind: 'add', value: Buffer.from(stars) }, RATINGS);
+const rate = (film: string, stars: string): Promise<void> =>
+  cluster.write(film, { kind: 'add', value: Buffer.from(stars) }, RATINGS);
 
 it('a time after the last restore point is rejected, with the last time that can be restored', async () => {
   await cluster.add('alien');
@@ -70,7 +73,12 @@ describe('restore --undo-removals', () => {
     const covered: number[] = [];
     await cluster.add('alien', 'brazil');
     const running = keepBackingUp({
-      to: cluster.in('backup'), keyFile: null, keepMs: null, everyMs: 2_000, ending: ending.signal, print: () => {},
+      to: cluster.in('backup'),
+      keyFile: null,
+      keepMs: null,
+      everyMs: 2_000,
+      ending: ending.signal,
+      print: () => {},
       readCluster: () => cluster.backedUp(),
       report: ({ coveredMs }) => void (typeof coveredMs === 'number' && covered.push(coveredMs)),
     });
@@ -143,6 +151,8 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
   expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
   expect(await cluster.list('favorites', 'bob')).toEqual([]);
   expect(await restore('--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);
-  expect(await restore('--table', 'ratings')).toContain('ratings of ann: skipped contact, which was probably removed since the backup');
+  expect(await restore('--table', 'ratings')).toContain(
+    'ratings of ann: skipped contact, which was probably removed since the backup',
+  );
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);
 });

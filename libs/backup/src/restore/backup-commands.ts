@@ -48,13 +48,26 @@ export interface BackupCommandPorts extends Pick<ReadingPorts, 'keyFile' | 'prin
 }
 
 /** For a cluster of `npm start`. As runReadingCommand. */
-export function runBackupCommand(words: BackupWords, { dataDirectory, readCluster, ...ports }: BackupCommandPorts): Promise<boolean> {
+export function runBackupCommand(
+  words: BackupWords,
+  { dataDirectory, readCluster, ...ports }: BackupCommandPorts,
+): Promise<boolean> {
   return runReadingCommand(words, { ...ports, findCluster: async () => localConnection(await readCluster(), dataDirectory) });
 }
 
 /** Returns false if the words are no complete command. @throws CommandError */
 export async function runReadingCommand(words: BackupWords, ports: ReadingPorts): Promise<boolean> {
-  const { command, rest, from, at, user, table, 'undo-removals': since, 'with-removed': withRemoved = false, 'dry-run': isDryRun = false } = words;
+  const {
+    command,
+    rest,
+    from,
+    at,
+    user,
+    table,
+    'undo-removals': since,
+    'with-removed': withRemoved = false,
+    'dry-run': isDryRun = false,
+  } = words;
   if (!from) return false;
   const backup = backupLocation(from);
   const { keyFile, print } = ports;
@@ -81,7 +94,8 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
     return true;
   }
   if (rest.length > 0) return false;
-  if (user !== undefined && !ID_PATTERN.test(user)) throw new CommandError(`--user is ${JSON.stringify(user)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+  if (user !== undefined && !ID_PATTERN.test(user))
+    throw new CommandError(`--user is ${JSON.stringify(user)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
   if (table !== undefined) requireTable(table);
   const atMs = timeIn(at);
   const target = { cluster: await ports.findCluster(), isDryRun, print };
@@ -93,7 +107,9 @@ export async function runReadingCommand(words: BackupWords, ports: ReadingPorts)
     }
     if (withRemoved) return change(target, rowsOfTable(rows, table!), putBack);
     const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
-    return change({ ...target, ifUnchanged }, keysOfTable(rows, table!), (store, { key }, options) => repairRow(store, rows, key, options));
+    return change({ ...target, ifUnchanged }, keysOfTable(rows, table!), (store, { key }, options) =>
+      repairRow(store, rows, key, options),
+    );
   });
   return true;
 }
@@ -141,10 +157,16 @@ async function change<Row extends { readonly key: RowKey }>(
     print(changes.summary);
   }
   const { fullLists } = changes;
-  if (fullLists > 0) throw new CommandError(`${fullLists} ${fullLists === 1 ? 'list has' : 'lists have'} no room for everything that was to be put back; all others are complete`);
+  if (fullLists > 0)
+    throw new CommandError(
+      `${fullLists} ${fullLists === 1 ? 'list has' : 'lists have'} no room for everything that was to be put back; all others are complete`,
+    );
 }
 
-function localConnection({ processes, clusterId, tls = 'off' }: ClusterRecord, dataDirectory: string): ListStoreConnectionOptions {
+function localConnection(
+  { processes, clusterId, tls = 'off' }: ClusterRecord,
+  dataDirectory: string,
+): ListStoreConnectionOptions {
   const seeds = processes.filter(({ role }) => role === 'store');
   const network = networkFor(tls, { directory: certificatesIn(dataDirectory), clusterId });
   return { seeds, clusterId, nodeName: OWN_CALLS.name, zone: seeds[0]?.zone ?? zoneId(''), network };

@@ -7,12 +7,34 @@ const SECOND = 1_000;
 const ZONES = ['a', 'b', 'c'];
 
 function part(node: string, folder: string, names: string[], more: Partial<ChainPart> = {}): ChainPart {
-  return { node, directory: 'd', folder, files: names.map((name) => ({ name, sizeBytes: 1 })), throughLsn: 10, markLsn: 10, sinceLsn: 0, isComplete: true, ...more };
+  return {
+    node,
+    directory: 'd',
+    folder,
+    files: names.map((name) => ({ name, sizeBytes: 1 })),
+    throughLsn: 10,
+    markLsn: 10,
+    sinceLsn: 0,
+    isComplete: true,
+    ...more,
+  };
 }
 
 function moment(second: number, nodes: ChainPart[], more: Partial<Moment> = {}): Moment {
   const mark = { id: `mark-${second}`, sentAtMs: second * SECOND };
-  return { format: 1, clusterId: 'c', release: null, mark, zones: 3, nodesPerZone: 1, replicationFactor: 3, epoch: 1, members: ZONES.map((zone) => memberOf(`${zone}1`, zone)), nodes, ...more };
+  return {
+    format: 1,
+    clusterId: 'c',
+    release: null,
+    mark,
+    zones: 3,
+    nodesPerZone: 1,
+    replicationFactor: 3,
+    epoch: 1,
+    members: ZONES.map((zone) => memberOf(`${zone}1`, zone)),
+    nodes,
+    ...more,
+  };
 }
 
 const at = (moments: Moment[], second: number) => chooseMoment(moments, second * SECOND, 'dir');
@@ -32,11 +54,21 @@ it('a node that missed the mark is restored to its mark before, from the chain t
 
 it('a time between two moments cuts the logs of the nodes that took part in both; another is as it was at the first', () => {
   const moments = [
-    moment(60, ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1']))),
+    moment(
+      60,
+      ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1'])),
+    ),
     // The chain of b1 begins anew, but before the first mark. c1 has lost its disk.
-    moment(120, [part('a1', 'a1-1', ['log-2']), part('b1', 'b1-2', ['checkpoint-5', 'log-1', 'log-2'], { sinceLsn: 9 }), part('c1', 'c1-2', ['log-1'], { directory: 'new' })]),
+    moment(120, [
+      part('a1', 'a1-1', ['log-2']),
+      part('b1', 'b1-2', ['checkpoint-5', 'log-1', 'log-2'], { sinceLsn: 9 }),
+      part('c1', 'c1-2', ['log-1'], { directory: 'new' }),
+    ]),
   ];
-  expect(at(moments, 60.5)).toMatchObject({ atMs: 60 * SECOND, chains: [{ mark: 'mark-60' }, { mark: 'mark-60' }, { mark: 'mark-60' }] });
+  expect(at(moments, 60.5)).toMatchObject({
+    atMs: 60 * SECOND,
+    chains: [{ mark: 'mark-60' }, { mark: 'mark-60' }, { mark: 'mark-60' }],
+  });
   const cut = { after: moments[0]!.mark, before: moments[1]!.mark, atMs: 90 * SECOND };
   expect(at(moments, 90)).toMatchObject({
     moment: moments[0],
@@ -58,8 +90,11 @@ it('a time that can be in several places, because the clock was wrong, is refuse
   const momentsAt = (...seconds: number[]): Moment[] => seconds.map((second) => moment(second, all));
   // One run had a clock that was behind.
   const behind = momentsAt(1_000, 2_000, 500, 3_000, 4_000);
-  for (const second of [600, 1_500, 2_500]) expect(() => at(behind, second)).toThrow('the clock of the machine that ran backup was wrong');
-  expect(() => at(behind, 2_500)).toThrow(/between 1970-01-01T00:33:20.000Z and 1970-01-01T00:08:20.000Z, or between 1970-01-01T00:08:20.000Z and 1970-01-01T00:50:00.000Z: choose one of these/);
+  for (const second of [600, 1_500, 2_500])
+    expect(() => at(behind, second)).toThrow('the clock of the machine that ran backup was wrong');
+  expect(() => at(behind, 2_500)).toThrow(
+    /between 1970-01-01T00:33:20.000Z and 1970-01-01T00:08:20.000Z, or between 1970-01-01T00:08:20.000Z and 1970-01-01T00:50:00.000Z: choose one of these/,
+  );
   for (const second of [500, 1_000, 2_000, 3_000, 3_500, 4_000]) expect(at(behind, second).atMs).toBe(second * SECOND);
   expect(() => at(behind.slice(0, 3), 2_500)).toThrow('or after 1970-01-01T00:08:20.000Z');
   // Or ahead.
@@ -69,19 +104,32 @@ it('a time that can be in several places, because the clock was wrong, is refuse
 });
 
 it('a time between two moments is refused if writes could be missing; the message names the moments', () => {
-  const all = (more: Partial<ChainPart> = {}) => ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1'], zone === 'a' ? {} : more));
-  const refusal = (why: string) => `between 1970-01-01T00:01:00.000Z and 1970-01-01T00:02:00.000Z, ${why}: choose one of these two with --at`;
-  expect(() => at([moment(60, all()), moment(120, all({ isComplete: false }))], 90)).toThrow(refusal('too few nodes were up and up to date all the time'));
-  expect(() => at([moment(60, all()), moment(120, all({ directory: 'new' }))], 90)).toThrow(refusal('too few nodes were up and up to date all the time'));
-  expect(() => at([moment(60, all()), moment(120, all({ sinceLsn: 10 }))], 90)).toThrow(refusal('so much was written that nodes removed a part of their logs before it was backed up (back up more often)'));
-  expect(() => at([moment(60, all()), moment(120, all(), { epoch: 3 })], 90)).toThrow(refusal('the members of the cluster changed'));
+  const all = (more: Partial<ChainPart> = {}) =>
+    ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1'], zone === 'a' ? {} : more));
+  const refusal = (why: string) =>
+    `between 1970-01-01T00:01:00.000Z and 1970-01-01T00:02:00.000Z, ${why}: choose one of these two with --at`;
+  expect(() => at([moment(60, all()), moment(120, all({ isComplete: false }))], 90)).toThrow(
+    refusal('too few nodes were up and up to date all the time'),
+  );
+  expect(() => at([moment(60, all()), moment(120, all({ directory: 'new' }))], 90)).toThrow(
+    refusal('too few nodes were up and up to date all the time'),
+  );
+  expect(() => at([moment(60, all()), moment(120, all({ sinceLsn: 10 }))], 90)).toThrow(
+    refusal('so much was written that nodes removed a part of their logs before it was backed up (back up more often)'),
+  );
+  expect(() => at([moment(60, all()), moment(120, all(), { epoch: 3 })], 90)).toThrow(
+    refusal('the members of the cluster changed'),
+  );
   expect(at([moment(60, all()), moment(120, all(), { epoch: 2 })], 90).atMs).toBe(90 * SECOND);
 });
 
 it('[B8] a time around the end of a membership change needs a majority of the old replicas and of the new ones', () => {
   const partsOf = (...nodes: string[]): ChainPart[] => nodes.map((node) => part(node, `${node}-1`, ['log-1']));
   const replaced = { epoch: 3, members: [memberOf('a1', 'a'), memberOf('b1', 'b'), memberOf('c2', 'c')] };
-  const around = (before: string[], after: string[]): Moment[] => [moment(60, partsOf(...before), { epoch: 2 }), moment(120, partsOf(...after), replaced)];
+  const around = (before: string[], after: string[]): Moment[] => [
+    moment(60, partsOf(...before), { epoch: 2 }),
+    moment(120, partsOf(...after), replaced),
+  ];
   expect(at(around(['a1', 'b1'], ['a1', 'b1', 'c2']), 90).atMs).toBe(90 * SECOND);
   expect(() => at(around(['a1', 'c1'], ['a1', 'c2']), 90)).toThrow('the members of the cluster changed');
 });

@@ -84,7 +84,8 @@ export async function openBackup(
   };
   await checkFiles(files, chains, { moments, cipher, leaveOut });
   const place: OpenedBackup['place'] = (chain, scratch) => ({ ...placed(files, chain, scratch), cipher });
-  const chainsIn = (scratch: string): ArchivedChain[] => chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
+  const chainsIn = (scratch: string): ArchivedChain[] =>
+    chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
   return { ...chosen, chainsIn, place, leaveOut, files, cipher, moments };
 }
 
@@ -102,7 +103,12 @@ function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scr
 const SAME_MS = 1_000;
 
 /** @param atMs null for the last moment   @throws CommandError, naming the moments that can be restored, if that time cannot */
-export function chooseMoment(moments: readonly Moment[], atMs: number | null, backup: string, { isExact = false }: ChoiceOptions = {}): Choice {
+export function chooseMoment(
+  moments: readonly Moment[],
+  atMs: number | null,
+  backup: string,
+  { isExact = false }: ChoiceOptions = {},
+): Choice {
   if (moments.length === 0) throw new CommandError(`${backup} is not a backup, or has no complete restore point`);
   if (atMs === null) return whole(moments, moments.at(-1)!);
   const same = momentAt(moments, atMs);
@@ -135,8 +141,14 @@ function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice
     );
   }
   if (morePairs.length > 0) {
-    const names = [pair, ...morePairs].map(([from, to]) => (to === undefined ? `after ${timeOf(from.mark.sentAtMs)}` : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`));
-    throw new CommandError(`the clock of the machine that ran backup was wrong, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these moments with --at`);
+    const names = [pair, ...morePairs].map(([from, to]) =>
+      to === undefined
+        ? `after ${timeOf(from.mark.sentAtMs)}`
+        : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`,
+    );
+    throw new CommandError(
+      `the clock of the machine that ran backup was wrong, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these moments with --at`,
+    );
   }
   const [moment, next] = pair;
   if (next === undefined) throw afterLast(backup, moment.mark.sentAtMs, atMs);
@@ -157,21 +169,28 @@ function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice
       : withoutFolders(next, wereUp)(new Set())
         ? 'so much was written that nodes removed a part of their logs before it was backed up (back up more often)'
         : 'too few nodes were up and up to date all the time';
-    throw new CommandError(`between ${timeOf(moment.mark.sentAtMs)} and ${timeOf(next.mark.sentAtMs)}, ${why}: choose one of these two with --at`);
+    throw new CommandError(
+      `between ${timeOf(moment.mark.sentAtMs)} and ${timeOf(next.mark.sentAtMs)}, ${why}: choose one of these two with --at`,
+    );
   }
   const cut = { after: moment.mark, before: next.mark, atMs };
-  const cutChains = chainsAt(moments, next).filter(({ folder }) => cuttable.some((part) => part.folder === folder)).map((chain) => ({ ...chain, cut }));
+  const cutChains = chainsAt(moments, next)
+    .filter(({ folder }) => cuttable.some((part) => part.folder === folder))
+    .map((chain) => ({ ...chain, cut }));
   const others = chainsAt(moments, moment).filter(({ folder }) => !cuttable.some(({ node }) => nodeOf(moments, folder) === node));
   return { moment, atMs, chains: [...cutChains, ...others], canLack };
 }
 
 const afterLast = (backup: string, lastMs: number, atMs: number): CommandError =>
-  new CommandError(`${backup} can be restored up to ${timeOf(lastMs)}, and ${timeOf(atMs)} is later: choose that or an earlier time, or run backup first`);
+  new CommandError(
+    `${backup} can be restored up to ${timeOf(lastMs)}, and ${timeOf(atMs)} is later: choose that or an earlier time, or run backup first`,
+  );
 
 /** @param complete the nodes that had everything at that time */
 function withoutFolders({ members, replicationFactor }: Moment, complete: readonly ChainPart[]): Choice['canLack'] {
   const { sets } = replicaSets(ringOf(members, replicationFactor));
-  return (folders) => missingFor(sets, new Set(complete.filter(({ folder }) => !folders.has(folder)).map(({ node }) => node))) === null;
+  return (folders) =>
+    missingFor(sets, new Set(complete.filter(({ folder }) => !folders.has(folder)).map(({ node }) => node))) === null;
 }
 
 /** The moment that a time means, if any. */
@@ -190,7 +209,9 @@ function pairsAround(moments: readonly Moment[], atMs: number): (readonly [Momen
   return moments.flatMap((moment, index) => {
     const [fromMs, toMs] = [timeAt(index), timeAt(index + 1)];
     const wentBack = toMs < fromMs;
-    const endMs = wentBack ? (moments.slice(index + 2).find(({ mark }) => mark.sentAtMs >= fromMs)?.mark.sentAtMs ?? Infinity) : toMs;
+    const endMs = wentBack
+      ? (moments.slice(index + 2).find(({ mark }) => mark.sentAtMs >= fromMs)?.mark.sentAtMs ?? Infinity)
+      : toMs;
     return Math.min(fromMs, toMs) <= atMs && atMs < endMs ? [[moment, moments[index + 1]] as const] : [];
   });
 }
@@ -211,15 +232,26 @@ interface Expected extends Pick<OpenedBackup, 'cipher' | 'leaveOut'> {
 }
 
 /** Finds missing and cut files at once, and not after an hour. What they contain is checked when they are read. @throws CommandError */
-async function checkFiles(files: BackupReader, chains: readonly ArchivedChain[], { moments, cipher, leaveOut }: Expected): Promise<void> {
+async function checkFiles(
+  files: BackupReader,
+  chains: readonly ArchivedChain[],
+  { moments, cipher, leaveOut }: Expected,
+): Promise<void> {
   const storedBytes = (sizeBytes: number): number => cipher?.storedBytes(sizeBytes) ?? sizeBytes;
-  const sizes = new Map(moments.flatMap(({ nodes }) => nodes.flatMap((part) => part.files.map((file) => [`${part.folder}/${file.name}`, storedBytes(file.sizeBytes)]))));
+  const sizes = new Map(
+    moments.flatMap(({ nodes }) =>
+      nodes.flatMap((part) => part.files.map((file) => [`${part.folder}/${file.name}`, storedBytes(file.sizeBytes)])),
+    ),
+  );
   for (const chain of chains) {
     const present = await files.list(`${chain.folder}/`);
     const name = chain.names.map((file) => `${chain.folder}/${file}`).find((file) => present.get(file) !== sizes.get(file));
     if (name === undefined) continue;
     const [found, expected] = [present.get(name), sizes.get(name)];
-    const damage = found === undefined ? `incomplete: ${files.location}/${name} is missing` : `damaged: ${files.location}/${name} has ${found} bytes instead of ${expected}`;
+    const damage =
+      found === undefined
+        ? `incomplete: ${files.location}/${name} is missing`
+        : `damaged: ${files.location}/${name} has ${found} bytes instead of ${expected}`;
     leaveOut(chain, new CommandError(`the backup is ${damage}`));
   }
 }
@@ -227,7 +259,8 @@ async function checkFiles(files: BackupReader, chains: readonly ArchivedChain[],
 export const timeOf = (ms: number): string => new Date(ms).toISOString();
 
 const partOf = ({ nodes }: Moment, node: string): ChainPart | undefined => nodes.find((part) => part.node === node);
-const partsIn = (moments: readonly Moment[], folder: string): ChainPart[] => moments.flatMap(({ nodes }) => nodes.filter((part) => part.folder === folder));
+const partsIn = (moments: readonly Moment[], folder: string): ChainPart[] =>
+  moments.flatMap(({ nodes }) => nodes.filter((part) => part.folder === folder));
 const nodeOf = (moments: readonly Moment[], folder: string): string | undefined => partsIn(moments, folder)[0]?.node;
 
 /** Whether the chain of a part also shows the node as it was at an earlier mark. */

@@ -20,7 +20,8 @@ export async function exportTable(table: string, from: BackupRead, print: (line:
 /** @throws CommandError if there is no such table */
 export function requireTable(table: string): void {
   const names = FILM_TABLES.map(({ name }) => name as string);
-  if (!names.includes(table)) throw new CommandError(`there is no table ${JSON.stringify(table)}: choose one of ${names.join(', ')}`);
+  if (!names.includes(table))
+    throw new CommandError(`there is no table ${JSON.stringify(table)}: choose one of ${names.join(', ')}`);
 }
 
 const lineOf = (row: string, { item, writtenAtMs, value }: Item): string =>

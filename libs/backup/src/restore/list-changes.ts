@@ -58,7 +58,10 @@ export class ListChanges {
    * Changes several lists concurrently. Reports lists that are full, and continues with the others.
    * @throws any other error from `change`
    */
-  async apply<Row extends { readonly key: RowKey }>(rows: Rows<Row>, change: (row: Row, options: ChangeOptions) => Promise<void>): Promise<void> {
+  async apply<Row extends { readonly key: RowKey }>(
+    rows: Rows<Row>,
+    change: (row: Row, options: ChangeOptions) => Promise<void>,
+  ): Promise<void> {
     const changeSome = async (): Promise<void> => {
       for await (const row of rows) {
         try {
@@ -87,8 +90,12 @@ export class ListChanges {
 }
 
 /** Reads a whole row from a quorum: its items by name, and `seen` of the first page. */
-export async function readList(store: Pick<ListStore, 'list'>, key: RowKey): Promise<{ items: Map<string, Item>; seen: Uint8Array }> {
-  const read = (after?: Item) => lastValueFrom(store.list({ ...key, limit: PAGE, level: 'QUORUM', ...(after && { after }) }, callContext()));
+export async function readList(
+  store: Pick<ListStore, 'list'>,
+  key: RowKey,
+): Promise<{ items: Map<string, Item>; seen: Uint8Array }> {
+  const read = (after?: Item) =>
+    lastValueFrom(store.list({ ...key, limit: PAGE, level: 'QUORUM', ...(after && { after }) }, callContext()));
   const items = new Map<string, Item>();
   const first = await read();
   for (let page = first; ; page = await read(page.items.at(-1))) {

@@ -7,8 +7,14 @@ import { ListChanges } from './list-changes.js';
 import { putBack, type RowToFill } from './put-back.js';
 
 const key = { table: 'favorites', row: 'ann' };
-const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'write', principal: { kind: 'service', name: 'test' } };
-const itemsOf = (...names: string[]): Item[] => names.map((item, i) => ({ item, position: String(i), value: Buffer.from(item), writtenAtMs: 1 }));
+const context: CallContext = {
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'write',
+  principal: { kind: 'service', name: 'test' },
+};
+const itemsOf = (...names: string[]): Item[] =>
+  names.map((item, i) => ({ item, position: String(i), value: Buffer.from(item), writtenAtMs: 1 }));
 
 let store: MemoryListStore;
 beforeEach(() => {
@@ -17,7 +23,10 @@ beforeEach(() => {
 
 const write = (item: string, operation: Operation) => firstValueFrom(store.write({ ...key, item, operation }, context));
 const add = (item: string) => write(item, { kind: 'add', value: Buffer.from('now') });
-const list = async () => (await firstValueFrom(store.list({ ...key, limit: 100 }, context))).items.map(({ item, value }) => `${item}=${Buffer.from(value).toString()}`);
+const list = async () =>
+  (await firstValueFrom(store.list({ ...key, limit: 100 }, context))).items.map(
+    ({ item, value }) => `${item}=${Buffer.from(value).toString()}`,
+  );
 
 /** Returns how many items it added. */
 async function added(to: Parameters<typeof putBack>[0], row: RowToFill): Promise<number> {
@@ -28,7 +37,11 @@ async function added(to: Parameters<typeof putBack>[0], row: RowToFill): Promise
 
 it('adds what is missing at its former place, with its value and date, and leaves everything else as it is', async () => {
   for (const item of ['brazil', 'new', 'dune']) await add(item);
-  const row = { key, items: itemsOf('alien', 'brazil', 'contact', 'dune', 'fargo'), wanted: new Set(['alien', 'brazil', 'contact', 'fargo']) };
+  const row = {
+    key,
+    items: itemsOf('alien', 'brazil', 'contact', 'dune', 'fargo'),
+    wanted: new Set(['alien', 'brazil', 'contact', 'fargo']),
+  };
   expect(await added(store, row)).toBe(3);
   expect(await list()).toEqual(['alien=alien', 'brazil=now', 'contact=contact', 'new=now', 'dune=now', 'fargo=fargo']);
   expect((await firstValueFrom(store.get({ ...key, items: ['alien'] }, context))).items[0]!.writtenAtMs).toBe(1);
@@ -36,7 +49,9 @@ it('adds what is missing at its former place, with its value and date, and leave
 });
 
 it('leaves out what is not wanted, and fills an empty list', async () => {
-  expect(await added(store, { key, items: itemsOf('alien', 'brazil', 'contact'), wanted: new Set(['alien', 'contact']) })).toBe(2);
+  expect(await added(store, { key, items: itemsOf('alien', 'brazil', 'contact'), wanted: new Set(['alien', 'contact']) })).toBe(
+    2,
+  );
   expect(await list()).toEqual(['alien=alien', 'contact=contact']);
 });
 
@@ -44,15 +59,21 @@ it('adds an item last if its neighbour is removed in the meantime', async () => 
   await add('alien');
   await add('dune');
   const removedAfterwards: Pick<MemoryListStore, 'list' | 'write'> = {
-    list: (request, call) => store.list(request, call).pipe(concatMap((reply) => from(write('alien', { kind: 'remove' })).pipe(map(() => reply)))),
+    list: (request, call) =>
+      store.list(request, call).pipe(concatMap((reply) => from(write('alien', { kind: 'remove' })).pipe(map(() => reply)))),
     write: (request, call) => store.write(request, call),
   };
-  expect(await added(removedAfterwards, { key, items: itemsOf('alien', 'brazil'), wanted: new Set(['alien', 'brazil']) })).toBe(1);
+  expect(await added(removedAfterwards, { key, items: itemsOf('alien', 'brazil'), wanted: new Set(['alien', 'brazil']) })).toBe(
+    1,
+  );
   expect(await list()).toEqual(['dune=now', 'brazil=brazil']);
 });
 
 it('goes on with all other lists if some have no room, and names those', async () => {
-  const codes = new Map<string, 'LIST_FULL' | 'POSITION_EXHAUSTED' | 'STORE_FAILED'>([['user-1', 'LIST_FULL'], ['user-30', 'POSITION_EXHAUSTED']]);
+  const codes = new Map<string, 'LIST_FULL' | 'POSITION_EXHAUSTED' | 'STORE_FAILED'>([
+    ['user-1', 'LIST_FULL'],
+    ['user-30', 'POSITION_EXHAUSTED'],
+  ]);
   const users = Array.from({ length: 60 }, (_, i) => `user-${i}`);
   const rows = function* (): Generator<RowToFill> {
     for (const row of users) yield { key: { table: 'favorites', row }, items: itemsOf('alien'), wanted: new Set(['alien']) };

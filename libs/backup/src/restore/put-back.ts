@@ -43,7 +43,11 @@ function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
 }
 
 /** If called again after a failure, continues with the items that are still missing. */
-export async function putBack(store: Pick<ListStore, 'list' | 'write'>, { key, items, wanted }: RowToFill, options: ChangeOptions): Promise<void> {
+export async function putBack(
+  store: Pick<ListStore, 'list' | 'write'>,
+  { key, items, wanted }: RowToFill,
+  options: ChangeOptions,
+): Promise<void> {
   const { items: present } = await readList(store, key);
   let previous: string | null = null;
   for (const found of items) {

@@ -32,14 +32,17 @@ export async function withBackup<T>(read: BackupRead, use: (rows: RestoredRows, 
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
   const scratch = path.join(directory, 'fetched');
   // The directory holds the lists of an encrypted backup in plaintext.
-  return withScratch(() => rmSync(directory, { recursive: true, force: true }), async () => {
-    const rows = await open({ chains: opened.chainsIn(scratch), onDamaged: opened.leaveOut, directory });
-    try {
-      return await use(rows, { ...opened, scratch });
-    } finally {
-      await rows.close();
-    }
-  });
+  return withScratch(
+    () => rmSync(directory, { recursive: true, force: true }),
+    async () => {
+      const rows = await open({ chains: opened.chainsIn(scratch), onDamaged: opened.leaveOut, directory });
+      try {
+        return await use(rows, { ...opened, scratch });
+      } finally {
+        await rows.close();
+      }
+    },
+  );
 }
 
 const toErrorOutput = (line: string): void => void process.stderr.write(`triptych: ${line}\n`);
@@ -48,7 +51,8 @@ async function open(options: Omit<Parameters<typeof RestoredRows.open>[0], 'tabl
   try {
     return await RestoredRows.open({ ...options, tables: FILM_TABLES });
   } catch (error) {
-    const what = error instanceof TriptychError ? 'the backup cannot be read' : `the backup cannot be read into ${options.directory}`;
+    const what =
+      error instanceof TriptychError ? 'the backup cannot be read' : `the backup cannot be read into ${options.directory}`;
     throw new CommandError(`${what}: ${(error as Error).message}`, { cause: error });
   }
 }

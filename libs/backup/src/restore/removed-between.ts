@@ -49,7 +49,8 @@ export async function withRemovals(window: RemovalWindow, use: (removals: Remova
 /** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
 async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWindow): Promise<void> {
   const [files, cipher] = [readerOf(backup), keyFile ? readKey(keyFile) : null];
-  const readLast = async (): Promise<Moment | undefined> => (await readNumbered(files, cipher, (await momentNumbersOf(files)).slice(-1))).all[0]?.moment;
+  const readLast = async (): Promise<Moment | undefined> =>
+    (await readNumbered(files, cipher, (await momentNumbersOf(files)).slice(-1))).all[0]?.moment;
   const isLacking = (last: Moment | undefined): boolean => last !== undefined && last.mark.sentAtMs < toMs;
   const last = await readLast();
   if (last?.everyMs === undefined || !isLacking(last)) return;
@@ -64,13 +65,22 @@ async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWi
 }
 
 /** Searches what the nodes wrote between the two times. @returns as Removals.gap */
-async function searchLogs(written: RemovedItems, first: Moment, later: ReadBackup, warn: (line: string) => void): Promise<string | null> {
+async function searchLogs(
+  written: RemovedItems,
+  first: Moment,
+  later: ReadBackup,
+  warn: (line: string) => void,
+): Promise<string | null> {
   const { moments, moment, atMs } = later;
-  const from = Math.max(0, moments.findIndex(({ mark }) => mark.id === first.mark.id));
+  const from = Math.max(
+    0,
+    moments.findIndex(({ mark }) => mark.id === first.mark.id),
+  );
   const to = moments.indexOf(moment) + (atMs > moment.mark.sentAtMs ? 1 : 0);
   // The segment that has a mark may also have later writes.
-  const parts = moments[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) }))
-    .concat(moments.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes));
+  const parts = moments[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) })).concat(
+    moments.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes),
+  );
   const unreadable = new Set<string>();
   for (const [folder, own] of Map.groupBy(parts, (part) => part.folder)) {
     const names = own.flatMap(({ files }) => files.map(({ name }) => name));
@@ -91,7 +101,8 @@ function firstGap(moments: OpenedBackup['moments'], from: number, to: number, un
       const previous = moments[index - 1]!;
       const isLacking = ({ members, replicationFactor }: Moment): boolean =>
         missingFor(replicaSets(ringOf(members, replicationFactor)).sets, new Set(logged.map(({ node }) => node))) !== null;
-      if (isLacking(previous) && isLacking(moment)) return `between ${timeOf(previous.mark.sentAtMs)} and ${timeOf(moment.mark.sentAtMs)}`;
+      if (isLacking(previous) && isLacking(moment))
+        return `between ${timeOf(previous.mark.sentAtMs)} and ${timeOf(moment.mark.sentAtMs)}`;
     }
     for (const part of moment.nodes) lastParts.set(part.node, part);
   }

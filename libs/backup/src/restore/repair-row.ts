@@ -24,7 +24,8 @@ export async function repairRow(store: RepairedStore, backup: RestoredRows, key:
   const backedUp = new Map(backup.items(key).map((item) => [item.item, item]));
   const commit = async (item: string, operation: Operation, delta: Uint8Array): Promise<void> => {
     const write = { ...key, item, operation };
-    if (!isDryRun) await lastValueFrom(store.write({ ...write, level: 'QUORUM', pending: { ...write, delta, result: null } }, callContext()));
+    if (!isDryRun)
+      await lastValueFrom(store.write({ ...write, level: 'QUORUM', pending: { ...write, delta, result: null } }, callContext()));
   };
   const sentAgain: string[] = [];
   for (const item of new Set([...present.keys(), ...backedUp.keys()])) {

@@ -11,7 +11,8 @@ export const RESTORING = 'restoring';
 export function withRestoreScratch(dataDirectory: string, restore: () => Promise<void>): Promise<void> {
   const folder = path.join(dataDirectory, RESTORING);
   const empty = (): void => {
-    for (const name of existsSync(folder) ? readdirSync(folder) : []) rmSync(path.join(folder, name), { recursive: true, force: true, maxRetries: 3 });
+    for (const name of existsSync(folder) ? readdirSync(folder) : [])
+      rmSync(path.join(folder, name), { recursive: true, force: true, maxRetries: 3 });
   };
   return whenStopped(empty, restore);
 }

@@ -22,11 +22,26 @@ describe('a cluster on several machines', () => {
   });
 
   /** An add is acknowledged once two nodes have it, and this one may be the third. */
-  const has = (cluster: WireCluster, node: string, ...films: string[]) => expect.poll(() => cluster.filmsOn(node), { timeout: 10_000 }).toEqual(films);
+  const has = (cluster: WireCluster, node: string, ...films: string[]) =>
+    expect.poll(() => cluster.filmsOn(node), { timeout: 10_000 }).toEqual(films);
 
   const restore = (node: string, more: Partial<StoreRestoreRequest['store']> = {}): Promise<void> => {
-    const members = restored.members.map((member) => ({ region: 'local', weight: 1, ...member, node: nodeId(member.node), zone: zoneId(member.zone) }));
-    const store = { nodeId: nodeId(node), clusterId: 'new', members, replicationFactor: 3, dataDirectory: restored.in(node), secretFile: restored.in('secret'), ...more };
+    const members = restored.members.map((member) => ({
+      region: 'local',
+      weight: 1,
+      ...member,
+      node: nodeId(member.node),
+      zone: zoneId(member.zone),
+    }));
+    const store = {
+      nodeId: nodeId(node),
+      clusterId: 'new',
+      members,
+      replicationFactor: 3,
+      dataDirectory: restored.in(node),
+      secretFile: restored.in('secret'),
+      ...more,
+    };
     return restoreStore({ backup: old.in('backup'), atMs: null, keyFile: null, store, say: (line) => said.push(line) });
   };
 
@@ -35,7 +50,9 @@ describe('a cluster on several machines', () => {
     await old.backUp({}, { secretFile: old.in('secret') });
     await old.add('contact');
     for (const { node } of restored.members) await restore(node);
-    expect(said).toContain(`Wrote the keys of the old cluster to ${restored.in('secret')}: every gateway and store node needs the same file.`);
+    expect(said).toContain(
+      `Wrote the keys of the old cluster to ${restored.in('secret')}: every gateway and store node needs the same file.`,
+    );
     expect(fs.readFileSync(restored.in('secret'), 'utf8')).toBe('key 1\n');
     await restored.startAll();
     for (const { node } of restored.members) {
@@ -57,11 +74,19 @@ describe('a cluster on several machines', () => {
 
   it('does not start on a directory whose restore was interrupted; the next restore begins anew', async () => {
     await old.backUp();
-    const files = ['b1-000001', 'c1-000001'].map((folder) => old.in('backup', folder, fs.readdirSync(old.in('backup', folder))[0]!));
+    const files = ['b1-000001', 'c1-000001'].map((folder) =>
+      old.in('backup', folder, fs.readdirSync(old.in('backup', folder))[0]!),
+    );
     const contents = files.map((file) => fs.readFileSync(file));
-    for (const [i, file] of files.entries()) fs.writeFileSync(file, contents[i]!.map((byte, at) => (at === contents[i]!.length - 30 ? byte ^ 1 : byte)));
+    for (const [i, file] of files.entries())
+      fs.writeFileSync(
+        file,
+        contents[i]!.map((byte, at) => (at === contents[i]!.length - 30 ? byte ^ 1 : byte)),
+      );
     await expect(restore('a1')).rejects.toThrow(/a1 cannot be restored: .*c1-000001.*damaged/);
-    await expect(restored.startNode('a1')).rejects.toThrow('a backup is being restored into it, or the restore was interrupted: repeat it');
+    await expect(restored.startNode('a1')).rejects.toThrow(
+      'a backup is being restored into it, or the restore was interrupted: repeat it',
+    );
     for (const [i, file] of files.entries()) fs.writeFileSync(file, contents[i]!);
     await restore('a1');
     await restored.startNode('a1');
@@ -71,7 +96,9 @@ describe('a cluster on several machines', () => {
   it('keeps what is there already, and warns of what could go wrong', async () => {
     fs.writeFileSync(old.in('secret'), 'key 1\n');
     await old.backUp({}, { secretFile: old.in('secret') });
-    await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(/a restore needs an empty data directory, and .* contains/);
+    await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(
+      /a restore needs an empty data directory, and .* contains/,
+    );
     await expect(restore('d1')).rejects.toThrow('d1 is not in TRIPTYCH_MEMBERS');
     fs.writeFileSync(restored.in('secret'), 'key 2\n');
     await restore('a1', { clusterId: CLUSTER_ID });

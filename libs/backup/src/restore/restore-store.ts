@@ -21,18 +21,26 @@ export interface RestoreRequest {
 }
 
 export interface StoreRestoreRequest extends RestoreRequest {
-  readonly store: Pick<StoreConfiguration, 'nodeId' | 'clusterId' | 'members' | 'replicationFactor' | 'dataDirectory' | 'secretFile'>;
+  readonly store: Pick<
+    StoreConfiguration,
+    'nodeId' | 'clusterId' | 'members' | 'replicationFactor' | 'dataDirectory' | 'secretFile'
+  >;
 }
 
 /** @throws CommandError if the backup cannot be used, the node is no founding member, or its data directory is not empty */
 export async function restoreStore({ backup, atMs, keyFile, store, say }: StoreRestoreRequest): Promise<void> {
   const { nodeId, clusterId, members, replicationFactor, dataDirectory: directory } = store;
   const member = members.find(({ node }) => node === nodeId);
-  if (member === undefined) throw new CommandError(`${nodeId} is not in TRIPTYCH_MEMBERS: only the nodes that found the cluster are restored, and others join it later`);
+  if (member === undefined)
+    throw new CommandError(
+      `${nodeId} is not in TRIPTYCH_MEMBERS: only the nodes that found the cluster are restored, and others join it later`,
+    );
   const opened = await openBackup(backup, atMs, keyFile ?? null, say);
   say(`Restoring the lists of ${timeOf(opened.atMs)} from ${backup} into ${directory} ...`);
   if (opened.moment.clusterId === clusterId) {
-    say(`Warning: the cluster in the backup is called ${clusterId} too. If one of its old nodes ever came back, it would bring its old lists with it. A new TRIPTYCH_CLUSTER_ID prevents that.`);
+    say(
+      `Warning: the cluster in the backup is called ${clusterId} too. If one of its old nodes ever came back, it would bring its old lists with it. A new TRIPTYCH_CLUSTER_ID prevents that.`,
+    );
   }
   let rowCount = 0;
   try {
@@ -50,13 +58,16 @@ export async function restoreStore({ backup, atMs, keyFile, store, say }: StoreR
     if (error instanceof CommandError) throw error;
     throw new CommandError(`${nodeId} cannot be restored: ${(error as Error).message}`, { cause: error });
   }
-  say(`${nodeId} is restored${rowCount === 0 ? ', but there was nothing in the backup' : ''}. Start the store nodes when all of them are.`);
+  say(
+    `${nodeId} is restored${rowCount === 0 ? ', but there was nothing in the backup' : ''}. Start the store nodes when all of them are.`,
+  );
 }
 
 /** Devices keep their session tokens if gateways know the keys that signed them. */
 async function bringKeys({ files, cipher, moment }: OpenedBackup, file: string, say: (line: string) => void): Promise<void> {
   const secret = await readSecret(files, cipher, moment);
-  if (secret === null) return say(`The backup has no keys. If ${file} is not that of the old cluster, devices need new session tokens.`);
+  if (secret === null)
+    return say(`The backup has no keys. If ${file} is not that of the old cluster, devices need new session tokens.`);
   const isNew = !existsSync(file);
   if (!isNew) {
     const known = new Set(linesOf(readFileSync(file, 'utf8')));
@@ -65,7 +76,14 @@ async function bringKeys({ files, cipher, moment }: OpenedBackup, file: string, 
   const to = isNew ? file : `${file}.restored`;
   writeFileSync(to, secret, { mode: 0o600, flush: true });
   if (isNew) say(`Wrote the keys of the old cluster to ${to}: every gateway and store node needs the same file.`);
-  else say(`${file} lacks keys of the old cluster. Devices can keep their session tokens if you add the lines of ${to} to it, for every gateway.`);
+  else
+    say(
+      `${file} lacks keys of the old cluster. Devices can keep their session tokens if you add the lines of ${to} to it, for every gateway.`,
+    );
 }
 
-const linesOf = (text: string): string[] => text.split('\n').map((line) => line.trim()).filter((line) => line !== '');
+const linesOf = (text: string): string[] =>
+  text
+    .split('\n')
+    .map((line) => line.trim())
+    .filter((line) => line !== '');

@@ -54,7 +54,8 @@ function fileWith(name: string, content: string): string {
 /** The headers of the last of two requests that the bucket accepted. */
 async function headersWith(variables: Record<string, string>): Promise<IncomingHttpHeaders> {
   const AWS_ENDPOINT_URL_STS = `http://127.0.0.1:${(tokenService.address() as AddressInfo).port}`;
-  for (const [name, value] of Object.entries({ ...server.environment, AWS_ENDPOINT_URL_STS, ...variables })) vi.stubEnv(name, value);
+  for (const [name, value] of Object.entries({ ...server.environment, AWS_ENDPOINT_URL_STS, ...variables }))
+    vi.stubEnv(name, value);
   let received: IncomingHttpHeaders = {};
   server.faultFor = (_, headers) => {
     received = headers;

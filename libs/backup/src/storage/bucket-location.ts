@@ -15,6 +15,7 @@ export const isBucket = (location: string): boolean => location.startsWith('s3:/
 export function bucketPlace(location: string): BucketPlace {
   const [, bucket, path = ''] = LOCATION.exec(location) ?? [];
   const parts = path.split('/').filter((part) => part !== '');
-  if (bucket === undefined || parts.some((part) => part === '.' || part === '..')) throw new CommandError(`${location} is not a bucket: expected s3://BUCKET/PREFIX`);
+  if (bucket === undefined || parts.some((part) => part === '.' || part === '..'))
+    throw new CommandError(`${location} is not a bucket: expected s3://BUCKET/PREFIX`);
   return { bucket, prefix: parts.map((part) => `${part}/`).join('') };
 }

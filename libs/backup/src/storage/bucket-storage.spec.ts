@@ -29,12 +29,21 @@ describe('a backup in a bucket', () => {
     expect(await films()).toEqual(['alien', 'brazil']);
     expect([...server.objects.keys()].every((key) => key.startsWith('nightly/'))).toBe(true);
     expect([...server.objects.values()].filter(({ bytes }) => bytes.includes('alien') || bytes.includes('zone-a'))).toEqual([]);
-    await restoreCluster({ backup: BACKUP, keyFile: cluster.in('key'), atMs: null, dataDirectory: cluster.in('new'), layout: {}, say: () => {} });
+    await restoreCluster({
+      backup: BACKUP,
+      keyFile: cluster.in('key'),
+      atMs: null,
+      dataDirectory: cluster.in('new'),
+      layout: {},
+      say: () => {},
+    });
     expect(readClusterFile(cluster.in('new'))?.zones).toBe(1);
     expect(fs.readdirSync(cluster.in('new')).sort()).toEqual(['a1', 'cluster.json', 'cluster.secret', 'lock']);
 
     for (let i = 0; i < 2; i++) await backUp({ keepMs: 1 });
-    expect([...server.objects.keys()].filter((key) => key.includes('moment-'))).toEqual([2, 3, 4].map((number) => `nightly/moment-00000${number}.json`));
+    expect([...server.objects.keys()].filter((key) => key.includes('moment-'))).toEqual(
+      [2, 3, 4].map((number) => `nightly/moment-00000${number}.json`),
+    );
     expect(await films()).toEqual(['alien', 'brazil']);
 
     // The files are the same as in a directory.
@@ -95,7 +104,13 @@ describe('a backup in a bucket', () => {
     const keys = [cluster.in('key-1'), cluster.in('key-2')];
     const runs = await Promise.allSettled(keys.map((keyFile) => backUp({ keyFile })));
     const refused = runs.findIndex(({ status }) => status === 'rejected');
-    expect(runs[refused]).toMatchObject({ reason: { message: expect.stringMatching(/^another backup to s3:..films.nightly has begun with another key \(\w{8}, not \w{8}\): name the right file with --key/) as unknown } });
+    expect(runs[refused]).toMatchObject({
+      reason: {
+        message: expect.stringMatching(
+          /^another backup to s3:..films.nightly has begun with another key \(\w{8}, not \w{8}\): name the right file with --key/,
+        ) as unknown,
+      },
+    });
     expect(runs[1 - refused]).toMatchObject({ status: 'fulfilled' });
     expect(await cluster.films(BACKUP, keys[1 - refused]!)).toEqual(['alien']);
   });

@@ -34,7 +34,11 @@ export class BucketStorage implements BackupStorage {
     const sizes = await (await this.#bucket()).list(this.#prefix + prefix);
     const folderLength = this.#prefix.length + prefix.lastIndexOf('/') + 1;
     // A key that ends in a slash is a folder marker.
-    const isIgnored = (key: string): boolean => key.slice(folderLength).split('/').some((name) => name === '' || isSystemFile(name));
+    const isIgnored = (key: string): boolean =>
+      key
+        .slice(folderLength)
+        .split('/')
+        .some((name) => name === '' || isSystemFile(name));
     return new Map([...sizes].filter(([key]) => !isIgnored(key)).map(([key, size]) => [key.slice(this.#prefix.length), size]));
   }
 
@@ -85,7 +89,10 @@ export class BucketStorage implements BackupStorage {
   close(): void {
     if (this.#staging !== null) fs.rmSync(this.#staging, { recursive: true, force: true });
     this.#staging = null;
-    void this.#opening?.then((bucket) => bucket.close(), () => {});
+    void this.#opening?.then(
+      (bucket) => bucket.close(),
+      () => {},
+    );
     this.#opening = null;
   }
 

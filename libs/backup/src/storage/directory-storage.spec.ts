@@ -21,7 +21,9 @@ describe('the files that systems leave', () => {
     const names = addSystemFiles(backup);
     await cluster.backUp({ to: backup });
     addSystemFiles(path.join(backup, 'a1-000001'));
-    expect([...(await readerOf(backup).list('a1-000001/')).keys()].filter((name) => !/\/(log|checkpoint)-\d+$/.test(name))).toEqual([]);
+    expect(
+      [...(await readerOf(backup).list('a1-000001/')).keys()].filter((name) => !/\/(log|checkpoint)-\d+$/.test(name)),
+    ).toEqual([]);
     await cluster.add('brazil');
     for (let i = 0; i < 3; i++) await cluster.backUp({ to: backup, keepMs: 1 });
     expect(await cluster.films(backup, null)).toEqual(['alien', 'brazil']);

@@ -20,7 +20,8 @@ export class DirectoryStorage implements BackupStorage {
   static lock(directory: string): DirectoryStorage {
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     const foreign = namesIn(directory).find((file) => !OWN_FILE.test(file));
-    if (foreign !== undefined) throw new CommandError(`${directory} is not a backup (it contains ${foreign}): choose an empty directory with --to`);
+    if (foreign !== undefined)
+      throw new CommandError(`${directory} is not a backup (it contains ${foreign}): choose an empty directory with --to`);
     const lock = tryLock(path.join(directory, LOCK_FILE));
     if (lock === null) throw new CommandError(`another backup to ${directory} is running`);
     return new DirectoryStorage(directory, lock);
@@ -32,7 +33,9 @@ export class DirectoryStorage implements BackupStorage {
     // A backup that is missing must not look like an empty one.
     if (folder !== '.' && !fs.existsSync(directory)) return new Map();
     const names = namesIn(directory).map((name) => path.posix.join(folder, name));
-    return new Map(names.filter((name) => name.startsWith(prefix)).map((name) => [name, fs.statSync(path.join(this.location, name)).size]));
+    return new Map(
+      names.filter((name) => name.startsWith(prefix)).map((name) => [name, fs.statSync(path.join(this.location, name)).size]),
+    );
   }
 
   async read(name: string): Promise<Uint8Array | null> {

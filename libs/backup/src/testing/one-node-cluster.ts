@@ -38,7 +38,9 @@ export class OneNodeCluster {
     const respond = async (url: string | undefined, body: string): Promise<unknown> => {
       if (url === '/admin/backup-standing') return backupStanding(node.node);
       const mark = JSON.parse(body) as Mark;
-      return url === '/admin/marks' ? firstValueFrom(answerMark(node, mark)) : firstValueFrom(answerCompleted(node, mark.sentAtMs, systemClock));
+      return url === '/admin/marks'
+        ? firstValueFrom(answerMark(node, mark))
+        : firstValueFrom(answerCompleted(node, mark.sentAtMs, systemClock));
     };
     await eventually('the node votes', () => node.node.standing !== 'unknown', 30_000);
     const admin = createServer((request, response) => {
@@ -59,8 +61,18 @@ export class OneNodeCluster {
   get record(): ClusterRecord {
     const { port } = this.admin.address() as AddressInfo;
     const store: ProcessRecord = {
-      name: nodeId('a1'), role: 'store', zone: zoneId('zone-a'), region: 'local', host: '127.0.0.1', port: 1, adminPort: port, dataDirectory: this.in('data'),
-      pid: null, state: 'running', since: '', exit: null,
+      name: nodeId('a1'),
+      role: 'store',
+      zone: zoneId('zone-a'),
+      region: 'local',
+      host: '127.0.0.1',
+      port: 1,
+      adminPort: port,
+      dataDirectory: this.in('data'),
+      pid: null,
+      state: 'running',
+      since: '',
+      exit: null,
     };
     return { format: 1, clusterId: 'one', zones: 1, nodesPerZone: 1, replicationFactor: 1, supervisor: null, processes: [store] };
   }
@@ -69,7 +81,9 @@ export class OneNodeCluster {
     const { node, context } = this.node;
     const row = { table: 'favorites', row: 'ann' };
     for (const item of films) {
-      const { delta } = await firstValueFrom(node.prepare({ ...row, item, operation: { kind: 'add', value: new Uint8Array(0) } }, context()));
+      const { delta } = await firstValueFrom(
+        node.prepare({ ...row, item, operation: { kind: 'add', value: new Uint8Array(0) } }, context()),
+      );
       await firstValueFrom(node.commit({ ...row, delta: delta! }, context()));
     }
   }

@@ -19,7 +19,12 @@ export interface CannedResponse {
 export type Fault = 'throttle' | 'refuse' | 'stall' | 'break' | 'lose' | 'trail-off' | CannedResponse;
 
 /** @param more further XML elements */
-export const s3Error = (status: number, code: string, message: string = `${code} of a test`, more: string = ''): CannedResponse => ({
+export const s3Error = (
+  status: number,
+  code: string,
+  message: string = `${code} of a test`,
+  more: string = '',
+): CannedResponse => ({
   status,
   body: `<?xml version="1.0"?><Error><Code>${code}</Code><Message>${message}</Message>${more}</Error>`,
 });
@@ -96,7 +101,8 @@ export class S3Server {
     if (fault === 'throttle') return refuse(503, 'SlowDown');
     if (fault === 'refuse') return refuse(403, 'AccessDenied');
     if (!request.headers.authorization?.includes('Credential=id/')) return refuse(403, 'InvalidAccessKeyId');
-    if (createHash('sha256').update(body).digest('hex') !== request.headers['x-amz-content-sha256']) return refuse(400, 'XAmzContentSHA256Mismatch');
+    if (createHash('sha256').update(body).digest('hex') !== request.headers['x-amz-content-sha256'])
+      return refuse(400, 'XAmzContentSHA256Mismatch');
     const md5 = request.headers['content-md5'];
     if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64')) return refuse(400, 'BadDigest');
     if (bucket !== 'films') return refuse(404, 'NoSuchBucket');
@@ -108,8 +114,15 @@ export class S3Server {
     else response.end(request.method === 'HEAD' ? undefined : answer);
   }
 
-  #answer(request: IncomingMessage, key: string, query: URLSearchParams, body: Buffer): [number, Buffer, Record<string, string>?] {
-    const metadata = Object.fromEntries(Object.entries(request.headers).filter(([name]) => name.startsWith('x-amz-meta-'))) as Record<string, string>;
+  #answer(
+    request: IncomingMessage,
+    key: string,
+    query: URLSearchParams,
+    body: Buffer,
+  ): [number, Buffer, Record<string, string>?] {
+    const metadata = Object.fromEntries(
+      Object.entries(request.headers).filter(([name]) => name.startsWith('x-amz-meta-')),
+    ) as Record<string, string>;
     const xml = (text: string): [number, Buffer] => [200, Buffer.from(`<?xml version="1.0"?>${text}`)];
     const upload = this.uploads.get(query.get('uploadId') ?? '');
     if (query.has('uploadId') && upload === undefined) return [404, Buffer.from('<Error><Code>NoSuchUpload</Code></Error>')];
@@ -119,7 +132,8 @@ export class S3Server {
           upload.parts.set(Number(query.get('partNumber')), body);
           return [200, Buffer.alloc(0), { etag: `"${query.get('partNumber')}"` }];
         }
-        if (request.headers['if-none-match'] === '*' && this.objects.has(key)) return [412, Buffer.from('<Error><Code>PreconditionFailed</Code></Error>')];
+        if (request.headers['if-none-match'] === '*' && this.objects.has(key))
+          return [412, Buffer.from('<Error><Code>PreconditionFailed</Code></Error>')];
         this.objects.set(key, { bytes: body, metadata });
         return [200, Buffer.alloc(0), { etag: '"whole"' }];
       case 'POST': {
@@ -129,7 +143,10 @@ export class S3Server {
           return xml(`<R><UploadId>${id}</UploadId></R>`);
         }
         const tags = [...body.toString().matchAll(/<ETag>(?:&quot;|")(\d+)(?:&quot;|")<\/ETag>/g)];
-        this.objects.set(key, { bytes: Buffer.concat(tags.map(([, number]) => upload.parts.get(Number(number))!)), metadata: upload.metadata });
+        this.objects.set(key, {
+          bytes: Buffer.concat(tags.map(([, number]) => upload.parts.get(Number(number))!)),
+          metadata: upload.metadata,
+        });
         this.uploads.delete(query.get('uploadId')!);
         return xml('<R/>');
       }
@@ -144,7 +161,9 @@ export class S3Server {
   }
 
   #unfinished(): string {
-    const elements = [...this.uploads].map(([id, { key }]) => `<Upload><Key>${escaped(key)}</Key><UploadId>${id}</UploadId></Upload>`);
+    const elements = [...this.uploads].map(
+      ([id, { key }]) => `<Upload><Key>${escaped(key)}</Key><UploadId>${id}</UploadId></Upload>`,
+    );
     return elements.join('');
   }
 
@@ -152,7 +171,9 @@ export class S3Server {
     const after = query.get('continuation-token') ?? '';
     const keys = [...this.objects.keys()].filter((key) => key.startsWith(query.get('prefix') ?? '') && key > after).sort();
     const page = keys.slice(0, LISTED_AT_ONCE);
-    const contents = page.map((key) => `<Contents><Key>${escaped(key)}</Key><Size>${this.objects.get(key)!.bytes.length}</Size></Contents>`);
+    const contents = page.map(
+      (key) => `<Contents><Key>${escaped(key)}</Key><Size>${this.objects.get(key)!.bytes.length}</Size></Contents>`,
+    );
     const isTruncated = keys.length > page.length;
     return `<R>${contents.join('')}<IsTruncated>${isTruncated}</IsTruncated>${isTruncated ? `<NextContinuationToken>${escaped(page.at(-1)!)}</NextContinuationToken>` : ''}</R>`;
   }

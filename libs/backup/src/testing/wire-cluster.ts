@@ -68,7 +68,18 @@ export class WireCluster {
   async startNode(node: string): Promise<void> {
     const { zone } = this.members.find((member) => member.node === node)!;
     const { clusterId = CLUSTER_ID, networkOf = () => tcpNetwork() } = this.options;
-    this.nodes.set(node, await startNode({ zone, node, members: this.members, clusterId, directory: this.in(node), tables: FILM_TABLES, network: networkOf(node) }));
+    this.nodes.set(
+      node,
+      await startNode({
+        zone,
+        node,
+        members: this.members,
+        clusterId,
+        directory: this.in(node),
+        tables: FILM_TABLES,
+        network: networkOf(node),
+      }),
+    );
   }
 
   async stopNode(node: string): Promise<void> {
@@ -104,18 +115,26 @@ export class WireCluster {
     this.#joiner = { node: nodeId('c2'), zone: zoneId('zone-c'), region: 'local', host: HOST, port, weight: 1 };
     const change = { kind: 'join', member: this.#joiner } as const;
     await this.startJoiner();
-    await new Promise<void>((resolve, reject) => this.nodes.get('a1')!.node.members.change(change, 'test', 10_000, (answer) => {
-      this.nodes.get('c2')!.node.stop();
-      if (answer.ok) resolve();
-      else reject(new Error(answer.reason));
-    }));
+    await new Promise<void>((resolve, reject) =>
+      this.nodes.get('a1')!.node.members.change(change, 'test', 10_000, (answer) => {
+        this.nodes.get('c2')!.node.stop();
+        if (answer.ok) resolve();
+        else reject(new Error(answer.reason));
+      }),
+    );
     await this.stopNode('c2');
     await this.allReach('joint');
   }
 
   async startJoiner(): Promise<void> {
-    const { members, options: { clusterId = CLUSTER_ID } } = this;
-    this.nodes.set('c2', await startNode({ ...this.#joiner!, members, clusterId, directory: this.in('c2'), tables: FILM_TABLES }));
+    const {
+      members,
+      options: { clusterId = CLUSTER_ID },
+    } = this;
+    this.nodes.set(
+      'c2',
+      await startNode({ ...this.#joiner!, members, clusterId, directory: this.in('c2'), tables: FILM_TABLES }),
+    );
   }
 
   async allReach(phase: 'joint' | 'stable'): Promise<void> {
@@ -161,13 +180,24 @@ export class WireCluster {
   /** @returns the time of the restore point, ms since 1970 */
   async backUp(more: Partial<BackupRequest> = {}, settings: Partial<BackupConfiguration> = {}): Promise<number> {
     const cluster = await this.backedUp(settings);
-    return backUp({ cluster, to: this.in('backup'), keyFile: null, keepMs: null, print: (line) => void this.said.push(line), ...more });
+    return backUp({
+      cluster,
+      to: this.in('backup'),
+      keyFile: null,
+      keepMs: null,
+      print: (line) => void this.said.push(line),
+      ...more,
+    });
   }
 
   /** The films in the backup. @param atMs default: the last restore point */
   async films(atMs: number | null = null): Promise<string[]> {
     const lines: string[] = [];
-    await exportTable('favorites', { backup: this.in('backup'), keyFile: null, atMs, warn: (line) => this.said.push(line) }, (line) => lines.push(line));
+    await exportTable(
+      'favorites',
+      { backup: this.in('backup'), keyFile: null, atMs, warn: (line) => this.said.push(line) },
+      (line) => lines.push(line),
+    );
     return lines.map((line) => (JSON.parse(line) as { item: string }).item);
   }
 

@@ -34,13 +34,27 @@ const FAILURES = {
   overloaded: Buffer.concat([int(0x1001), text('busy')]),
 } as const;
 
-const TYPES = { text: short(0x0d), inet: short(0x10), uuid: short(0x0c), texts: Buffer.concat([short(0x22), short(0x0d)]) } as const;
+const TYPES = {
+  text: short(0x0d),
+  inet: short(0x10),
+  uuid: short(0x0c),
+  texts: Buffer.concat([short(0x22), short(0x0d)]),
+} as const;
 type Column = readonly [name: string, type: keyof typeof TYPES, value: Buffer];
 
 /** @param columns of each row, at least those of the first */
 function rowsOf(rows: readonly (readonly Column[])[]): Buffer {
   const names = (rows[0] ?? []).flatMap(([name, type]) => [text(name), TYPES[type]]);
-  return Buffer.concat([int(2), int(1), int(rows[0]?.length ?? 0), text('system'), text('t'), ...names, int(rows.length), ...rows.flat().map(([, , value]) => sized(value))]);
+  return Buffer.concat([
+    int(2),
+    int(1),
+    int(rows[0]?.length ?? 0),
+    text('system'),
+    text('t'),
+    ...names,
+    int(rows.length),
+    ...rows.flat().map(([, , value]) => sized(value)),
+  ]);
 }
 
 export class FakeNode {
@@ -101,13 +115,21 @@ export class FakeNode {
 
   async #reply(socket: Socket, frame: Buffer): Promise<void> {
     await this.awake;
-    const answer = frame[0] === VERSION ? await this.#answerTo(frame[4]!, frame.subarray(HEADER_BYTES)) : { kind: ERROR, body: PROTOCOL_ERROR };
+    const answer =
+      frame[0] === VERSION
+        ? await this.#answerTo(frame[4]!, frame.subarray(HEADER_BYTES))
+        : { kind: ERROR, body: PROTOCOL_ERROR };
     if (answer === 'never') return;
     if (answer === 'lost') return void socket.destroy();
-    socket.write(Buffer.concat([Buffer.of(0x80 | VERSION, 0), frame.subarray(2, 4), Buffer.of(answer.kind!), sized(answer.body)]));
+    socket.write(
+      Buffer.concat([Buffer.of(0x80 | VERSION, 0), frame.subarray(2, 4), Buffer.of(answer.kind!), sized(answer.body)]),
+    );
   }
 
-  async #answerTo(operation: number, body: Buffer): Promise<{ readonly kind: number | undefined; readonly body: Buffer } | 'never' | 'lost'> {
+  async #answerTo(
+    operation: number,
+    body: Buffer,
+  ): Promise<{ readonly kind: number | undefined; readonly body: Buffer } | 'never' | 'lost'> {
     switch (operation) {
       case REGISTER:
         this.registrationCount++;
@@ -143,8 +165,11 @@ export class FakeNode {
   }
 
   #systemTable(query: string): Buffer {
-    if (query.includes('system.local')) return rowsOf([[...this.#columns(), ['partitioner', 'text', Buffer.from('org.apache.cassandra.dht.Murmur3Partitioner')]]]);
-    return rowsOf(query.includes('system.peers') ? this.peers().map((peer) => [...peer.#columns(), ['peer', 'inet', peer.#inet]]) : []);
+    if (query.includes('system.local'))
+      return rowsOf([[...this.#columns(), ['partitioner', 'text', Buffer.from('org.apache.cassandra.dht.Murmur3Partitioner')]]]);
+    return rowsOf(
+      query.includes('system.peers') ? this.peers().map((peer) => [...peer.#columns(), ['peer', 'inet', peer.#inet]]) : [],
+    );
   }
 
   get #inet(): Buffer {
@@ -183,7 +208,11 @@ export async function fakeCassandra(datacenter = 'eu', tls?: TlsOptions): Promis
   try {
     const port = await nodes[0]!.listen(0);
     for (const node of nodes.slice(1)) await node.listen(port);
-    return { nodes: nodes as unknown as FakeCassandra['nodes'], contactPoints: nodes.map(({ address }) => ({ host: address, port })), close };
+    return {
+      nodes: nodes as unknown as FakeCassandra['nodes'],
+      contactPoints: nodes.map(({ address }) => ({ host: address, port })),
+      close,
+    };
   } catch (error) {
     close();
     // Somebody else has the port on another address.

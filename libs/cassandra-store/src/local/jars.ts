@@ -54,7 +54,14 @@ export async function fetchedJars(environment: Environment, say: (line: string) 
     say(`Fetching Apache Cassandra ${CASSANDRA_VERSION} with Maven: 83 MB, only this time ...`);
     const countJars = (): number => (existsSync(jars) ? readdirSync(jars).length : 0);
     const progress = setInterval(() => say(`fetching Cassandra: ${countJars()} of about ${JAR_COUNT} files`), PROGRESS_MS);
-    await runMaven(['-B', '-q', '-f', path.join(work, 'pom.xml'), 'dependency:copy-dependencies', `-DoutputDirectory=${jars}`]).finally(() => clearInterval(progress));
+    await runMaven([
+      '-B',
+      '-q',
+      '-f',
+      path.join(work, 'pom.xml'),
+      'dependency:copy-dependencies',
+      `-DoutputDirectory=${jars}`,
+    ]).finally(() => clearInterval(progress));
     // Another process may have been faster.
     if (!existsSync(directory)) renameSync(jars, directory);
     return directory;
@@ -73,7 +80,11 @@ function runMaven(words: readonly string[]): Promise<void> {
     child.on('error', reject);
     child.on('close', (code) => {
       if (code === 0) return resolve();
-      const said = output.split('\n').filter((line) => line.includes('ERROR')).slice(0, LAST_LINES).join('\n');
+      const said = output
+        .split('\n')
+        .filter((line) => line.includes('ERROR'))
+        .slice(0, LAST_LINES)
+        .join('\n');
       reject(new CommandError(`Maven could not fetch Cassandra (exit code ${code}):\n${said}`));
     });
   });

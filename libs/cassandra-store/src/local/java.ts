@@ -10,12 +10,21 @@ export type FoundJava = { readonly java: string } | { readonly java: null; reado
 
 /** The path of the Java of JAVA_HOME, or of the first one in PATH, if it is the version that Cassandra 5 needs. */
 export function findJava({ JAVA_HOME, PATH = '' }: Environment): FoundJava {
-  const candidates = JAVA_HOME ? [path.join(JAVA_HOME, 'bin/java')] : PATH.split(path.delimiter).map((folder) => path.join(folder, 'java'));
+  const candidates = JAVA_HOME
+    ? [path.join(JAVA_HOME, 'bin/java')]
+    : PATH.split(path.delimiter).map((folder) => path.join(folder, 'java'));
   const java = candidates.find(isExecutable);
-  if (java === undefined) return { java: null, why: `Cassandra needs Java ${JAVA_VERSION}, and there is none in ${JAVA_HOME ? 'JAVA_HOME' : 'PATH'}: install it, or set JAVA_HOME` };
+  if (java === undefined)
+    return {
+      java: null,
+      why: `Cassandra needs Java ${JAVA_VERSION}, and there is none in ${JAVA_HOME ? 'JAVA_HOME' : 'PATH'}: install it, or set JAVA_HOME`,
+    };
   const version = /version "(\d+)/.exec(spawnSync(java, ['-version'], { encoding: 'utf8' }).stderr)?.[1] ?? 'unknown';
   if (version === JAVA_VERSION) return { java };
-  return { java: null, why: `Cassandra needs Java ${JAVA_VERSION}, and ${java} is version ${version}: set JAVA_HOME to the right one` };
+  return {
+    java: null,
+    why: `Cassandra needs Java ${JAVA_VERSION}, and ${java} is version ${version}: set JAVA_HOME to the right one`,
+  };
 }
 
 export const hasMaven = (): boolean => spawnSync('mvn', ['-v']).status === 0;

@@ -1,11 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { javaArguments, type LocalNode, nodeYaml } from './node-settings.js';
 
-const nodeOf = (index: number, more: Partial<LocalNode> = {}): LocalNode => ({ index, nodeCount: 3, rack: 'zone-a', directory: '/data', cqlPort: 9042, storagePort: 7000, heapMb: 256, isLean: true, ...more });
+const nodeOf = (index: number, more: Partial<LocalNode> = {}): LocalNode => ({
+  index,
+  nodeCount: 3,
+  rack: 'zone-a',
+  directory: '/data',
+  cqlPort: 9042,
+  storagePort: 7000,
+  heapMb: 256,
+  isLean: true,
+  ...more,
+});
 
 describe('a local node of Cassandra', () => {
   it('has tokens of its own, and together they divide the ring evenly', () => {
-    const tokens = [0, 1, 2].flatMap((index) => (JSON.parse(nodeYaml(nodeOf(index))) as { initial_token: string }).initial_token.split(',').map(BigInt));
+    const tokens = [0, 1, 2].flatMap((index) =>
+      (JSON.parse(nodeYaml(nodeOf(index))) as { initial_token: string }).initial_token.split(',').map(BigInt),
+    );
     const sorted = tokens.toSorted((a, b) => (a < b ? -1 : 1));
     expect(new Set(sorted.slice(1).map((token, at) => token - sorted[at]!))).toEqual(new Set([2n ** 64n / 48n]));
     expect(sorted[0]).toBe(-(2n ** 63n));
@@ -18,6 +30,8 @@ describe('a local node of Cassandra', () => {
   });
 
   it('reports its use to nobody', () => {
-    expect(javaArguments(nodeOf(0), '/jars')).toEqual(expect.arrayContaining(['-Dchronicle.announcer.disable=true', '-Dchronicle.analytics.disable=true']));
+    expect(javaArguments(nodeOf(0), '/jars')).toEqual(
+      expect.arrayContaining(['-Dchronicle.announcer.disable=true', '-Dchronicle.analytics.disable=true']),
+    );
   });
 });

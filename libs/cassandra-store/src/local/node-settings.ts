@@ -80,8 +80,21 @@ const EXPORTED = {
 };
 const OPENED = {
   'java.base': [
-    'java.io', 'java.lang', 'java.lang.module', 'java.math', 'java.nio', 'java.util', 'java.util.concurrent', 'java.util.concurrent.atomic',
-    'jdk.internal.loader', 'jdk.internal.math', 'jdk.internal.module', 'jdk.internal.ref', 'jdk.internal.reflect', 'jdk.internal.util.jar', 'sun.nio.ch',
+    'java.io',
+    'java.lang',
+    'java.lang.module',
+    'java.math',
+    'java.nio',
+    'java.util',
+    'java.util.concurrent',
+    'java.util.concurrent.atomic',
+    'jdk.internal.loader',
+    'jdk.internal.math',
+    'jdk.internal.module',
+    'jdk.internal.ref',
+    'jdk.internal.reflect',
+    'jdk.internal.util.jar',
+    'sun.nio.ch',
   ],
   'jdk.management': ['com.sun.management.internal'],
 };
@@ -91,7 +104,12 @@ const packagesOf = (flag: string, byModule: Readonly<Record<string, readonly str
 
 /** What Java is called with. @param jars their directory */
 export function javaArguments({ directory, heapMb, isLean }: LocalNode, jars: string): string[] {
-  const lean = ['-XX:+UseSerialGC', '-XX:TieredStopAtLevel=1', '-Dcassandra.skip_wait_for_gossip_to_settle=0', '-Dcassandra.ring_delay_ms=1000'];
+  const lean = [
+    '-XX:+UseSerialGC',
+    '-XX:TieredStopAtLevel=1',
+    '-Dcassandra.skip_wait_for_gossip_to_settle=0',
+    '-Dcassandra.ring_delay_ms=1000',
+  ];
   return [
     `-Xms${heapMb}m`,
     `-Xmx${heapMb}m`,

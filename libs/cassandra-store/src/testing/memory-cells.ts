@@ -2,7 +2,18 @@
 import { hash } from 'node:crypto';
 import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
-import type { Answered, CellCall, Cells, Mutation, RowCells, RowHead, RowPlaces, StoredItem, TableRow, TokenRange } from '../cells.js';
+import type {
+  Answered,
+  CellCall,
+  Cells,
+  Mutation,
+  RowCells,
+  RowHead,
+  RowPlaces,
+  StoredItem,
+  TableRow,
+  TokenRange,
+} from '../cells.js';
 
 interface Cell<T> {
   readonly stamp: number;
@@ -44,7 +55,8 @@ export class MemoryCells implements Cells {
   write(key: RowKey, { stamp, head, changes }: Mutation, _call?: CellCall): Observable<Answered> {
     return defer(() => {
       const partition = this.#partition(key);
-      if (head.stamp > partition.head.stamp) partition.head = { stamp: head.stamp, value: head.itemCount ?? partition.head.value };
+      if (head.stamp > partition.head.stamp)
+        partition.head = { stamp: head.stamp, value: head.itemCount ?? partition.head.value };
       for (const change of changes) {
         const name = change.kind === 'remove' ? change.item : change.kind === 'place' ? change.place.item : change.item.item;
         let row = partition.items.get(name);
@@ -64,15 +76,27 @@ export class MemoryCells implements Cells {
 
   readTable({ table, after, to, limit }: TokenRange, _call?: CellCall): Observable<readonly TableRow[]> {
     return defer(() => {
-      const rows = [...this.#partitions].map(([key, { head }]) => ({ key: JSON.parse(key) as [string, string], stamp: head.stamp }));
-      const written = rows.filter(({ key, stamp }) => key[0] === table && stamp > 0).map(({ key: [, row], stamp }) => ({ row, token: tokenOf(row), stamp }));
-      return of(written.filter(({ token }) => token > after && token <= to).sort((a, b) => (a.token < b.token ? -1 : 1)).slice(0, limit));
+      const rows = [...this.#partitions].map(([key, { head }]) => ({
+        key: JSON.parse(key) as [string, string],
+        stamp: head.stamp,
+      }));
+      const written = rows
+        .filter(({ key, stamp }) => key[0] === table && stamp > 0)
+        .map(({ key: [, row], stamp }) => ({ row, token: tokenOf(row), stamp }));
+      return of(
+        written
+          .filter(({ token }) => token > after && token <= to)
+          .sort((a, b) => (a.token < b.token ? -1 : 1))
+          .slice(0, limit),
+      );
     });
   }
 
   count({ table, item }: CountRequest, _call?: CellCall): Observable<number> {
     return defer(() => {
-      const keys = [...this.#partitions.keys()].map((text) => JSON.parse(text) as [string, string]).filter(([of]) => of === table);
+      const keys = [...this.#partitions.keys()]
+        .map((text) => JSON.parse(text) as [string, string])
+        .filter(([of]) => of === table);
       return of(keys.filter(([, row]) => this.#items({ table, row }).some((stored) => stored.item === item)).length);
     });
   }
@@ -85,7 +109,13 @@ export class MemoryCells implements Cells {
   #items(key: RowKey): StoredItem[] {
     return [...this.#partition(key).items].flatMap(([item, { position, value, removed }]) => {
       if (value === undefined || value.stamp <= removed || position === undefined || position.stamp <= removed) return [];
-      return { item, position: position.value, value: value.value.bytes, writtenAtMs: value.value.writtenAtMs, stamp: value.stamp };
+      return {
+        item,
+        position: position.value,
+        value: value.value.bytes,
+        writtenAtMs: value.value.writtenAtMs,
+        stamp: value.stamp,
+      };
     });
   }
 

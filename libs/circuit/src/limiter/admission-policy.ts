@@ -33,6 +33,10 @@ const line: LinePolicy = Object.freeze({ length: 256, standingLength: 8, burstWa
 
 export const gatewayAdmission: AdmissionPolicy = Object.freeze({
   limit: gatewayLimit,
-  lines: Object.freeze({ write: line, read: line, prefetch: Object.freeze({ length: 32, standingLength: 4, burstWaitMs: 100, standingWaitMs: 25 }) }),
+  lines: Object.freeze({
+    write: line,
+    read: line,
+    prefetch: Object.freeze({ length: 32, standingLength: 4, burstWaitMs: 100, standingWaitMs: 25 }),
+  }),
   lowerEvery: 10,
 });

@@ -4,7 +4,14 @@ import { describe, expect, it } from 'vitest';
 import { AdmissionModel } from '../testing/admission-model.js';
 import { Flood, FloodedServer, percentile } from '../testing/flooded-server.js';
 import { gatewayAdmission, gatewayLimit } from './admission-policy.js';
-import { ADMISSION_PRIORITIES, AdmissionQueue, type AdmissionPolicy, type AdmissionPriority, type Visit, type VisitEnd } from './admission-queue.js';
+import {
+  ADMISSION_PRIORITIES,
+  AdmissionQueue,
+  type AdmissionPolicy,
+  type AdmissionPriority,
+  type Visit,
+  type VisitEnd,
+} from './admission-queue.js';
 
 /** Two permits, whatever the latencies. */
 const TWO = { ...gatewayLimit, initial: 2, min: 2, max: 2, measureEveryMs: 2_000_000_000 };
@@ -32,7 +39,11 @@ describe('an admission queue', () => {
     expect(answers()).toEqual(['read 1 in', 'read 2 in', 'read 6 line-full']);
     expect(queue.isFull('read')).toBe(true);
     expect(queue.isFull('write')).toBe(false);
-    expect(queue.state()).toMatchObject({ limit: 2, inFlight: 2, lines: { read: { waiting: 3, admitted: 2, refused: { 'line-full': 1 } } } });
+    expect(queue.state()).toMatchObject({
+      limit: 2,
+      inFlight: 2,
+      lines: { read: { waiting: 3, admitted: 2, refused: { 'line-full': 1 } } },
+    });
   });
 
   it('serves writes before reads before prefetches', () => {
@@ -69,7 +80,11 @@ describe('an admission queue', () => {
 
   it('serves the youngest first in a standing line, and nobody who has waited long', () => {
     const read = { ...line, standingLength: 3 };
-    const { clock, enter, answers } = scene({ ...SMALL, lines: { ...SMALL.lines, read }, limit: { ...TWO, initial: 1, min: 1, max: 1 } });
+    const { clock, enter, answers } = scene({
+      ...SMALL,
+      lines: { ...SMALL.lines, read },
+      limit: { ...TWO, initial: 1, min: 1, max: 1 },
+    });
     const visits = [enter()];
     const leave = (): void => visits.find(({ state }) => state === 'inside')!.leave();
     // Two always wait: the line is never empty.
@@ -147,7 +162,11 @@ describe('an admission queue', () => {
     expect(queue.state().lines.read.refused).toEqual({ 'line-full': 0, waited: 0, deadline: 1 });
   });
 
-  it.each<[VisitEnd, number]>([['declined', 32], ['left', 28], ['dropped', 28]])('learns from requests that end late, except declined ones: %s leaves a limit of %i', (end, limit) => {
+  it.each<[VisitEnd, number]>([
+    ['declined', 32],
+    ['left', 28],
+    ['dropped', 28],
+  ])('learns from requests that end late, except declined ones: %s leaves a limit of %i', (end, limit) => {
     const { clock, queue, enter } = scene({ ...SMALL, limit: { ...gatewayLimit, initial: 32 } });
     const inside = Array.from({ length: 32 }, () => enter());
     clock.advance(500);
@@ -188,7 +207,9 @@ describe('an admission queue', () => {
 
   it('refuses an invalid policy', () => {
     expect(() => scene({ ...SMALL, lowerEvery: 1 })).toThrow('lowerEvery');
-    expect(() => scene({ ...SMALL, lines: { ...SMALL.lines, read: { ...line, standingWaitMs: 200 } } })).toThrow('standingWaitMs');
+    expect(() => scene({ ...SMALL, lines: { ...SMALL.lines, read: { ...line, standingWaitMs: 200 } } })).toThrow(
+      'standingWaitMs',
+    );
     expect(() => scene({ ...SMALL, lines: { ...SMALL.lines, write: { ...line, length: -1 } } })).toThrow('length');
     expect(() => scene({ ...SMALL, lines: { ...SMALL.lines, write: { ...line, standingLength: 4 } } })).toThrow('standingLength');
   });
@@ -199,8 +220,18 @@ describe('whatever the order of requests, waits and ends', () => {
   const which = fc.nat({ max: 11 });
   const steps = fc.array(
     fc.oneof(
-      { weight: 6, arbitrary: fc.record({ kind: fc.constant('enter' as const), priority, patienceMs: fc.constantFrom(5, 30, Infinity) }) },
-      { weight: 5, arbitrary: fc.record({ kind: fc.constant('leave' as const), which, end: fc.constantFrom<VisitEnd>('served', 'declined', 'dropped', 'left') }) },
+      {
+        weight: 6,
+        arbitrary: fc.record({ kind: fc.constant('enter' as const), priority, patienceMs: fc.constantFrom(5, 30, Infinity) }),
+      },
+      {
+        weight: 5,
+        arbitrary: fc.record({
+          kind: fc.constant('leave' as const),
+          which,
+          end: fc.constantFrom<VisitEnd>('served', 'declined', 'dropped', 'left'),
+        }),
+      },
       { weight: 3, arbitrary: fc.record({ kind: fc.constant('wait' as const), durationMs: fc.constantFrom(1, 7, 20, 45, 100) }) },
     ),
     { minLength: 30, maxLength: 120, size: 'max' },
@@ -233,7 +264,10 @@ describe('whatever the order of requests, waits and ends', () => {
           log = [];
           model.log.length = 0;
           const { inFlight, lines } = queue.state();
-          expect([inFlight, ...ADMISSION_PRIORITIES.map((of) => lines[of].waiting)]).toEqual([model.inFlight, ...ADMISSION_PRIORITIES.map((of) => model.waiting(of))]);
+          expect([inFlight, ...ADMISSION_PRIORITIES.map((of) => lines[of].waiting)]).toEqual([
+            model.inFlight,
+            ...ADMISSION_PRIORITIES.map((of) => model.waiting(of)),
+          ]);
         }
         visits.forEach((visit) => visit.leave());
         clock.advance(200);
@@ -248,9 +282,12 @@ describe('whatever the order of requests, waits and ends', () => {
     const queue = new AdmissionQueue({ ...gatewayAdmission, limit: { ...gatewayLimit, initial: 8, min: 2 } }, clock);
     const visits: Visit[] = [];
     for (let i = 0; i < 100_000; i++) {
-      visits.push(queue.enter(random.pick(ADMISSION_PRIORITIES), clock.monotonicMs() + random.below(400), () => {
-        if (random.below(4) === 0) visits[random.below(visits.length)]?.leave(random.pick(['served', 'dropped', 'left'] as const));
-      }));
+      visits.push(
+        queue.enter(random.pick(ADMISSION_PRIORITIES), clock.monotonicMs() + random.below(400), () => {
+          if (random.below(4) === 0)
+            visits[random.below(visits.length)]?.leave(random.pick(['served', 'dropped', 'left'] as const));
+        }),
+      );
       if (visits.length > 60) visits.splice(random.below(60), 1)[0]!.leave(random.pick(['served', 'dropped', 'left'] as const));
       if (random.below(3) === 0) clock.advance(random.below(20));
       const { inFlight, limit } = queue.state();

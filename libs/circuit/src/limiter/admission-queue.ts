@@ -72,7 +72,10 @@ export class AdmissionQueue {
     private readonly policy: AdmissionPolicy,
     readonly clock: Clock,
   ) {
-    assert(isCount(policy.lowerEvery) && policy.lowerEvery >= 2, `lowerEvery must be an integer of at least 2, is ${policy.lowerEvery}`);
+    assert(
+      isCount(policy.lowerEvery) && policy.lowerEvery >= 2,
+      `lowerEvery must be an integer of at least 2, is ${policy.lowerEvery}`,
+    );
     this.#limit = new ConcurrencyLimit(policy.limit, clock);
     const line = (priority: AdmissionPriority): Line => new Line(policy.lines[priority], clock);
     this.#lineOf = { write: line('write'), read: line('read'), prefetch: line('prefetch') };
@@ -185,7 +188,8 @@ export class AdmissionQueue {
       const line = this.#lines[at]!;
       const isStanding = line.isStanding(nowMs);
       const waitMaxMs = isStanding ? line.policy.standingWaitMs : line.policy.burstWaitMs;
-      for (let oldest = line.oldest; oldest !== null && nowMs - oldest.enteredMs > waitMaxMs; oldest = line.oldest) this.refuse(oldest, 'waited');
+      for (let oldest = line.oldest; oldest !== null && nowMs - oldest.enteredMs > waitMaxMs; oldest = line.oldest)
+        this.refuse(oldest, 'waited');
       for (;;) {
         const next = isStanding ? line.youngest : line.oldest;
         if (next === null) break;
@@ -240,8 +244,14 @@ class Line {
   ) {
     const { length, standingLength, burstWaitMs, standingWaitMs } = policy;
     assert(length === 0 || isCount(length), `length must be an integer of 0 or more, is ${length}`);
-    assert(standingLength <= length && (standingLength === 0 || isCount(standingLength)), 'standingLength must be an integer from 0 to length');
-    assert(isDuration(burstWaitMs) && standingWaitMs > 0 && standingWaitMs <= burstWaitMs, 'standingWaitMs must be in (0, burstWaitMs]');
+    assert(
+      standingLength <= length && (standingLength === 0 || isCount(standingLength)),
+      'standingLength must be an integer from 0 to length',
+    );
+    assert(
+      isDuration(burstWaitMs) && standingWaitMs > 0 && standingWaitMs <= burstWaitMs,
+      'standingWaitMs must be in (0, burstWaitMs]',
+    );
     this.#visits = new TimeoutQueue(clock);
   }
 

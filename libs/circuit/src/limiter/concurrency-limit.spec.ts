@@ -7,7 +7,10 @@ import { ConcurrencyLimit, type LimitPolicy } from './concurrency-limit.js';
 
 /** Serves 800 a second: eight in flight keep it busy, 10 ms each. */
 const SHAPE: ServerShape = { workers: 8, serviceMs: 10 };
-const policyWith = (limit: Partial<LimitPolicy>): AdmissionPolicy => ({ ...gatewayAdmission, limit: { ...gatewayLimit, initial: 64, min: 4, toleratedMs: 0, ...limit } });
+const policyWith = (limit: Partial<LimitPolicy>): AdmissionPolicy => ({
+  ...gatewayAdmission,
+  limit: { ...gatewayLimit, initial: 64, min: 4, toleratedMs: 0, ...limit },
+});
 const UNLIMITED = { initial: 1_000_000, min: 1_000_000, max: 1_000_000 };
 
 function scene(limit: Partial<LimitPolicy> = {}, shape = SHAPE) {
@@ -192,7 +195,10 @@ describe('the limit', () => {
   it('keeps measuring its baseline when the wall clock jumps', () => {
     let skewMs = 0;
     const sim = new SimClock();
-    const limit = new ConcurrencyLimit(gatewayLimit, sim.at(() => skewMs));
+    const limit = new ConcurrencyLimit(
+      gatewayLimit,
+      sim.at(() => skewMs),
+    );
     let measurements = 0;
     let was = limit.limit;
     for (let i = 0; i < 60_000; i++) {

@@ -124,7 +124,8 @@ export class ConcurrencyLimit {
       this.#startWindow(false);
       return;
     }
-    if (this.baselineMs === null || meanMs < this.baselineMs || inFlightMax <= limit / MEASURE_DIVISOR) this.#updateBaseline(meanMs);
+    if (this.baselineMs === null || meanMs < this.baselineMs || inFlightMax <= limit / MEASURE_DIVISOR)
+      this.#updateBaseline(meanMs);
     if (inFlightMax < limit / 2) return this.#startWindow(false);
     const gradient = meanMs <= this.fineMs ? 1 : Math.max(0.5, this.fineMs / meanMs);
     this.#setLimit((1 - smoothing) * limit + smoothing * (gradient * limit + Math.sqrt(limit)));

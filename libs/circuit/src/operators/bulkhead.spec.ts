@@ -154,7 +154,10 @@ describe('a bulkhead', () => {
     const steps = fc.array(
       fc.oneof(
         { weight: 5, arbitrary: fc.constant({ kind: 'call' as const, which: 0 }) },
-        { weight: 4, arbitrary: fc.record({ kind: fc.constantFrom('end' as const, 'leave' as const), which: fc.nat({ max: 7 }) }) },
+        {
+          weight: 4,
+          arbitrary: fc.record({ kind: fc.constantFrom('end' as const, 'leave' as const), which: fc.nat({ max: 7 }) }),
+        },
         { weight: 2, arbitrary: fc.record({ kind: fc.constant('wait' as const), which: fc.integer({ min: 1, max: 8 }) }) },
       ),
       { maxLength: 60 },
@@ -177,12 +180,14 @@ describe('a bulkhead', () => {
         };
         for (const { kind, which } of sequence) {
           if (kind === 'call') {
-            const room = count('inside') < policy.capacity ? 'inside' : count('waiting') < policy.queueLength ? 'waiting' : 'refused';
+            const room =
+              count('inside') < policy.capacity ? 'inside' : count('waiting') < policy.queueLength ? 'waiting' : 'refused';
             model.push({ state: room, dueMs: clock.monotonicMs() + policy.queueWaitMs });
             callers.push(begin());
           } else if (kind === 'wait') {
             clock.advance(which);
-            for (const caller of model) if (caller.state === 'waiting' && caller.dueMs <= clock.monotonicMs()) caller.state = 'refused';
+            for (const caller of model)
+              if (caller.state === 'waiting' && caller.dueMs <= clock.monotonicMs()) caller.state = 'refused';
           } else {
             const at = callers.length - 1 - which;
             const caller = model[at];
@@ -192,7 +197,11 @@ describe('a bulkhead', () => {
             else callers[at]!.diary.leave();
             callIn();
           }
-          expect(bulkhead.statistics()).toEqual({ inFlight: count('inside'), waiting: count('waiting'), refused: count('refused') });
+          expect(bulkhead.statistics()).toEqual({
+            inFlight: count('inside'),
+            waiting: count('waiting'),
+            refused: count('refused'),
+          });
           expect(callers.map(({ call }) => call.live)).toEqual(model.map(({ state }) => (state === 'inside' ? 1 : 0)));
         }
         clock.advance(policy.queueWaitMs);

@@ -73,7 +73,9 @@ export class Bulkhead {
     this.#refused++;
     const { name, policy } = this;
     const message = `all ${policy.capacity} slots of ${name} are in use`;
-    call.error(new TriptychError('CIRCUIT_SATURATED', message, { circuit: name, capacity: policy.capacity, waiting: this.#waiting }));
+    call.error(
+      new TriptychError('CIRCUIT_SATURATED', message, { circuit: name, capacity: policy.capacity, waiting: this.#waiting }),
+    );
   }
 
   #enter(call: QueuedCall<unknown>): void {

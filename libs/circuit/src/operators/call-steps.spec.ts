@@ -5,7 +5,11 @@ import { deferMap, deferThen } from './call-steps.js';
 /** Everything a subscriber receives, in order. */
 function received(source$: Observable<unknown>): unknown[] {
   const all: unknown[] = [];
-  source$.subscribe({ next: (value) => all.push(value), error: (error) => all.push(['error', error]), complete: () => all.push('end') });
+  source$.subscribe({
+    next: (value) => all.push(value),
+    error: (error) => all.push(['error', error]),
+    complete: () => all.push('end'),
+  });
   return all;
 }
 const failing = (error: unknown) => () => throwError(() => error);
@@ -17,9 +21,15 @@ const isObserved = (subject: Subject<unknown>) => subject.observed;
 describe('deferMap', () => {
   it('calls once per subscriber, and maps the value', () => {
     let calls = 0;
-    const mapped$ = deferMap(() => of(++calls), (value) => value * 10);
+    const mapped$ = deferMap(
+      () => of(++calls),
+      (value) => value * 10,
+    );
     expect(calls).toBe(0);
-    expect([received(mapped$), received(mapped$)]).toEqual([[10, 'end'], [20, 'end']]);
+    expect([received(mapped$), received(mapped$)]).toEqual([
+      [10, 'end'],
+      [20, 'end'],
+    ]);
     expect(received(deferMap(() => EMPTY, String))).toEqual(['end']);
   });
 
@@ -35,7 +45,9 @@ describe('deferMap', () => {
 
   it('unsubscribes from the call when its subscriber leaves or the mapping throws', () => {
     const call = new Subject();
-    deferMap(() => call, String).subscribe().unsubscribe();
+    deferMap(() => call, String)
+      .subscribe()
+      .unsubscribe();
     expect(isObserved(call)).toBe(false);
     const all = received(deferMap(() => call, thrower('x')));
     call.next(1);
@@ -47,14 +59,26 @@ describe('deferThen', () => {
   it("passes the first call's value to the next call, and emits what that one emits", () => {
     const first = new Subject<number>();
     const next = new Subject();
-    const all = received(deferThen(() => first, (value) => (expect(value).toBe(1), next)));
+    const all = received(
+      deferThen(
+        () => first,
+        (value) => (expect(value).toBe(1), next),
+      ),
+    );
     first.next(1);
     first.complete();
     expect([all, isObserved(next)]).toEqual([[], true]);
     next.next(2);
     next.complete();
     expect(all).toEqual([2, 'end']);
-    expect(received(deferThen(() => of(1), (value) => of(value + 1)))).toEqual([2, 'end']);
+    expect(
+      received(
+        deferThen(
+          () => of(1),
+          (value) => of(value + 1),
+        ),
+      ),
+    ).toEqual([2, 'end']);
   });
 
   it('ends with the first call if that fails or has no value', () => {
@@ -68,10 +92,16 @@ describe('deferThen', () => {
   it('unsubscribes from whichever call is in flight', () => {
     const first = new Subject();
     const next = new Subject();
-    const early = deferThen(() => first, () => NEVER).subscribe();
+    const early = deferThen(
+      () => first,
+      () => NEVER,
+    ).subscribe();
     early.unsubscribe();
     expect(isObserved(first)).toBe(false);
-    const late = deferThen(() => first, () => next).subscribe();
+    const late = deferThen(
+      () => first,
+      () => next,
+    ).subscribe();
     first.next(1);
     expect([isObserved(first), isObserved(next)]).toEqual([true, true]);
     late.unsubscribe();

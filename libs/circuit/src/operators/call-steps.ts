@@ -5,7 +5,11 @@
 import { Observable, Subscriber } from 'rxjs';
 
 /** `defer(call)`, then `map(project)`. @param mapError replaces an error of the call or of either function */
-export function deferMap<T, R>(call: () => Observable<T>, project: (value: T) => R, mapError?: (error: unknown) => unknown): Observable<R> {
+export function deferMap<T, R>(
+  call: () => Observable<T>,
+  project: (value: T) => R,
+  mapError?: (error: unknown) => unknown,
+): Observable<R> {
   return new Observable((subscriber) => {
     const mapping = new MapSubscriber(subscriber, project, mapError);
     try {

@@ -68,9 +68,9 @@ describe('any sequence of callers, unsubscriptions, answers and waits', () => {
           }
           for (const caller of model.callers) visited.add(caller.left ? 'left' : (caller.received[0] ?? 'waits'));
           expect(diaries.map(({ lines }) => lines)).toEqual(model.callers.map(({ received }) => received));
-          expect(batches.sent.map((sent) => [[...sent.keys].sort(), sent.context.deadlineMs, sent.context.principal.name])).toEqual(
-            model.sent.map((batch) => [batch.keys, batch.deadlineMs, batch.group]),
-          );
+          expect(
+            batches.sent.map((sent) => [[...sent.keys].sort(), sent.context.deadlineMs, sent.context.principal.name]),
+          ).toEqual(model.sent.map((batch) => [batch.keys, batch.deadlineMs, batch.group]));
           expect(batches.live).toBe(model.sent.filter((batch) => model.isLive(batch)).length);
           expect(collapser.statistics()).toEqual({
             callers: model.callers.length,

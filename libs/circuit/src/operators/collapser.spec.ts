@@ -71,7 +71,10 @@ describe('a collapser', () => {
     clock.advance(10);
     expect(batches.keys).toEqual([['7']]);
     batches.emit({ key: '7', value: 'film' });
-    expect(both.map(({ lines }) => lines)).toEqual([['film', 'complete'], ['film', 'complete']]);
+    expect(both.map(({ lines }) => lines)).toEqual([
+      ['film', 'complete'],
+      ['film', 'complete'],
+    ]);
   });
 
   it('is cold, and each subscription is a lookup', () => {
@@ -152,7 +155,10 @@ describe('a collapser', () => {
       batches.emit({ key: '1', value: 'a' });
       clock.advance(10);
       batches.emit({ key: '2', value: 'b' });
-      expect([batches.keys, related[0]!.lines]).toEqual([[['1'], ['2']], ['b', 'complete']]);
+      expect([batches.keys, related[0]!.lines]).toEqual([
+        [['1'], ['2']],
+        ['b', 'complete'],
+      ]);
     });
   });
 
@@ -297,7 +303,8 @@ describe('a collapser', () => {
       const clock = new SimClock();
       const batches = new ScriptedBatches();
       const collapser = new Collapser<string, string>(POLICY, clock, batches.call, () => 'all');
-      for (const name of ['ann', 'bob']) new Diary(collapser.load(`of ${name}`, callContext({ principal: { kind: 'device', name } })));
+      for (const name of ['ann', 'bob'])
+        new Diary(collapser.load(`of ${name}`, callContext({ principal: { kind: 'device', name } })));
       clock.advance(10);
       expect(batches.keys).toEqual([['of ann', 'of bob']]);
     });
@@ -305,15 +312,20 @@ describe('a collapser', () => {
 
   it('tears the call down if `loadAll` fails before all of its keys have joined', () => {
     let isRunning = false;
-    const collapser = new Collapser<string, string>({ windowMs: 5, keysMax: 2 }, new SimClock(), ([first]) =>
-      new Observable((subscriber) => {
-        isRunning = true;
-        subscriber.add(() => (isRunning = false));
-        subscriber.next({ key: first!, error: new Error('failed') });
-      }),
+    const collapser = new Collapser<string, string>(
+      { windowMs: 5, keysMax: 2 },
+      new SimClock(),
+      ([first]) =>
+        new Observable((subscriber) => {
+          isRunning = true;
+          subscriber.add(() => (isRunning = false));
+          subscriber.next({ key: first!, error: new Error('failed') });
+        }),
     );
     const received: unknown[] = [];
-    collapser.loadAll(['1', '2'], callContext({ deadlineMs: Infinity })).subscribe({ error: (error: Error) => received.push(error.message) });
+    collapser
+      .loadAll(['1', '2'], callContext({ deadlineMs: Infinity }))
+      .subscribe({ error: (error: Error) => received.push(error.message) });
     expect([received, isRunning]).toEqual([['failed'], false]);
   });
 

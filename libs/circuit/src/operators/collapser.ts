@@ -84,11 +84,13 @@ export class Collapser<K extends string | number, V> {
       const values = new Array<V>(keys.length);
       let awaited = keys.length;
       const onError = (error: unknown): void => subscriber.error(error);
-      const onValueAt = (at: number) => (value: V): void => {
-        values[at] = value;
-        awaited--;
-        if (awaited === 0) finish();
-      };
+      const onValueAt =
+        (at: number) =>
+        (value: V): void => {
+          values[at] = value;
+          awaited--;
+          if (awaited === 0) finish();
+        };
       const finish = (): void => {
         subscriber.next(values);
         subscriber.complete();
@@ -207,7 +209,10 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
 
   onComplete(): void {
     for (const key of [...this.#waiting.keys()]) {
-      this.onValue({ key, error: new TriptychError('INTERNAL', 'a batch completed without an entry for one of its keys', { key: String(key) }) });
+      this.onValue({
+        key,
+        error: new TriptychError('INTERNAL', 'a batch completed without an entry for one of its keys', { key: String(key) }),
+      });
     }
   }
 
@@ -274,6 +279,7 @@ function contextOf(contexts: readonly CallContext[]): CallContext {
   return {
     ...contexts[0]!,
     deadlineMs: contexts.reduce((latestMs, { deadlineMs }) => Math.max(latestMs, deadlineMs), 0),
-    priority: MOST_URGENT_FIRST.find((priority) => contexts.some((context) => context.priority === priority)) ?? contexts[0]!.priority,
+    priority:
+      MOST_URGENT_FIRST.find((priority) => contexts.some((context) => context.priority === priority)) ?? contexts[0]!.priority,
   };
 }

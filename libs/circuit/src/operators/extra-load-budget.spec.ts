@@ -69,8 +69,10 @@ describe('the extra-load budget', () => {
     expect(budget.statistics().calls).toBe(3);
   });
 
-  it.each([{ perCall: 0, burst: 1 }, { perCall: 1.1, burst: 1 }, { perCall: 0.1, burst: 0 }, { perCall: 0.1, burst: 1.5 }])(
-    'refuses an invalid policy: %o',
-    (policy) => expect(() => new ExtraLoadBudget(policy)).toThrow(/perCall|burst/),
-  );
+  it.each([
+    { perCall: 0, burst: 1 },
+    { perCall: 1.1, burst: 1 },
+    { perCall: 0.1, burst: 0 },
+    { perCall: 0.1, burst: 1.5 },
+  ])('refuses an invalid policy: %o', (policy) => expect(() => new ExtraLoadBudget(policy)).toThrow(/perCall|burst/));
 });

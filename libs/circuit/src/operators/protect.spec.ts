@@ -20,7 +20,12 @@ function scene() {
   const circuit = ownCircuit('films', SMALL_POLICY, clock);
   const bulkhead = new Bulkhead('films', { capacity: 2, queueLength: 2, queueWaitMs: 50 }, clock);
   const budget = new ExtraLoadBudget({ perCall: 0.1, burst: 10 });
-  const extraLoad = { budget, random: shortest, retry: { attemptsMax: 3, backoffMs: 10, backoffMaxMs: 10 }, hedge: { delayMs: 30 } };
+  const extraLoad = {
+    budget,
+    random: shortest,
+    retry: { attemptsMax: 3, backoffMs: 10, backoffMaxMs: 10 },
+    hedge: { delayMs: 30 },
+  };
   const protection = { clock, circuit, bulkhead, extraLoad };
   const call = new FakeCall();
   const begin = (terms: CallTerms = READ, call$: Observable<string> = call.call$) => new Diary(protect(call$, protection, terms));

@@ -22,8 +22,14 @@ describe('a request cache', () => {
       const second = '       ----ab|     ';
       const third = '        -------(ab|)';
       expectObservable(cache.get('film 7', () => film$)).toBe(first);
-      expectObservable(cache.get('film 7', () => film$), '----^').toBe(second);
-      expectObservable(cache.get('film 7', () => film$), '-------^').toBe(third);
+      expectObservable(
+        cache.get('film 7', () => film$),
+        '----^',
+      ).toBe(second);
+      expectObservable(
+        cache.get('film 7', () => film$),
+        '-------^',
+      ).toBe(third);
       expectSubscriptions(film$.subscriptions).toBe(once);
     });
   });
@@ -53,15 +59,19 @@ describe('a request cache', () => {
     const cache = new RequestCache<string>();
     const [first, second] = [new FakeCall(), new FakeCall()];
     const calls = [first, second];
-    const ask = () => defer(() => {
-      const { call$ } = calls.shift()!;
-      return cache.get('film 7', () => call$);
-    });
+    const ask = () =>
+      defer(() => {
+        const { call$ } = calls.shift()!;
+        return cache.get('film 7', () => call$);
+      });
     const retried = new Diary(ask().pipe(retry(1)));
     first.fail();
     const another = new Diary(cache.get<string>('film 7', () => NEVER));
     second.answer('film');
-    expect([retried.lines, another.lines]).toEqual([['film', 'complete'], ['film', 'complete']]);
+    expect([retried.lines, another.lines]).toEqual([
+      ['film', 'complete'],
+      ['film', 'complete'],
+    ]);
   });
 
   it("makes the new caller's call after an error, not the first one's", () => {
@@ -196,7 +206,12 @@ describe('a request cache', () => {
     fc.assert(
       fc.property(steps, (sequence) => {
         const cache = new RequestCache<number>();
-        const model = [0, 1, 2].map(() => ({ answer: null as string | null, waiting: new Set<Diary>(), call: new FakeCall(), calls: 0 }));
+        const model = [0, 1, 2].map(() => ({
+          answer: null as string | null,
+          waiting: new Set<Diary>(),
+          call: new FakeCall(),
+          calls: 0,
+        }));
         const expected = new Map<Diary, string[]>();
         let serial = 0;
         for (const { kind, key, which } of sequence) {

@@ -74,7 +74,11 @@ export class RequestCache<K> {
       share({
         connector: () => new ReplaySubject<T>(),
         resetOnComplete: false,
-        resetOnRefCountZero: () => this.#forgotten.pipe(startWith(null), filter(() => !isOfUse())),
+        resetOnRefCountZero: () =>
+          this.#forgotten.pipe(
+            startWith(null),
+            filter(() => !isOfUse()),
+          ),
       }),
     );
     if (this.#answers.size < this.policy.entriesMax) this.#answers.set(key, shared$);

@@ -49,7 +49,15 @@ describe('a fallback', () => {
 
   it('covers the errors that its caller chooses', () => {
     const call$ = throwError(() => MISTAKE);
-    const lines = new Diary(call$.pipe(withFallback(() => of('unknown film'), () => true), map(({ value }) => value))).lines;
+    const lines = new Diary(
+      call$.pipe(
+        withFallback(
+          () => of('unknown film'),
+          () => true,
+        ),
+        map(({ value }) => value),
+      ),
+    ).lines;
     expect(lines).toEqual(['unknown film', 'complete']);
   });
 
@@ -57,11 +65,24 @@ describe('a fallback', () => {
     const stands = () => {
       throw new Error('the question is broken');
     };
-    expect(new Diary(throwError(() => OPEN).pipe(withFallback(() => of('other'), stands), map(({ value }) => value))).errors).toEqual([OPEN]);
+    expect(
+      new Diary(
+        throwError(() => OPEN).pipe(
+          withFallback(() => of('other'), stands),
+          map(({ value }) => value),
+        ),
+      ).errors,
+    ).toEqual([OPEN]);
   });
 
   it('that throws or returns no Observable leaves the error of the call', () => {
-    const broken = [() => undefined, () => ({ title: 'Heat' }), () => { throw new Error('broken'); }] as unknown as Fallback<string>[];
+    const broken = [
+      () => undefined,
+      () => ({ title: 'Heat' }),
+      () => {
+        throw new Error('broken');
+      },
+    ] as unknown as Fallback<string>[];
     for (const fallback of broken) {
       const call = new FakeCall();
       const diary = served(call, fallback);
@@ -81,7 +102,12 @@ describe('a fallback', () => {
   it.each<[string, Fallback<string>]>([
     ['fails', () => throwError(() => new Error('fallback failed'))],
     ['is empty', () => EMPTY],
-    ['cannot be made', () => { throw new Error('fallback broken'); }],
+    [
+      'cannot be made',
+      () => {
+        throw new Error('fallback broken');
+      },
+    ],
   ])('that %s passes the error of the call on', (_, fallback) => {
     const call = new FakeCall();
     const diary = served(call, fallback);
@@ -91,7 +117,12 @@ describe('a fallback', () => {
 
   it('that fails after a value reports its own error', () => {
     const call = new FakeCall();
-    const diary = served(call, () => concat(of('half'), throwError(() => new Error('fallback failed'))));
+    const diary = served(call, () =>
+      concat(
+        of('half'),
+        throwError(() => new Error('fallback failed')),
+      ),
+    );
     call.fail(OPEN);
     expect(diary.lines).toEqual(['(half)', 'fallback failed']);
   });

@@ -194,13 +194,17 @@ describe('hedges of a dependency that is slow for all callers', () => {
             return clock.after(takesMs, () => (ends === 'value' ? subscriber.next(`${index}`) : subscriber.error(UNREACHABLE)));
           });
           let received = '';
-          call$.pipe(withHedge({ delayMs: 4 }, { clock, budget }), earning(budget), take(1)).subscribe({
-            next: () => (received += `value at ${clock.monotonicMs() - begun.at}`),
-            error: () => (received += `error at ${clock.monotonicMs() - begun.at}`),
-          });
+          call$
+            .pipe(withHedge({ delayMs: 4 }, { clock, budget }), earning(budget), take(1))
+            .subscribe({
+              next: () => (received += `value at ${clock.monotonicMs() - begun.at}`),
+              error: () => (received += `error at ${clock.monotonicMs() - begun.at}`),
+            });
           clock.advance(30);
           // Expected from a simple model: the first value of all attempts made, else the last error.
-          const ends = races.slice(0, begun.attempts).map(({ takesMs, ends: end }, which) => ({ atMs: takesMs + 4 * which, end }));
+          const ends = races
+            .slice(0, begun.attempts)
+            .map(({ takesMs, ends: end }, which) => ({ atMs: takesMs + 4 * which, end }));
           const values = ends.filter(({ end }) => end === 'value').map(({ atMs }) => atMs);
           const errors = ends.map(({ atMs }) => atMs);
           expect(received).toBe(values.length > 0 ? `value at ${Math.min(...values)}` : `error at ${Math.max(...errors)}`);

@@ -34,7 +34,10 @@ export interface HedgePorts {
  * Fails when all attempts made have failed, with the later error, unless that one rules out an effect which the other leaves open.
  */
 export function withHedge<T>(policy: HedgePolicy, ports: HedgePorts): MonoTypeOperatorFunction<T> {
-  assert(typeof policy.delayMs === 'function' || isDuration(policy.delayMs), 'the delay of a hedge must be between 0 and 2^31 - 1 ms');
+  assert(
+    typeof policy.delayMs === 'function' || isDuration(policy.delayMs),
+    'the delay of a hedge must be between 0 and 2^31 - 1 ms',
+  );
   return (source$) => new Observable<T>((subscriber) => new HedgedCall(subscriber, source$, policy, ports).begin());
 }
 

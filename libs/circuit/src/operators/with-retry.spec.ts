@@ -99,7 +99,10 @@ describe('a retry', () => {
   });
 
   it('never restarts a stream that has emitted', () => {
-    const stream$ = concat(of('a'), throwError(() => UNREACHABLE));
+    const stream$ = concat(
+      of('a'),
+      throwError(() => UNREACHABLE),
+    );
     expect(retried(stream$).lines).toEqual(['a', 'WIRE_UNREACHABLE']);
   });
 
@@ -158,7 +161,9 @@ describe('any number of callers of a dependency that fails now and then', () => 
   it('add only the load that their budget allows, never after a deadline, and never repeat what must not be repeated', () => {
     const calls = fc.array(
       fc.record({
-        errors: fc.array(fc.constantFrom(UNREACHABLE, LOST, ofCode('REQUEST_INVALID'), new Error('from a library')), { maxLength: 5 }),
+        errors: fc.array(fc.constantFrom(UNREACHABLE, LOST, ofCode('REQUEST_INVALID'), new Error('from a library')), {
+          maxLength: 5,
+        }),
         idempotent: fc.boolean(),
         leftMs: fc.constantFrom(3, 10, Infinity),
         pauseMs: fc.nat({ max: 4 }),

@@ -26,7 +26,11 @@ describe('a timeout', () => {
       expectObservable(call$.pipe(withTimeout(clock, 'films', { timeoutMs: 5, until: 'first-value' }))).toBe(expected);
       const silent$ = cold('------a|');
       const refused = '     -----#  ';
-      expectObservable(silent$.pipe(withTimeout(clock, 'films', { timeoutMs: 5, until: 'first-value' }))).toBe(refused, undefined, late);
+      expectObservable(silent$.pipe(withTimeout(clock, 'films', { timeoutMs: 5, until: 'first-value' }))).toBe(
+        refused,
+        undefined,
+        late,
+      );
     });
   });
 

@@ -19,7 +19,8 @@ export interface TimeoutPolicy {
 export function withTimeout<T>(clock: Clock, name: string, policy: TimeoutPolicy): MonoTypeOperatorFunction<T> {
   const { timeoutMs, until } = policy;
   assert(isDuration(timeoutMs), 'timeoutMs must be between 0 and 2^31 - 1 ms');
-  const late = () => new TriptychError('CIRCUIT_TIMEOUT', `${name} took longer than ${timeoutMs} ms`, { circuit: name, timeoutMs });
+  const late = () =>
+    new TriptychError('CIRCUIT_TIMEOUT', `${name} took longer than ${timeoutMs} ms`, { circuit: name, timeoutMs });
   return (source$) =>
     new Observable<T>((subscriber) => {
       new CallWithTimeout(subscriber, clock, clock.monotonicMs() + timeoutMs, until, late).begin(source$);

@@ -36,7 +36,8 @@ export class AdmissionModel {
     const higherOrSame = ADMISSION_PRIORITIES.slice(0, ADMISSION_PRIORITIES.indexOf(priority) + 1);
     if (this.inFlight < this.permits && higherOrSame.every((of) => this.waiting(of) === 0)) this.#answer(visitor, 'in');
     else if (this.waiting(priority) >= this.#room(priority)) this.#answer(visitor, 'line-full');
-    else if (this.waiting(priority) === 0 && this.#wasEmptyForMs(priority) >= this.policy.lines[priority].standingWaitMs) this.#formedMs.set(priority, this.#nowMs);
+    else if (this.waiting(priority) === 0 && this.#wasEmptyForMs(priority) >= this.policy.lines[priority].standingWaitMs)
+      this.#formedMs.set(priority, this.#nowMs);
     this.#visitors.push(visitor);
   }
 
@@ -95,7 +96,11 @@ export class AdmissionModel {
   }
 
   #wasEmptyForMs(priority: AdmissionPriority): number {
-    return Math.min(...this.#visitors.filter((visitor) => visitor.priority === priority).map(({ calledMs = -Infinity }) => this.#nowMs - calledMs));
+    return Math.min(
+      ...this.#visitors
+        .filter((visitor) => visitor.priority === priority)
+        .map(({ calledMs = -Infinity }) => this.#nowMs - calledMs),
+    );
   }
 
   #isStanding(priority: AdmissionPriority): boolean {

@@ -60,7 +60,10 @@ export function callClauses(scene: CircuitScene): void {
         while (!subscriber.closed && emitted < 1_000) subscriber.next(emitted++);
       });
       const received: number[] = [];
-      circuit.protect(endless$).pipe(take(2)).subscribe((value) => received.push(value));
+      circuit
+        .protect(endless$)
+        .pipe(take(2))
+        .subscribe((value) => received.push(value));
       expect(received).toEqual([0, 1]);
       expect(emitted).toBe(2);
       expect(circuit.statistics()).toMatchObject({ inFlight: 0, totals: { success: 1 } });
@@ -280,7 +283,7 @@ export function callClauses(scene: CircuitScene): void {
       expect(circuit.statistics()).toMatchObject({ inFlight: 0, window: { calls: 0 }, totals: { cancelled: 50, timeout: 0 } });
     });
 
-    it('includes one whose deadline passed, unless the call had all of the circuit\'s timeout: then the dependency was late', () => {
+    it("includes one whose deadline passed, unless the call had all of the circuit's timeout: then the dependency was late", () => {
       const circuit = scene.circuit({ judge: () => 'late' });
       const [impatient, patient] = [begin(circuit), begin(circuit)];
       scene.advance(90);
@@ -288,7 +291,11 @@ export function callClauses(scene: CircuitScene): void {
       scene.advance(9);
       patient.call.fail();
       expect([impatient.diary.lines, patient.diary.lines]).toEqual([['dependency failed'], ['dependency failed']]);
-      expect(circuit.statistics()).toMatchObject({ inFlight: 0, window: { calls: 1, failures: 1 }, totals: { cancelled: 1, timeout: 1 } });
+      expect(circuit.statistics()).toMatchObject({
+        inFlight: 0,
+        window: { calls: 1, failures: 1 },
+        totals: { cancelled: 1, timeout: 1 },
+      });
     });
 
     it('in reaction to the state change of its own call leaves no probe behind', () => {

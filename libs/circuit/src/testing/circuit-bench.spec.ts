@@ -12,7 +12,9 @@ describe('the circuit benchmark', () => {
     expect(figures.every((us) => us >= 0)).toBe(true);
     if (isPrinted) {
       const rounded = (group: Record<string, number>) => Object.entries(group).map(([name, us]) => `${name} ${us.toFixed(2)}`);
-      const lines = Object.entries(result).map(([name, group]) => `${name}: ${rounded(group as Record<string, number>).join(', ')}`);
+      const lines = Object.entries(result).map(
+        ([name, group]) => `${name}: ${rounded(group as Record<string, number>).join(', ')}`,
+      );
       process.stdout.write(`CPU-microseconds a call\n${lines.join('\n')}\n`);
     }
   });

@@ -111,7 +111,8 @@ export class CircuitModel {
       if (!this.#isGood(call) && this.#isTripped()) this.#enter('open');
     } else if (this.#state === 'half-open') {
       if (!this.#isGood(call)) this.#enter('open');
-      else if (this.#ofThisPeriod().filter((probe) => this.#isGood(probe)).length === this.policy.probeCount) this.#enter('closed');
+      else if (this.#ofThisPeriod().filter((probe) => this.#isGood(probe)).length === this.policy.probeCount)
+        this.#enter('closed');
     }
   }
 

@@ -93,7 +93,8 @@ export class Flood {
   begin(rates: Partial<Record<AdmissionPriority, number>>, durationMs: number): void {
     const tallies = (this.tallies = noTallies());
     const endMs = this.clock.monotonicMs() + durationMs;
-    for (const [priority, rate] of Object.entries(rates) as [AdmissionPriority, number][]) this.#arrive(priority, rate, endMs, tallies[priority]);
+    for (const [priority, rate] of Object.entries(rates) as [AdmissionPriority, number][])
+      this.#arrive(priority, rate, endMs, tallies[priority]);
   }
 
   #arrive(priority: AdmissionPriority, rate: number, endMs: number, tally: Tally): void {

@@ -38,7 +38,10 @@ const steps: fc.Arbitrary<Step[]> = fc.array(
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('answer' as const), which }) },
     { weight: 3, arbitrary: fc.record({ kind: fc.constant('fail' as const), which }) },
     { weight: 1, arbitrary: fc.record({ kind: fc.constantFrom('mistake' as const, 'leave' as const), which }) },
-    { weight: 3, arbitrary: fc.record({ kind: fc.constant('wait' as const), durationMs: fc.constantFrom(1, 9, 10, 25, 30, 80) }) },
+    {
+      weight: 3,
+      arbitrary: fc.record({ kind: fc.constant('wait' as const), durationMs: fc.constantFrom(1, 9, 10, 25, 30, 80) }),
+    },
   ),
   { minLength: 20, maxLength: 80, size: 'max' },
 );

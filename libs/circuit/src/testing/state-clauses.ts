@@ -111,10 +111,7 @@ export function stateClauses(scene: CircuitScene): void {
       const circuit = scene.halfOpenCircuit();
       const probes = [begin(circuit), begin(circuit)];
       const refused = begin(circuit);
-      expect(refused.diary.errors[0]).toMatchObject({
-        code: 'CIRCUIT_OPEN',
-        details: { state: 'half-open', retryAfterMs: 0 },
-      });
+      expect(refused.diary.errors[0]).toMatchObject({ code: 'CIRCUIT_OPEN', details: { state: 'half-open', retryAfterMs: 0 } });
       expect(refused.call.subscriptions).toBe(0);
       expect(probes.map(({ call }) => call.live)).toEqual([1, 1]);
     });

@@ -45,7 +45,8 @@ export function wholeStack(): WholeStack {
         ),
       );
       const alone = (deadlineMs: number) => protect(call$, protection, { idempotent: random.below(2) === 0, deadlineMs });
-      const gathered = (key: string, deadlineMs: number) => cache.get(key, () => collapser.load(key, callContext({ deadlineMs })));
+      const gathered = (key: string, deadlineMs: number) =>
+        cache.get(key, () => collapser.load(key, callContext({ deadlineMs })));
       return defer(() => {
         if (random.below(50) === 0) {
           shared += cache.statistics().asked - cache.statistics().called;

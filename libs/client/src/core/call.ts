@@ -147,7 +147,8 @@ export class Call {
 
   private send(gateway: number, nowMs: number): Step {
     const { policy, plan } = this;
-    const patienceMs = (plan.isWrite ? policy.writePatienceMs : policy.readPatienceMs) * policy.patienceGrowth ** this.triesOf(gateway);
+    const patienceMs =
+      (plan.isWrite ? policy.writePatienceMs : policy.readPatienceMs) * policy.patienceGrowth ** this.triesOf(gateway);
     const attempt: Attempt = { gateway, sentMs: nowMs, patienceMs, state: 'open' };
     this.attempts.push(attempt);
     return { do: 'send', attempt };

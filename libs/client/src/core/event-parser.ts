@@ -30,7 +30,8 @@ export function eventParser(): (text: string) => ParsedText {
     for (const line of lines) {
       const [, name = '', value = ''] = /^([^:]*):? ?([^]*)$/.exec(line)!;
       if (line === '') {
-        if (fields['data'] !== undefined) events.push({ event: fields['event'] || 'message', data: fields['data'], id: fields['id'] });
+        if (fields['data'] !== undefined)
+          events.push({ event: fields['event'] || 'message', data: fields['data'], id: fields['id'] });
         fields = {};
       } else if (name === 'retry') retryMs = Number(value) || null;
       else fields[name] = name === 'data' && fields['data'] !== undefined ? `${fields['data']}\n${value}` : value;

@@ -63,7 +63,15 @@ export class FollowedList {
     const { changes } = this;
     this.changes = [];
     const items = Array.from(this.films.values()).sort((a, b) => compare(a.position, b.position) || compare(a.filmId, b.filmId));
-    return { items: items.map(({ filmId, addedAt, addedFrom, film }) => ({ filmId, addedAt, addedFrom, ...(film !== undefined && { film }) })), changes };
+    return {
+      items: items.map(({ filmId, addedAt, addedFrom, film }) => ({
+        filmId,
+        addedAt,
+        addedFrom,
+        ...(film !== undefined && { film }),
+      })),
+      changes,
+    };
   }
 }
 
@@ -73,6 +81,9 @@ const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 export function isSameList(a: readonly Favorite[], b: readonly Favorite[]): boolean {
   return (
     a.length === b.length &&
-    a.every(({ filmId, addedAt, film }, index) => filmId === b[index]!.filmId && addedAt === b[index]!.addedAt && !film === !b[index]!.film)
+    a.every(
+      ({ filmId, addedAt, film }, index) =>
+        filmId === b[index]!.filmId && addedAt === b[index]!.addedAt && !film === !b[index]!.film,
+    )
   );
 }

@@ -16,7 +16,11 @@ export async function readVersions(processes: readonly ProcessRecord[], adminTok
   return Promise.all(
     gateways.map(async (gateway): Promise<GatewayVersion> => {
       try {
-        const { settingsVersion } = await adminCall<{ settingsVersion?: number | null }>(adminTokenFile, gateway, { method: 'GET', path: 'state', timeoutMs: ANSWER_TIMEOUT_MS });
+        const { settingsVersion } = await adminCall<{ settingsVersion?: number | null }>(adminTokenFile, gateway, {
+          method: 'GET',
+          path: 'state',
+          timeoutMs: ANSWER_TIMEOUT_MS,
+        });
         return { gateway, version: settingsVersion === undefined ? 'older' : (settingsVersion ?? 'unread') };
       } catch {
         return { gateway, version: 'silent' };
@@ -32,8 +36,11 @@ export function behind(versions: readonly GatewayVersion[], latest = latestOf(ve
     if (version === 'silent') return [`${name} does not answer: it reads the settings when it can`];
     if (version === 'unread') return [`${name} has not read the settings yet`];
     if (version === 'older') return [`${name} runs an older release, which has no settings at run time`];
-    return version < latest ? [`${name} still runs version ${version} of the settings, not ${latest}: it may be cut off from the store`] : [];
+    return version < latest
+      ? [`${name} still runs version ${version} of the settings, not ${latest}: it may be cut off from the store`]
+      : [];
   });
 }
 
-export const latestOf = (versions: readonly GatewayVersion[]): number => Math.max(0, ...versions.map(({ version }) => (typeof version === 'number' ? version : 0)));
+export const latestOf = (versions: readonly GatewayVersion[]): number =>
+  Math.max(0, ...versions.map(({ version }) => (typeof version === 'number' ? version : 0)));

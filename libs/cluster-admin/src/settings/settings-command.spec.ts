@@ -44,7 +44,11 @@ async function gateway(name: string, version?: number | null, post?: (fake: Fake
     return { version: fake.version, changed: [{ name: 'read-level', from: null, to: 'one' }] };
   };
   const routes: AdminRoute[] = [
-    { method: 'GET', path: 'state', handle: () => ({ gateway: name, ...('version' in fake && { settingsVersion: fake.version }) }) },
+    {
+      method: 'GET',
+      path: 'state',
+      handle: () => ({ gateway: name, ...('version' in fake && { settingsVersion: fake.version }) }),
+    },
     {
       method: 'POST',
       path: 'settings',
@@ -71,14 +75,23 @@ async function silentGateway(name: string): Promise<void> {
 }
 
 const run = (words: Partial<SettingsWords>) =>
-  runSettingsCommand({ rest: [], ...words }, { adminTokenFile, readCluster: () => Promise.resolve({ processes } as unknown as ClusterRecord), print: (line) => lines.push(line) });
+  runSettingsCommand(
+    { rest: [], ...words },
+    {
+      adminTokenFile,
+      readCluster: () => Promise.resolve({ processes } as unknown as ClusterRecord),
+      print: (line) => lines.push(line),
+    },
+  );
 
 it('sends a change to the gateway that knows most, and names those that do not follow', async () => {
   const [a, b] = [await gateway('gateway-a', 4), await gateway('gateway-b', 7)];
   await gateway('gateway-c');
   await run({ rest: ['read-level=one', 'experiment.new-rows = 5%'], unset: 'user-limit', reason: 'why not' });
   expect(a.posted).toEqual([]);
-  expect(b.posted).toEqual([{ set: { 'read-level': 'one', 'experiment.new-rows': '5%', 'user-limit': null }, by: expect.any(String), reason: 'why not' }]);
+  expect(b.posted).toEqual([
+    { set: { 'read-level': 'one', 'experiment.new-rows': '5%', 'user-limit': null }, by: expect.any(String), reason: 'why not' },
+  ]);
   expect(lines).toEqual([
     'read-level: unset -> one',
     expect.stringMatching(/^version 8 of the settings is in force at gateway-b after \d\.\d s$/),
@@ -102,16 +115,22 @@ it('turns to the next gateway if one fails, but not if the change is refused', a
 it('says so if no gateway can do it', async () => {
   await expect(run({ rest: ['a=1'] })).rejects.toThrow('no gateway answers');
   await gateway('gateway-a');
-  await expect(run({ rest: ['a=1'] })).rejects.toThrow('all gateways run a release without settings at run time: upgrade them first');
+  await expect(run({ rest: ['a=1'] })).rejects.toThrow(
+    'all gateways run a release without settings at run time: upgrade them first',
+  );
   await gateway('gateway-b', 1, () => {
     throw new TriptychError('STORE_WRITE_UNCERTAIN', 'who knows');
   });
-  await expect(run({ rest: ['a=1'] })).rejects.toThrow('no gateway could do it: gateway-b answered 503. The change may be in force all the same: see settings --history');
+  await expect(run({ rest: ['a=1'] })).rejects.toThrow(
+    'no gateway could do it: gateway-b answered 503. The change may be in force all the same: see settings --history',
+  );
 });
 
 it('refuses words that are no change, before it sends anything', async () => {
   await gateway('gateway-a', 1);
-  await expect(run({ rest: ['read-level=quorum,', 'one'] })).rejects.toThrow('"one" has no value: expected NAME=VALUE, in quotes if there are spaces');
+  await expect(run({ rest: ['read-level=quorum,', 'one'] })).rejects.toThrow(
+    '"one" has no value: expected NAME=VALUE, in quotes if there are spaces',
+  );
   await expect(run({ rest: ['read-level', 'one'] })).rejects.toThrow('"read-level" has no value: expected NAME=VALUE');
   await expect(run({ rest: ['a=1'], unset: 'b,a' })).rejects.toThrow('a is named twice');
   await expect(run({ at: 'yesterday' })).rejects.toThrow('"yesterday" is not a date and time');

@@ -40,27 +40,42 @@ const POLL_MS = 50;
 export async function runSettingsCommand(words: SettingsWords, ports: SettingsPorts): Promise<boolean> {
   const { rest, at, history = false, json = false, reason, unset } = words;
   const isChange = unset !== undefined || rest.length > 1 || rest.some((word) => word.includes('='));
-  if (isChange ? at !== undefined || history : reason !== undefined || (history && (at !== undefined || rest.length > 0))) return false;
+  if (isChange ? at !== undefined || history : reason !== undefined || (history && (at !== undefined || rest.length > 0)))
+    return false;
   const { processes } = await ports.readCluster();
   const versions = await readVersions(processes, ports.adminTokenFile);
-  const print = (value: object, lines: () => readonly string[]): void => (json ? [JSON.stringify(value, null, 2)] : lines()).forEach(ports.print);
+  const print = (value: object, lines: () => readonly string[]): void =>
+    (json ? [JSON.stringify(value, null, 2)] : lines()).forEach(ports.print);
   if (isChange) {
     const before = performance.now();
-    const made = await ask<ChangedSettings>(versions, ports, { method: 'POST', path: 'settings', body: { set: changesIn(rest, unset), by: userName(), ...(reason && { reason }) } });
+    const made = await ask<ChangedSettings>(versions, ports, {
+      method: 'POST',
+      path: 'settings',
+      body: { set: changesIn(rest, unset), by: userName(), ...(reason && { reason }) },
+    });
     const after = await followed(made.version, processes, ports);
     const seconds = ((performance.now() - before) / 1_000).toFixed(1);
     print({ ...made, gateways: versionsByName(after) }, () => [...changeLines(made), ...followLines(made, after, seconds)]);
     return true;
   }
   if (history) {
-    const told = await ask<{ readonly history: readonly DescribedChange[] }>(versions, ports, { method: 'GET', path: 'settings/history' });
+    const told = await ask<{ readonly history: readonly DescribedChange[] }>(versions, ports, {
+      method: 'GET',
+      path: 'settings/history',
+    });
     print(told, () => historyLines(told.history));
     return true;
   }
   const path = at === undefined ? 'settings' : `settings/at/${encodeURIComponent(new Date(timeIn(at)).toISOString())}`;
-  const told = await ask<{ readonly version: number; readonly settings: readonly DescribedSetting[] }>(versions, ports, { method: 'GET', path });
+  const told = await ask<{ readonly version: number; readonly settings: readonly DescribedSetting[] }>(versions, ports, {
+    method: 'GET',
+    path,
+  });
   const settings = rest.length === 0 ? told.settings : told.settings.filter(({ name }) => name === rest[0]);
-  if (settings.length === 0) throw new CommandError(`there is no setting ${JSON.stringify(rest[0])}: choose one of ${told.settings.map(({ name }) => name).join(', ')}`);
+  if (settings.length === 0)
+    throw new CommandError(
+      `there is no setting ${JSON.stringify(rest[0])}: choose one of ${told.settings.map(({ name }) => name).join(', ')}`,
+    );
   print({ ...told, settings, gateways: versionsByName(versions) }, () => [
     ...settingLines(settings),
     ...(rest.length === 0 ? [] : settings.map(({ about, expected }) => `${about}: ${expected}`)),
@@ -78,7 +93,10 @@ function changesIn(rest: readonly string[], unset: string | undefined): Record<s
   };
   for (const word of rest) {
     const at = word.indexOf('=');
-    if (at < 1) throw new CommandError(`${JSON.stringify(word)} has no value: expected NAME=VALUE, in quotes if there are spaces: "read-level=quorum, one"`);
+    if (at < 1)
+      throw new CommandError(
+        `${JSON.stringify(word)} has no value: expected NAME=VALUE, in quotes if there are spaces: "read-level=quorum, one"`,
+      );
     add(word.slice(0, at).trim(), word.slice(at + 1).trim());
   }
   for (const name of unset?.split(',') ?? []) add(name.trim(), null);
@@ -92,10 +110,16 @@ function timeIn(text: string): number {
 }
 
 /** Asks the gateway that knows most, and then the others. A change may be sent to several: it is the same change. @throws CommandError */
-async function ask<T>(versions: readonly GatewayVersion[], { adminTokenFile }: SettingsPorts, call: Omit<AdminCall, 'timeoutMs'>): Promise<T> {
+async function ask<T>(
+  versions: readonly GatewayVersion[],
+  { adminTokenFile }: SettingsPorts,
+  call: Omit<AdminCall, 'timeoutMs'>,
+): Promise<T> {
   const able = versions.filter(({ version }) => version !== 'older' && version !== 'silent');
   if (able.length === 0) {
-    const why = versions.some(({ version }) => version === 'older') ? 'all gateways run a release without settings at run time: upgrade them first' : 'no gateway answers';
+    const why = versions.some(({ version }) => version === 'older')
+      ? 'all gateways run a release without settings at run time: upgrade them first'
+      : 'no gateway answers';
     throw new CommandError(why);
   }
   const rank = ({ version }: GatewayVersion): number => (typeof version === 'number' ? version : -1);
@@ -113,7 +137,11 @@ async function ask<T>(versions: readonly GatewayVersion[], { adminTokenFile }: S
 }
 
 /** Waits until all gateways that can follow have the version. */
-async function followed(version: number, processes: ClusterRecord['processes'], { adminTokenFile }: SettingsPorts): Promise<GatewayVersion[]> {
+async function followed(
+  version: number,
+  processes: ClusterRecord['processes'],
+  { adminTokenFile }: SettingsPorts,
+): Promise<GatewayVersion[]> {
   const untilMs = performance.now() + FOLLOW_TIMEOUT_MS;
   for (;;) {
     const versions = await readVersions(processes, adminTokenFile);
@@ -123,29 +151,47 @@ async function followed(version: number, processes: ClusterRecord['processes'], 
   }
 }
 
-const versionsByName = (versions: readonly GatewayVersion[]) => Object.fromEntries(versions.map(({ gateway, version }) => [gateway.name, version]));
+const versionsByName = (versions: readonly GatewayVersion[]) =>
+  Object.fromEntries(versions.map(({ gateway, version }) => [gateway.name, version]));
 
 const textOf = (value: string | null): string => value ?? 'unset';
 
-const changeLines = ({ changed }: ChangedSettings): string[] => changed.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`);
+const changeLines = ({ changed }: ChangedSettings): string[] =>
+  changed.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`);
 
 function followLines({ version, changed }: ChangedSettings, versions: readonly GatewayVersion[], seconds: string): string[] {
   if (changed.length === 0) return ['nothing to change', ...behind(versions, version)];
-  const follow = versions.filter(({ version: its }) => typeof its === 'number' && its >= version).map(({ gateway }) => gateway.name);
-  const where = follow.length === 0 ? [] : [`version ${version} of the settings is in force at ${follow.join(', ')} after ${seconds} s`];
+  const follow = versions
+    .filter(({ version: its }) => typeof its === 'number' && its >= version)
+    .map(({ gateway }) => gateway.name);
+  const where =
+    follow.length === 0 ? [] : [`version ${version} of the settings is in force at ${follow.join(', ')} after ${seconds} s`];
   return [...where, ...behind(versions, Math.max(version, latestOf(versions)))];
 }
 
 function settingLines(settings: readonly DescribedSetting[]): string[] {
   return tableOf([
     ['name', 'value', 'from', 'since', 'by', 'reason'],
-    ...settings.map(({ name, value, from, changed }) => [name, value ?? `as ${name.replace(/\..*/, '')}`, from, changed?.at ?? '-', changed?.by ?? '-', changed?.reason ?? '']),
+    ...settings.map(({ name, value, from, changed }) => [
+      name,
+      value ?? `as ${name.replace(/\..*/, '')}`,
+      from,
+      changed?.at ?? '-',
+      changed?.by ?? '-',
+      changed?.reason ?? '',
+    ]),
   ]);
 }
 
 function historyLines(history: readonly DescribedChange[]): string[] {
   return tableOf([
     ['version', 'at', 'by', 'what', 'reason'],
-    ...history.map(({ version, at, by, settings, reason }) => [String(version), at, by, settings.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`).join('; '), reason ?? '']),
+    ...history.map(({ version, at, by, settings, reason }) => [
+      String(version),
+      at,
+      by,
+      settings.map(({ name, from, to }) => `${name}: ${textOf(from)} -> ${textOf(to)}`).join('; '),
+      reason ?? '',
+    ]),
   ]);
 }

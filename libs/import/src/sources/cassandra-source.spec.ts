@@ -6,11 +6,22 @@ import { COLUMNS, TableOfMembers } from '../testing/table-of-members.js';
 import { type CassandraOptions, cassandraSource } from './cassandra-source.js';
 
 const nowMs = Date.parse('2026-12-01');
-const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } };
+const context: CallContext = {
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'background',
+  principal: { kind: 'service', name: 'test' },
+};
 let table: TableOfMembers;
 beforeEach(() => {
   table = new TableOfMembers();
-  table.lists.set(7, new Map([['heat', new Date('2024-03-01')], ['alien', new Date('2024-01-02T03:04:05Z')]]));
+  table.lists.set(
+    7,
+    new Map([
+      ['heat', new Date('2024-03-01')],
+      ['alien', new Date('2024-01-02T03:04:05Z')],
+    ]),
+  );
   table.lists.set(8, new Map([['brazil', null]]));
 });
 
@@ -23,10 +34,18 @@ const open = (options: Partial<CassandraOptions> = {}, url = 'cassandra://ann:p%
 describe('a table of one’s own in Cassandra', () => {
   it('is read as lists, the oldest film first', async () => {
     const source = await open();
-    expect(table.opened).toEqual({ contactPoints: [{ host: 'db.example', port: 9042 }], datacenter: 'eu', rack: '', credentials: { user: 'ann', password: 'p@ss' } });
+    expect(table.opened).toEqual({
+      contactPoints: [{ host: 'db.example', port: 9042 }],
+      datacenter: 'eu',
+      rack: '',
+      credentials: { user: 'ann', password: 'p@ss' },
+    });
     expect(source.reading).toEqual(['columns: user = "Member", film = "movie_id", date = "added_at"']);
     const { items } = await firstValueFrom(source.list({ table: 'favorites', row: '7', limit: 10 }, context));
-    expect(items.map(({ item, writtenAtMs }) => [item, new Date(writtenAtMs).toISOString()])).toEqual([['alien', '2024-01-02T03:04:05.000Z'], ['heat', '2024-03-01T00:00:00.000Z']]);
+    expect(items.map(({ item, writtenAtMs }) => [item, new Date(writtenAtMs).toISOString()])).toEqual([
+      ['alien', '2024-01-02T03:04:05.000Z'],
+      ['heat', '2024-03-01T00:00:00.000Z'],
+    ]);
     expect(table.asked.at(-1)).toBe('SELECT "Member", "movie_id", "added_at" FROM "shop"."favorites" WHERE "Member" = ?');
   });
 
@@ -61,7 +80,9 @@ describe('a table of one’s own in Cassandra', () => {
       const found: string[] = [];
       let after: string | null | undefined;
       do {
-        const { rows, next } = await firstValueFrom(source.scan({ table: 'favorites', part: 0, parts: 1, ...(after && { after }) }, context));
+        const { rows, next } = await firstValueFrom(
+          source.scan({ table: 'favorites', part: 0, parts: 1, ...(after && { after }) }, context),
+        );
         found.push(...rows.map(({ row }) => row));
         after = next;
       } while (after !== null);
@@ -76,13 +97,51 @@ describe('a table of one’s own in Cassandra', () => {
 
   it.each<[string, () => Promise<unknown>, RegExp]>([
     ['without such a table', () => open({}, 'cassandra://db/shop/other'), /there is no table "other" in the keyspace "shop"/],
-    ['without lists in it', () => { table.lists.clear(); return open(); }, /^there are no lists in the table "favorites"$/],
+    [
+      'without lists in it',
+      () => {
+        table.lists.clear();
+        return open();
+      },
+      /^there are no lists in the table "favorites"$/,
+    ],
     ['without a table in the URL', () => open({}, 'cassandra://db/shop'), /^this is not the URL of a table: expected cassandra:/],
-    ['with a bare % in the password', () => open({}, 'cassandra://ann:100%@db/shop/favorites'), /^this is not the URL of a table: .* % as %25/],
+    [
+      'with a bare % in the password',
+      () => open({}, 'cassandra://ann:100%@db/shop/favorites'),
+      /^this is not the URL of a table: .* % as %25/,
+    ],
     ['with a port that is none', () => open({}, 'cassandra://ann:secret@db:x/shop/favorites'), /^this is not the URL of a table/],
-    ['with columns of unknown names', () => { table.columns = [['k', 'partition_key', 'int'], ['v', 'clustering', 'text']]; return open(); }, /the table has the columns k, v: say which/],
-    ['with another partition key', () => { table.columns = [...COLUMNS, ['day', 'partition_key', 'date']]; return open(); }, /the partition key of the table is Member, day: expected the user alone/],
-    ['with a user that is no id', () => { table.columns = [['user', 'partition_key', 'blob'], ['film', 'clustering', 'text']]; return open(); }, /of type blob, which cannot be the id of a user/],
+    [
+      'with columns of unknown names',
+      () => {
+        table.columns = [
+          ['k', 'partition_key', 'int'],
+          ['v', 'clustering', 'text'],
+        ];
+        return open();
+      },
+      /the table has the columns k, v: say which/,
+    ],
+    [
+      'with another partition key',
+      () => {
+        table.columns = [...COLUMNS, ['day', 'partition_key', 'date']];
+        return open();
+      },
+      /the partition key of the table is Member, day: expected the user alone/,
+    ],
+    [
+      'with a user that is no id',
+      () => {
+        table.columns = [
+          ['user', 'partition_key', 'blob'],
+          ['film', 'clustering', 'text'],
+        ];
+        return open();
+      },
+      /of type blob, which cannot be the id of a user/,
+    ],
   ])('is refused %s', async (_, opening, message) => {
     await expect(opening()).rejects.toThrow(message);
   });

@@ -107,7 +107,8 @@ class KeptInCassandra implements LiveLists {
 
   async read(users: readonly string[]): Promise<Item[][]> {
     const lists: Item[][] = [];
-    for (let at = 0; at < users.length; at += AT_ONCE) lists.push(...(await Promise.all(users.slice(at, at + AT_ONCE).map((user) => this.#read(user)))));
+    for (let at = 0; at < users.length; at += AT_ONCE)
+      lists.push(...(await Promise.all(users.slice(at, at + AT_ONCE).map((user) => this.#read(user)))));
     return lists;
   }
 

@@ -17,7 +17,12 @@ export interface UserPage {
 }
 
 /** A user's id goes back to Cassandra as what it was. */
-const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = { int: Number, smallint: Number, tinyint: Number, bigint: BigInt };
+const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = {
+  int: Number,
+  smallint: Number,
+  tinyint: Number,
+  bigint: BigInt,
+};
 const TEXTS = new Set(['text', 'varchar', 'ascii', 'uuid', 'timeuuid']);
 /** Types whose values cannot be converted to text faithfully: collections, tuples, user-defined types and blobs. */
 const isOpaque = (type: string): boolean =>
@@ -44,13 +49,18 @@ export class CassandraTable {
       const options = Object.keys({ user: 0, film: 0, ...named }).map((field) => `--column ${field}=NAME`);
       throw new SourceError(`the table has the columns ${names.join(', ')}: say which to use with ${options.join(' ')}`);
     }
-    const columns = Object.fromEntries(FIELDS.flatMap((field) => (places[field] === undefined ? [] : [[field, names[places[field]]!]])));
+    const columns = Object.fromEntries(
+      FIELDS.flatMap((field) => (places[field] === undefined ? [] : [[field, names[places[field]]!]])),
+    );
     const keys = known.filter(({ kind }) => kind === 'partition_key');
     const [user] = keys;
     if (keys.length !== 1 || user!.name !== columns['user']) {
-      throw new SourceError(`the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected the user alone, ${quoted(columns['user']!)}. Copy the table to a file (COPY ... TO in cqlsh), and migrate from that`);
+      throw new SourceError(
+        `the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected the user alone, ${quoted(columns['user']!)}. Copy the table to a file (COPY ... TO in cqlsh), and migrate from that`,
+      );
     }
-    if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS)) throw new SourceError(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
+    if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS))
+      throw new SourceError(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
     const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
     if (opaque !== undefined) {
       throw new SourceError(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected text, a number or a date`);
@@ -60,7 +70,9 @@ export class CassandraTable {
 
   /** How the columns were understood, for the user. */
   get reading(): string {
-    return `columns: ${Object.entries(this.columns).map(([field, name]) => `${field} = ${quoted(name)}`).join(', ')}`;
+    return `columns: ${Object.entries(this.columns)
+      .map(([field, name]) => `${field} = ${quoted(name)}`)
+      .join(', ')}`;
   }
 
   /** Users in the order of their tokens, after one of them. @param after and to are tokens */
@@ -99,6 +111,11 @@ async function ask(session: CqlSession, statement: CqlStatement, rowsMax = 1_000
   try {
     return await session.execute(statement, { consistency: 'LOCAL_QUORUM', timeoutMs: TIMEOUT_MS, rowsMax });
   } catch (error) {
-    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `Cassandra: ${(error as Error).message}`, { needed: 1, alive: 0 }, { cause: error });
+    throw new TriptychError(
+      'STORE_QUORUM_UNAVAILABLE',
+      `Cassandra: ${(error as Error).message}`,
+      { needed: 1, alive: 0 },
+      { cause: error },
+    );
   }
 }

@@ -22,7 +22,11 @@ const NAMES: Readonly<Record<Field, string>> = {
 const FIELD_OF = new Map(FIELDS.flatMap((field) => NAMES[field].split(' ').map((name) => [name, field] as const)));
 
 /** "Added_At " is addedat. Keeps the letters of all scripts. */
-const plainName = (name: string): string => name.normalize('NFKD').replaceAll(/[^\p{L}\p{N}]/gu, '').toLowerCase();
+const plainName = (name: string): string =>
+  name
+    .normalize('NFKD')
+    .replaceAll(/[^\p{L}\p{N}]/gu, '')
+    .toLowerCase();
 
 /**
  * Null if these are not the names of columns.
@@ -38,13 +42,21 @@ export function columnsOf(names: readonly string[], named: NamedColumns, needed?
   }
   const taken = new Set([...found.values()].flat());
   for (const field of FIELDS) {
-    if (!found.has(field)) found.set(field, plain.flatMap((name, at) => (FIELD_OF.get(name) === field && !taken.has(at) ? [at] : [])));
+    if (!found.has(field))
+      found.set(
+        field,
+        plain.flatMap((name, at) => (FIELD_OF.get(name) === field && !taken.has(at) ? [at] : [])),
+      );
   }
   const wanted = needed ?? FIELDS.filter((field) => named[field] !== undefined || field === 'user' || field === 'film');
   if (wanted.some((field) => found.get(field)!.length === 0)) return null;
   const columns: Columns = {};
   for (const [field, places] of found) {
-    if (places.length > 1) throw unclear(field, places.map((at) => names[at]!));
+    if (places.length > 1)
+      throw unclear(
+        field,
+        places.map((at) => names[at]!),
+      );
     if (places.length === 1) columns[field] = places[0]!;
   }
   return columns;
@@ -52,7 +64,8 @@ export function columnsOf(names: readonly string[], named: NamedColumns, needed?
 
 /** Exactly as the user writes it, or else nearly so. */
 function placesOf(name: string, names: readonly string[], plain: readonly string[]): number[] {
-  const where = (all: readonly string[], wanted: string): number[] => all.flatMap((one, at) => (one.trim() === wanted ? [at] : []));
+  const where = (all: readonly string[], wanted: string): number[] =>
+    all.flatMap((one, at) => (one.trim() === wanted ? [at] : []));
   const exact = where(names, name.trim());
   return exact.length > 0 || plainName(name) === '' ? exact : where(plain, plainName(name));
 }

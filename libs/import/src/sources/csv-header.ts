@@ -53,7 +53,9 @@ export async function findHeader(file: TextFile, named: NamedColumns): Promise<H
   const first = tries.find(({ records }) => records.length > 0);
   if (first === undefined) throw tries[0]!.error ?? new SourceError(`${file.name} is empty`);
   const needed = Object.keys({ user: 0, film: 0, ...named }).join(', ');
-  const asked = Object.entries(named).map(([field, name]) => ` --column ${field} names ${quoted(name)}.`).join('');
+  const asked = Object.entries(named)
+    .map(([field, name]) => ` --column ${field} names ${quoted(name)}.`)
+    .join('');
   throw new SourceError(
     `${file.name} has no header with columns for ${needed}. ` +
       `It begins with ${quoted(first.records[0]!.cells.join(first.separator))}.${asked} ` +

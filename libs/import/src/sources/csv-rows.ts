@@ -55,7 +55,9 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
             throw new SourceError(`the file seems to be truncated: ${cause}. If it is complete, end it with a line break`);
           }
           if (isHeaderName(texts.user) && isHeaderName(texts.film)) {
-            throw new SourceError('this looks like a header with a different column order: import the concatenated files separately');
+            throw new SourceError(
+              'this looks like a header with a different column order: import the concatenated files separately',
+            );
           }
           const dated = others.find((at) => at < row.length && looksLikeDate(nameOf(row[at]!)));
           if (dated !== undefined && !isEmpty(texts)) throw unknownDates('column', cells[dated]!);

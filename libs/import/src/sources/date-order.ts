@@ -12,7 +12,8 @@ export interface OrderOptions {
 const THREE_NUMBERS = /(?<!\d)\d{1,2}([-/.])\d{1,2}\1\d/;
 const MONTH_BETWEEN = /(?<!\d)\d\d([-/])\p{L}{3,}\1\d\d(?!\d)/u;
 /** Matches dates even if they cannot be parsed, for example because they include a time zone name. */
-const DATE_SHAPE = /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
+const DATE_SHAPE =
+  /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
 const DAY_MS = 86_400_000;
 
 /** Whether the first number of the date could be the day, the month or the year, as in 04/03/24 and 24-Jan-05. */

@@ -14,7 +14,8 @@ export interface WrittenDate {
 
 const ISO = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?)? ?(?:(Z|UTC)|([+-])(\d\d):?(\d\d)?)?$/i;
 const COMPACT = /^(\d{4})(\d\d)(\d\d)(?:T?(\d\d)(\d\d)(\d\d)(Z)?)?$/i;
-const TIME = /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
+const TIME =
+  /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
 /** Pacific, Central and Atlantic Time. Before the time of day, the same letters mean a weekday or the word "at". */
 const ZONES_LIKE_IGNORED_WORDS = /\b[pca]t\b/;
 const DATE_MAX_LENGTH = 120;
@@ -41,7 +42,10 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
   if (/^\d+(?:[.,]\d+)?(?:e\+?\d+)?$/i.test(text)) return ofNumber(text);
   const lower = text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
   // The name of a zone in brackets can be ignored only after its offset.
-  const plain = lower.replace(/(?<=[+-]\d\d:?\d\d ?|utc ?|gmt ?)\([^)]*\)$/, '').replace(/(?<=\d)t(?=\d)/, ' ').trim();
+  const plain = lower
+    .replace(/(?<=[+-]\d\d:?\d\d ?|utc ?|gmt ?)\([^)]*\)$/, '')
+    .replace(/(?<=\d)t(?=\d)/, ' ')
+    .trim();
   const time = TIME.exec(plain);
   if (time === null) return at(dayIn(plain, order), 0, false);
   const [all, hour, minute = '', second = '0', fraction = '', half, utc, sign, zoneHour, zoneMinute] = time;
@@ -51,7 +55,14 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
   return at(dayMs, timeOf(hourOf(Number(hour), half), minute, second, fraction), utc !== undefined, sign, zoneHour, zoneMinute);
 }
 
-function at(dayMs: number | null, timeMs: number | null, isUtc: boolean, sign?: string, zoneHour?: string, zoneMinute = '0'): WrittenDate | null {
+function at(
+  dayMs: number | null,
+  timeMs: number | null,
+  isUtc: boolean,
+  sign?: string,
+  zoneHour?: string,
+  zoneMinute = '0',
+): WrittenDate | null {
   if (dayMs === null || timeMs === null) return null;
   if (sign === undefined) return { ms: dayMs + timeMs, hasZone: isUtc };
   if (Number(zoneHour) > 14 || Number(zoneMinute) > 59) return null;
@@ -66,7 +77,9 @@ function hourOf(hour: number, half: string | undefined): number {
 
 function timeOf(hour: number, minute: string, second: string, fraction: string): number | null {
   const isTime = hour < 24 && Number(minute) < 60 && Number(second) < 60;
-  return isTime ? ((hour * 60 + Number(minute)) * 60 + Number(second)) * 1_000 + Number(fraction.padEnd(3, '0').slice(0, 3)) : null;
+  return isTime
+    ? ((hour * 60 + Number(minute)) * 60 + Number(second)) * 1_000 + Number(fraction.padEnd(3, '0').slice(0, 3))
+    : null;
 }
 
 /** 30 February is none. */
@@ -111,7 +124,8 @@ function dayInWords(words: readonly string[], order: DayOrder): number | null {
   return year.length === 1 || day.length > 2 ? null : dayOf(yearOf(year), MONTHS.get(months[0]!)!, Number(day));
 }
 
-const yearOf = (digits: string): number => (digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900));
+const yearOf = (digits: string): number =>
+  digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900);
 
 /**
  * The unit of a Unix timestamp, inferred from its magnitude, and the power of ten that converts it to ms. Seconds begin in March
@@ -129,7 +143,8 @@ const [FIRST_SHEET_DAY, LAST_SHEET_DAY, SHEET_DAY_OF_1970] = [36_526, 73_050, 25
 
 function ofNumber(text: string): WrittenDate | null {
   const value = Number(text.replace(',', '.'));
-  if (value >= FIRST_SHEET_DAY && value < LAST_SHEET_DAY) return { ms: Math.round((value - SHEET_DAY_OF_1970) * (DAY_MS / 1_000)) * 1_000, hasZone: false };
+  if (value >= FIRST_SHEET_DAY && value < LAST_SHEET_DAY)
+    return { ms: Math.round((value - SHEET_DAY_OF_1970) * (DAY_MS / 1_000)) * 1_000, hasZone: false };
   // "1.70446E+12" has lost its end.
   const [digits = '', exponent] = text.toLowerCase().split('e');
   if (exponent !== undefined && digits.replace(/\D/, '').length <= Number(exponent)) return null;
@@ -149,11 +164,29 @@ function namesOf(part: 'month' | 'weekday'): [name: string, number: number][] {
       return Array.from({ length: 12 }, (_, at): [string, number] => {
         const date = part === 'month' ? Date.UTC(2024, at, 5) : Date.UTC(2024, 0, at + 1);
         const name = format.formatToParts(date).find(({ type }) => type === part)!.value;
-        return [name.normalize('NFKD').replaceAll(/[\p{M}.]/gu, '').toLowerCase(), at + 1];
+        return [
+          name
+            .normalize('NFKD')
+            .replaceAll(/[\p{M}.]/gu, '')
+            .toLowerCase(),
+          at + 1,
+        ];
       });
     }),
   ).filter(([name]) => /^\p{L}+$/u.test(name));
 }
 
 const MONTHS: ReadonlyMap<string, number> = new Map([...namesOf('month'), ['sept', 9]]);
-const IGNORED: ReadonlySet<string> = new Set([...namesOf('weekday').map(([name]) => name).filter((name) => !MONTHS.has(name)), 'at', 'of', 'de', 'um', 'uhr', 'le', 'om', 'kl']);
+const IGNORED: ReadonlySet<string> = new Set([
+  ...namesOf('weekday')
+    .map(([name]) => name)
+    .filter((name) => !MONTHS.has(name)),
+  'at',
+  'of',
+  'de',
+  'um',
+  'uhr',
+  'le',
+  'om',
+  'kl',
+]);

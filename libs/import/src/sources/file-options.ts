@@ -5,7 +5,8 @@ import type { Escapes } from './field-rows.js';
 import type { ListOptions } from './film-list.js';
 import type { ListTable, RecordOptions } from './film-record.js';
 
-export interface FileOptions extends Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>, Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds'> {
+export interface FileOptions
+  extends Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>, Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds'> {
   /** Wall time, ms since 1970. */
   readonly nowMs: number;
   /** Default: favorites, if the file has no seconds and no stars. */

@@ -28,13 +28,19 @@ const read = async (content: string | Buffer, options?: Options): Promise<Lists>
   const lists: Record<string, string[]> = {};
   for (const { row } of rows) {
     const { items } = await firstValueFrom(source.list({ table: source.table, row, limit: 500 }, undefined as never));
-    lists[row] = items.map(({ item, writtenAtMs, value }) => `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`);
+    lists[row] = items.map(
+      ({ item, writtenAtMs, value }) =>
+        `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`,
+    );
   }
   source.close();
   return lists;
 };
 const refusal = async (content: string | Buffer, options?: Options): Promise<string> => {
-  const { message } = await read(content, options).then(() => expect.unreachable('it was read'), (error: Error) => error);
+  const { message } = await read(content, options).then(
+    () => expect.unreachable('it was read'),
+    (error: Error) => error,
+  );
   return message.replaceAll(path.join(directory, 'lists'), 'FILE');
 };
 
@@ -44,7 +50,10 @@ bob,heat-1995,2022-02-17T22:10:30Z,
 ann,alien-1979,2022-01-14T00:00:00Z,"TV, big"
 `;
 const LISTS: Lists = {
-  ann: ['ran-1985 2022-01-13T13:04:09Z {"zone":null,"device":"Küche"}', 'alien-1979 2022-01-14T00:00:00Z {"zone":null,"device":"TV, big"}'],
+  ann: [
+    'ran-1985 2022-01-13T13:04:09Z {"zone":null,"device":"Küche"}',
+    'alien-1979 2022-01-14T00:00:00Z {"zone":null,"device":"TV, big"}',
+  ],
   bob: ['heat-1995 2022-02-17T22:10:30Z {"zone":null,"device":null}'],
 };
 const lines = CSV.trim().split('\n');
@@ -67,30 +76,69 @@ describe('the same lists come from', () => {
     ['Windows-1252', Buffer.from(CSV, 'latin1'), { encoding: 'windows-1252' }],
     ['semicolons', separated(';')],
     ['bars', separated('|')],
-    ['semicolons with everything in quotes', separated(';').replaceAll('"', '').replaceAll(/[^;\n]+/g, '"$&"')],
+    [
+      'semicolons with everything in quotes',
+      separated(';')
+        .replaceAll('"', '')
+        .replaceAll(/[^;\n]+/g, '"$&"'),
+    ],
     ['a first line that names the separator', `sep=;\n${separated(';')}`],
     ['gzip', gzipSync(CSV)],
-    ['a title, empty rows and empty columns', `My films,,,,\n,,,,\n${lines.map((line, at) => (at === 0 ? `${line},` : `${line},,`)).join('\n,,,,\n\n')}\n,,,,\n`],
-    ['other columns and names', `No;Movie ID;Device Name;Title;MEMBER;Date\n1;ran-1985;Küche;"Ran\n(乱)";ann;13.01.2022 13:04:09\n2;heat-1995;;Heat;bob;17.02.2022 22:10:30\n3;alien-1979;TV, big;Alien;ann;14.01.2022\n`],
+    [
+      'a title, empty rows and empty columns',
+      `My films,,,,\n,,,,\n${lines.map((line, at) => (at === 0 ? `${line},` : `${line},,`)).join('\n,,,,\n\n')}\n,,,,\n`,
+    ],
+    [
+      'other columns and names',
+      `No;Movie ID;Device Name;Title;MEMBER;Date\n1;ran-1985;Küche;"Ran\n(乱)";ann;13.01.2022 13:04:09\n2;heat-1995;;Heat;bob;17.02.2022 22:10:30\n3;alien-1979;TV, big;Alien;ann;14.01.2022\n`,
+    ],
     ['columns that the user names', CSV.replace('user,film', 'Kunde,Nummer'), { columns: { user: 'Kunde', film: 'nummer' } }],
     ['a file without a header', lines.slice(1).join('\n'), { header: ['user', 'film', 'date', 'device'] }],
     ['joined files', `${CSV}${CSV.replace('ann,ran-1985,2022-01-13T13:04:09Z,Küche\n', '')}`],
-    ['positions', `film,user,rank,device,date\nalien-1979,ann,"2,5","TV, big",14/1/2022\nran-1985,ann,1,Küche,1/13/2022 1:04:09 PM\nheat-1995,bob,7,NULL,2/17/2022 10:10:30 PM\n`.replace('14/1', '1/14')],
-    ['dates of another zone', CSV.replaceAll(/(T\S*)Z/g, '$1').replace('2022-01-14T00:00:00', '2022-01-13T19:00').replace('13:04:09', '08:04:09').replace('22:10:30', '17:10:30'), { timeZone: 'America/New_York' }],
+    [
+      'positions',
+      `film,user,rank,device,date\nalien-1979,ann,"2,5","TV, big",14/1/2022\nran-1985,ann,1,Küche,1/13/2022 1:04:09 PM\nheat-1995,bob,7,NULL,2/17/2022 10:10:30 PM\n`.replace(
+        '14/1',
+        '1/14',
+      ),
+    ],
+    [
+      'dates of another zone',
+      CSV.replaceAll(/(T\S*)Z/g, '$1')
+        .replace('2022-01-14T00:00:00', '2022-01-13T19:00')
+        .replace('13:04:09', '08:04:09')
+        .replace('22:10:30', '17:10:30'),
+      { timeZone: 'America/New_York' },
+    ],
     ['ids that are kept from a spreadsheet', CSV.replace('ann,ran', '"=""ann""",ran').replace('bob', "'bob")],
     ['JSON lines', [ann1, bob1, ann2].join('\n')],
     ['JSON lines in UTF-16 with empty lines', utf16(`\uFEFF${[ann1, '', bob1, ' ', ann2].join('\r\n')}`)],
-    ['a table of a backup', `{"row":"bob","item":"heat-1995","writtenAt":"2022-02-17T22:10:30.000Z","value":{"zone":"zone-a","device":null}}\n${ann1}\n${ann2}`],
+    [
+      'a table of a backup',
+      `{"row":"bob","item":"heat-1995","writtenAt":"2022-02-17T22:10:30.000Z","value":{"zone":"zone-a","device":null}}\n${ann1}\n${ann2}`,
+    ],
     ['a JSON array', `[${[ann1, bob1, ann2].join(',\n')}]\n`],
     ['a JSON array on one line', JSON.stringify([ann1, bob1, ann2].map((text) => JSON.parse(text) as unknown))],
-    ['a JSON array on many lines', JSON.stringify([ann1, bob1, ann2].map((text) => JSON.parse(text) as unknown), null, 2)],
-    ['a JSON array as mongoexport writes it with --pretty', `[${[ann1, bob1, ann2].map((text) => JSON.stringify(JSON.parse(text), null, '\t')).join(',\n')}]\n\n`],
+    [
+      'a JSON array on many lines',
+      JSON.stringify(
+        [ann1, bob1, ann2].map((text) => JSON.parse(text) as unknown),
+        null,
+        2,
+      ),
+    ],
+    [
+      'a JSON array as mongoexport writes it with --pretty',
+      `[${[ann1, bob1, ann2].map((text) => JSON.stringify(JSON.parse(text), null, '\t')).join(',\n')}]\n\n`,
+    ],
   ])('%s', async (_, content, options) => expect(await read(content, options)).toEqual(LISTS));
 });
 
 it('a column is known by its name in Windows-1252', async () => {
   const options: Options = { columns: { device: 'Gerät' }, undatedMs: 0 };
-  expect(await read(Buffer.from('user,film,Gerät\nann,a,TV', 'latin1'), options)).toEqual({ ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":"TV"}'] });
+  expect(await read(Buffer.from('user,film,Gerät\nann,a,TV', 'latin1'), options)).toEqual({
+    ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":"TV"}'],
+  });
 });
 
 it('a title in Windows-1252 matters to nobody', async () => {
@@ -99,28 +147,91 @@ it('a title in Windows-1252 matters to nobody', async () => {
 
 describe('a file is refused, with the place and what helps:', () => {
   it.each<[string, string | Buffer, RegExp, Options?]>([
-    ['a date with two meanings', 'user,film,date\nann,a,2/2/2022\nann,b,1/2/2022\n', /^FILE, line 3: the date "1\/2\/2022" can have .* choose with --dates day-first or --dates month-first$/],
-    ['dates that contradict each other', 'user,film,date\nann,a,1/2/2022\nann,b,13/2/2022\nann,c,2/13/2022\n', /^FILE, line 4: the date "2\/13\/2022" does not have the day first, unlike other dates$/],
-    ['dates under an unknown name', 'user,film,note,Seit\nann,a,4.5,\nann,b,,05.01.2022\n', /^FILE, line 3: the column "Seit" has dates, but its name is unknown: use it with --column date=NAME, or .* --undated 2024-12-31$/],
+    [
+      'a date with two meanings',
+      'user,film,date\nann,a,2/2/2022\nann,b,1/2/2022\n',
+      /^FILE, line 3: the date "1\/2\/2022" can have .* choose with --dates day-first or --dates month-first$/,
+    ],
+    [
+      'dates that contradict each other',
+      'user,film,date\nann,a,1/2/2022\nann,b,13/2/2022\nann,c,2/13/2022\n',
+      /^FILE, line 4: the date "2\/13\/2022" does not have the day first, unlike other dates$/,
+    ],
+    [
+      'dates under an unknown name',
+      'user,film,note,Seit\nann,a,4.5,\nann,b,,05.01.2022\n',
+      /^FILE, line 3: the column "Seit" has dates, but its name is unknown: use it with --column date=NAME, or .* --undated 2024-12-31$/,
+    ],
     ['a date in the future', 'user,film,date\nann,a,2031-01-02\n', /line 2: the date "2031-01-02" is in the future/],
-    ['two columns for the film', 'user,film,movie id\nann,a,b\n', /line 1: the columns "film" and "movie id" could both be the film: choose one with --column film=NAME/],
-    ['no header', 'ann,a\nbob,b\n', /^FILE has no header with columns for user, film\. It begins with "ann,a"\. .*--header user,film,date$/],
+    [
+      'two columns for the film',
+      'user,film,movie id\nann,a,b\n',
+      /line 1: the columns "film" and "movie id" could both be the film: choose one with --column film=NAME/,
+    ],
+    [
+      'no header',
+      'ann,a\nbob,b\n',
+      /^FILE has no header with columns for user, film\. It begins with "ann,a"\. .*--header user,film,date$/,
+    ],
     ['a column that does not exist', CSV, /no header with columns for user, film, device/, { columns: { device: 'TV' } }],
-    ['ratings or favorites', 'user,film,rating\nann,a,5\n', /it can hold ratings or favorites: choose with --table ratings or --table favorites/],
-    ['several errors', 'user,film,date\nann,The Thing,2022-01-01\n,b,2022-01-01\nann,c,soon\nann,1.5,\n', /^FILE, line 2: the film "The Thing" cannot be an id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/],
+    [
+      'ratings or favorites',
+      'user,film,rating\nann,a,5\n',
+      /it can hold ratings or favorites: choose with --table ratings or --table favorites/,
+    ],
+    [
+      'several errors',
+      'user,film,date\nann,The Thing,2022-01-01\n,b,2022-01-01\nann,c,soon\nann,1.5,\n',
+      /^FILE, line 2: the film "The Thing" cannot be an id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/,
+    ],
     ['many errors', `user,film\n${'ann,x y\n'.repeat(9)}`, /^(FILE, line \d: .*\n){5}The rest was not checked\.$/],
     ['a rounded id', 'user,film\n1.23457E+12,a\n', /line 2: the user "1.23457E\+12" is a number that a spreadsheet has rounded/],
-    ['a code page', Buffer.from(CSV, 'latin1'), /line 2: "Küche" is not UTF-8: if it reads right here, add --encoding windows-1252/],
-    ['values without quotes', 'user,film,title\nann,a,Good, bad\n', /line 2: 4 values, but the header has 3 names: put values that contain "," in quotes/],
+    [
+      'a code page',
+      Buffer.from(CSV, 'latin1'),
+      /line 2: "Küche" is not UTF-8: if it reads right here, add --encoding windows-1252/,
+    ],
+    [
+      'values without quotes',
+      'user,film,title\nann,a,Good, bad\n',
+      /line 2: 4 values, but the header has 3 names: put values that contain "," in quotes/,
+    ],
     ['a quote without an end', 'user,film\nann,a\nann,"b\nbob,c\n', /line 3: a quote \("\) is opened here and never closed/],
-    ['a film twice', 'user,film,device\nann,a,TV\nann,a,Phone\n', /^FILE, line 2 and FILE, line 3 have the film "a" of "ann" with different data: .*--duplicates latest$/],
-    ['an order that dates contradict', 'user,film,date\nann,a,2022-01-02\nann,b,2022-01-01\n', /the films of "ann" are not in the order of their dates \(FILE, line 2 and FILE, line 3\).*--order dates/],
+    [
+      'a film twice',
+      'user,film,device\nann,a,TV\nann,a,Phone\n',
+      /^FILE, line 2 and FILE, line 3 have the film "a" of "ann" with different data: .*--duplicates latest$/,
+    ],
+    [
+      'an order that dates contradict',
+      'user,film,date\nann,a,2022-01-02\nann,b,2022-01-01\n',
+      /the films of "ann" are not in the order of their dates \(FILE, line 2 and FILE, line 3\).*--order dates/,
+    ],
     ['a position that is missing', 'user,film,rank\nann,a,1\nann,b,\n', /line 3 has no position, but other films of "ann" do/],
-    ['a number with two meanings', 'user,film,seconds\nann,a,1.234\n', /line 2: the seconds "1.234" can be read in two ways: .* --decimal comma or --decimal point/, { table: 'bookmarks' }],
-    ['bookmarks without known seconds', 'user,film,position\nann,a,75\n', /line 2: no seconds: say which column has them with --column seconds=NAME$/, { table: 'bookmarks' }],
+    [
+      'a number with two meanings',
+      'user,film,seconds\nann,a,1.234\n',
+      /line 2: the seconds "1.234" can be read in two ways: .* --decimal comma or --decimal point/,
+      { table: 'bookmarks' },
+    ],
+    [
+      'bookmarks without known seconds',
+      'user,film,position\nann,a,75\n',
+      /line 2: no seconds: say which column has them with --column seconds=NAME$/,
+      { table: 'bookmarks' },
+    ],
     ['a rating without stars', 'user,film,stars\nann,a,\n', /line 2: no stars$/, { table: 'ratings' }],
-    ['half a star', 'user,film,stars\nann,a,4.5\n', /line 2: stars: "4.5" is not a whole number from 1 to 5/, { table: 'ratings' }],
-    ['a list that is too long', `user,film\n${Array.from({ length: 10_001 }, (_, at) => `ann,f${at}\n`).join('')}`, /the list of "ann" has 10001 films, and the most is 10000/],
+    [
+      'half a star',
+      'user,film,stars\nann,a,4.5\n',
+      /line 2: stars: "4.5" is not a whole number from 1 to 5/,
+      { table: 'ratings' },
+    ],
+    [
+      'a list that is too long',
+      `user,film\n${Array.from({ length: 10_001 }, (_, at) => `ann,f${at}\n`).join('')}`,
+      /the list of "ann" has 10001 films, and the most is 10000/,
+    ],
     ['an empty file', '', /^FILE is empty$/],
     ['a header alone', 'user,film\n', /^FILE has no films$/],
     ['a spreadsheet', Buffer.from('504b030414', 'hex'), /^FILE is a spreadsheet or a zip archive: save it as CSV, or unpack it$/],
@@ -139,15 +250,62 @@ describe('a file is refused, with the place and what helps:', () => {
 
 describe('the user decides', () => {
   it.each<[string, string, Options, Lists]>([
-    ['what 1/2/2022 means', 'user,film,date\nann,a,1/2/2022', { dates: 'month-first' }, { ann: ['a 2022-01-02T00:00:00Z {"zone":null,"device":null}'] }],
-    ['the order of the lists', 'user,film,date\nann,a,2022-01-02\nann,b,2022-01-01', { order: 'dates' }, { ann: ['b 2022-01-01T00:00:00Z {"zone":null,"device":null}', 'a 2022-01-02T00:00:00Z {"zone":null,"device":null}'] }],
-    ['which of two films counts', 'user,film,date,device\nann,a,2022-01-02,TV\nann,a,2022-01-01,Phone', { takesLatest: true }, { ann: ['a 2022-01-02T00:00:00Z {"zone":null,"device":"TV"}'] }],
-    ['that an id is right', 'user,film\nnull,1.5', { exactIds: true }, { null: ['1.5 2020-09-13T12:26:40Z {"zone":null,"device":null}'] }],
-    ['that a column with dates is something else', 'user,film,released\nann,a,1979-05-25', { undatedMs: 0 }, { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null}'] }],
-    ['the date of films without one', 'user,film\nann,a', { undatedMs: 0 }, { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null}'] }],
-    ['the genre of films', 'user,film\nann,a', { undatedMs: 0, genreOf: () => 'drama' }, { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null,"genre":"drama"}'] }],
-    ['that it has ratings', 'user,film,rating,date\nann,a,5,2022-01-02\nann,b,"1,0",2022-01-01', { table: 'ratings' }, { ann: ['b 2022-01-01T00:00:00Z {"stars":1}', 'a 2022-01-02T00:00:00Z {"stars":5}'] }],
-    ['that it has bookmarks', 'user,film,seconds,date\nann,a,75.9,2022-01-02\nann,b,1:02:03,2022-01-01', { table: 'bookmarks' }, { ann: ['b 2022-01-01T00:00:00Z {"secondsWatched":3723,"last":1}', 'a 2022-01-02T00:00:00Z {"secondsWatched":75,"last":1}'] }],
+    [
+      'what 1/2/2022 means',
+      'user,film,date\nann,a,1/2/2022',
+      { dates: 'month-first' },
+      { ann: ['a 2022-01-02T00:00:00Z {"zone":null,"device":null}'] },
+    ],
+    [
+      'the order of the lists',
+      'user,film,date\nann,a,2022-01-02\nann,b,2022-01-01',
+      { order: 'dates' },
+      { ann: ['b 2022-01-01T00:00:00Z {"zone":null,"device":null}', 'a 2022-01-02T00:00:00Z {"zone":null,"device":null}'] },
+    ],
+    [
+      'which of two films counts',
+      'user,film,date,device\nann,a,2022-01-02,TV\nann,a,2022-01-01,Phone',
+      { takesLatest: true },
+      { ann: ['a 2022-01-02T00:00:00Z {"zone":null,"device":"TV"}'] },
+    ],
+    [
+      'that an id is right',
+      'user,film\nnull,1.5',
+      { exactIds: true },
+      { null: ['1.5 2020-09-13T12:26:40Z {"zone":null,"device":null}'] },
+    ],
+    [
+      'that a column with dates is something else',
+      'user,film,released\nann,a,1979-05-25',
+      { undatedMs: 0 },
+      { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null}'] },
+    ],
+    [
+      'the date of films without one',
+      'user,film\nann,a',
+      { undatedMs: 0 },
+      { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null}'] },
+    ],
+    [
+      'the genre of films',
+      'user,film\nann,a',
+      { undatedMs: 0, genreOf: () => 'drama' },
+      { ann: ['a 1970-01-01T00:00:00Z {"zone":null,"device":null,"genre":"drama"}'] },
+    ],
+    [
+      'that it has ratings',
+      'user,film,rating,date\nann,a,5,2022-01-02\nann,b,"1,0",2022-01-01',
+      { table: 'ratings' },
+      { ann: ['b 2022-01-01T00:00:00Z {"stars":1}', 'a 2022-01-02T00:00:00Z {"stars":5}'] },
+    ],
+    [
+      'that it has bookmarks',
+      'user,film,seconds,date\nann,a,75.9,2022-01-02\nann,b,1:02:03,2022-01-01',
+      { table: 'bookmarks' },
+      {
+        ann: ['b 2022-01-01T00:00:00Z {"secondsWatched":3723,"last":1}', 'a 2022-01-02T00:00:00Z {"secondsWatched":75,"last":1}'],
+      },
+    ],
   ])('%s', async (_, content, options, expected) => expect(await read(content, options)).toEqual(expected));
 
   it('with what the file is said to mean', async () => {
@@ -168,16 +326,30 @@ describe('a copy from a file', () => {
   });
 
   it('is complete for a file in many groups, and leaves alone what the file does not mention', async () => {
-    const films = Array.from({ length: 20_000 }, (_, at) => `user-${at % 100},film-${at},${new Date(1_600_000_000_000 + at * 1_000).toISOString()},${'x'.repeat(120)}`);
+    const films = Array.from(
+      { length: 20_000 },
+      (_, at) => `user-${at % 100},film-${at},${new Date(1_600_000_000_000 + at * 1_000).toISOString()},${'x'.repeat(120)}`,
+    );
     const source = await open(`user,film,date,device\n${films.join('\n')}`);
     const clock = new SimClock();
     const target = new MemoryListStore(clock);
-    const context = { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } } as const;
-    for (const row of ['user-7', 'zoe']) await firstValueFrom(target.write({ table: 'favorites', row, item: 'own', operation: { kind: 'add', value: Buffer.from(' ') } }, context));
+    const context = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'background',
+      principal: { kind: 'service', name: 'test' },
+    } as const;
+    for (const row of ['user-7', 'zoe'])
+      await firstValueFrom(
+        target.write({ table: 'favorites', row, item: 'own', operation: { kind: 'add', value: Buffer.from(' ') } }, context),
+      );
     const lists = await copied(source, target, clock, 'favorites', true);
     expect(Object.keys(lists)).toHaveLength(101);
     expect(lists['zoe']).toHaveLength(1);
-    expect(lists['user-7']!.map((film) => film.split(' ')[0])).toEqual(['own', ...Array.from({ length: 200 }, (_, at) => `film-${7 + at * 100}`)]);
+    expect(lists['user-7']!.map((film) => film.split(' ')[0])).toEqual([
+      'own',
+      ...Array.from({ length: 200 }, (_, at) => `film-${7 + at * 100}`),
+    ]);
     expect(lists['user-8']).toHaveLength(200);
   });
 });

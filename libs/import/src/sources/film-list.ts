@@ -23,10 +23,15 @@ export interface ListOptions {
  * Each film once, in the order of the list.
  * @param records of one user, as they stand   @param place names one of them, for messages   @throws SourceError
  */
-export function filmsOf(records: readonly FilmRecord[], options: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+export function filmsOf(
+  records: readonly FilmRecord[],
+  options: ListOptions,
+  place: (record: FilmRecord) => string,
+): FilmRecord[] {
   const films = inOrder(eachOnce(records, options, place), options, place);
   const max = maxFilmsOf(options.table);
-  if (films.length > max) throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, and the most is ${max}`);
+  if (films.length > max)
+    throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, and the most is ${max}`);
   return films;
 }
 
@@ -35,22 +40,35 @@ export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedM
   return films.map(({ film, atMs, value }, at) => ({
     item: film,
     position: String(at).padStart(5, '0'),
-    value: kind === null ? encodeAddedFrom({ zone: null, device: value as string | null }, genreOf?.(film) ?? null) : encodeMark(kind, value as number),
+    value:
+      kind === null
+        ? encodeAddedFrom({ zone: null, device: value as string | null }, genreOf?.(film) ?? null)
+        : encodeMark(kind, value as number),
     writtenAtMs: atMs ?? undatedMs,
   }));
 }
 
 /** The list, if all films have a date or the user has chosen one for those without. @throws SourceError; the parameters are those of `filmsOf` */
-export function datedItemsOf(records: readonly FilmRecord[], given: Omit<ListOptions, 'undatedMs'> & { readonly undatedMs?: number | undefined }, place: (record: FilmRecord) => string): Item[] {
+export function datedItemsOf(
+  records: readonly FilmRecord[],
+  given: Omit<ListOptions, 'undatedMs'> & { readonly undatedMs?: number | undefined },
+  place: (record: FilmRecord) => string,
+): Item[] {
   const undated = records.find(({ atMs }) => atMs === null);
   if (undated !== undefined && given.undatedMs === undefined) {
-    throw new SourceError(`the film ${quoted(undated.film)} has no date: choose the one that devices show for such films, for instance --undated 2024-12-31`);
+    throw new SourceError(
+      `the film ${quoted(undated.film)} has no date: choose the one that devices show for such films, for instance --undated 2024-12-31`,
+    );
   }
   const options: ListOptions = { ...given, undatedMs: given.undatedMs ?? 0 };
   return itemsOf(filmsOf(records, options, place), options);
 }
 
-function eachOnce(records: readonly FilmRecord[], { takesLatest }: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+function eachOnce(
+  records: readonly FilmRecord[],
+  { takesLatest }: ListOptions,
+  place: (record: FilmRecord) => string,
+): FilmRecord[] {
   const films = new Map<string, FilmRecord>();
   for (const record of records) {
     const other = films.get(record.film);
@@ -61,18 +79,25 @@ function eachOnce(records: readonly FilmRecord[], { takesLatest }: ListOptions, 
       films.delete(record.film);
       films.set(record.film, record);
     } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
-      throw new SourceError(`${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one, or take the later with --duplicates latest`);
+      throw new SourceError(
+        `${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one, or take the later with --duplicates latest`,
+      );
     }
   }
   return [...films.values()];
 }
 
-function inOrder(films: FilmRecord[], { table, order, undatedMs }: ListOptions, place: (record: FilmRecord) => string): FilmRecord[] {
+function inOrder(
+  films: FilmRecord[],
+  { table, order, undatedMs }: ListOptions,
+  place: (record: FilmRecord) => string,
+): FilmRecord[] {
   const byDate = (): FilmRecord[] => films.toSorted((a, b) => (a.atMs ?? undatedMs) - (b.atMs ?? undatedMs));
   if (table !== 'favorites') return byDate();
   const unplaced = films.find((film) => film.order === null);
   if (unplaced === undefined) return films.toSorted((a, b) => a.order! - b.order!);
-  if (films.some((film) => film.order !== null)) throw new SourceError(`${place(unplaced)} has no position, but other films of ${quoted(unplaced.user)} do`);
+  if (films.some((film) => film.order !== null))
+    throw new SourceError(`${place(unplaced)} has no position, but other films of ${quoted(unplaced.user)} do`);
   if (order !== undefined) return order === 'dates' ? byDate() : films;
   const dated = films.filter(({ atMs }) => atMs !== null);
   const at = dated.findIndex(({ atMs }, index) => index > 0 && atMs! < dated[index - 1]!.atMs!);
@@ -87,7 +112,12 @@ export const orderWithoutEffect = (): SourceError =>
 
 /** Changes with the items. */
 export function versionOf(items: readonly Item[]): string {
-  const content = items.map(({ item, value, writtenAtMs }) => `${item}\t${writtenAtMs}\t${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1')}`).join('\n');
+  const content = items
+    .map(
+      ({ item, value, writtenAtMs }) =>
+        `${item}\t${writtenAtMs}\t${Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1')}`,
+    )
+    .join('\n');
   return hash('sha1', content, 'base64url');
 }
 
@@ -95,9 +125,15 @@ export function versionOf(items: readonly Item[]): string {
 export function pageOf(items: readonly Item[], { limit, after }: Pick<ListRequest, 'limit' | 'after'>): ListReply {
   const from = after === undefined ? 0 : items.findIndex(({ position }) => position > after.position);
   const rest = from === -1 ? [] : items.slice(from);
-  return { items: rest.slice(0, limit), more: rest.length > limit, achieved: { level: 'QUORUM', fallback: false }, seen: new Uint8Array(0) };
+  return {
+    items: rest.slice(0, limit),
+    more: rest.length > limit,
+    achieved: { level: 'QUORUM', fallback: false },
+    seen: new Uint8Array(0),
+  };
 }
 
 /** Users are spread evenly, and always in the same way. */
 export const groupOf = (user: string, groups: number): number => Math.floor(placeOf('copy', user) * groups);
-export const isInPart = (user: string, { part, parts }: Pick<TableScanRequest, 'part' | 'parts'>): boolean => groupOf(user, parts) === part;
+export const isInPart = (user: string, { part, parts }: Pick<TableScanRequest, 'part' | 'parts'>): boolean =>
+  groupOf(user, parts) === part;

@@ -36,7 +36,11 @@ export interface RecordOptions extends OrderOptions {
   readonly nowMs: number | (() => number);
 }
 
-export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = { favorites: null, bookmarks: BOOKMARKS, ratings: RATINGS };
+export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = {
+  favorites: null,
+  bookmarks: BOOKMARKS,
+  ratings: RATINGS,
+};
 export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
 
 const DEVICE_MAX_LENGTH = 128;
@@ -82,10 +86,15 @@ function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: Recor
   if (!exactIds && NOTHING.test(id)) throw new SourceError(`no ${what}, but ${quoted(id)} (if this is an id, use --exact-ids)`);
   if (!ID_PATTERN.test(id)) {
     const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
-    const cause = isRounded ? 'is a number that a spreadsheet has rounded: export it again as text' : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
+    const cause = isRounded
+      ? 'is a number that a spreadsheet has rounded: export it again as text'
+      : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
     throw new SourceError(`the ${what} ${quoted(id)} ${cause}`);
   }
-  if (!exactIds && /^\d+(?:\.\d+)+$/.test(id)) throw new SourceError(`the ${what} ${quoted(id)} looks like a number that a program has written anew: correct it, or keep it with --exact-ids`);
+  if (!exactIds && /^\d+(?:\.\d+)+$/.test(id))
+    throw new SourceError(
+      `the ${what} ${quoted(id)} looks like a number that a program has written anew: correct it, or keep it with --exact-ids`,
+    );
   return id;
 }
 
@@ -96,7 +105,10 @@ function momentOf(text: string | undefined, options: RecordOptions): number | nu
   const date = readDate(text, options, wallMs);
   const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.momentOf(date.ms);
   if (ms < 0) throw new SourceError(`the date ${quoted(text)} is before 1970`);
-  if (ms > wallMs + AHEAD_MAX_MS) throw new SourceError(`the date ${quoted(text)} is in the future: the clock of this machine shows ${new Date(wallMs).toISOString()}`);
+  if (ms > wallMs + AHEAD_MAX_MS)
+    throw new SourceError(
+      `the date ${quoted(text)} is in the future: the clock of this machine shows ${new Date(wallMs).toISOString()}`,
+    );
   return ms;
 }
 
@@ -107,7 +119,10 @@ function placeOf(text: string | undefined, { table, decimal }: RecordOptions): n
 
 function numberIn(what: string, text: string, decimal: DecimalSign | undefined): number {
   const number = numberOf(text.replace(/^#(?=\d)|(?<=\d)\.$/g, ''), decimal);
-  if (number === 'ambiguous') throw new SourceError(`the ${what} ${quoted(text)} can be read in two ways: say what its sign is with --decimal comma or --decimal point`);
+  if (number === 'ambiguous')
+    throw new SourceError(
+      `the ${what} ${quoted(text)} can be read in two ways: say what its sign is with --decimal comma or --decimal point`,
+    );
   if (number === null) throw new SourceError(`the ${what} ${quoted(text)} is not a number`);
   return number;
 }
@@ -118,17 +133,25 @@ function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string |
   if (table === 'favorites') return deviceOf(texts.device || undefined);
   const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
   const text = given(texts[what]);
-  if (text === undefined) throw new SourceError(`no ${what}${texts[what] === undefined ? `: say which column has them with --column ${what}=NAME` : ''}`);
+  if (text === undefined)
+    throw new SourceError(
+      `no ${what}${texts[what] === undefined ? `: say which column has them with --column ${what}=NAME` : ''}`,
+    );
   const clock = what === 'seconds' ? CLOCK.exec(text) : null;
-  const number = clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
+  const number =
+    clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
   // Players measure fractions of a second.
   const value = what === 'seconds' ? Math.floor(number) : number;
   if (Number.isInteger(value) && value >= kind.min && value <= kind.max) return value;
-  throw new SourceError(`${what}: ${quoted(text)} is not ${what === 'stars' ? 'a whole number ' : ''}from ${kind.min} to ${kind.max}`);
+  throw new SourceError(
+    `${what}: ${quoted(text)} is not ${what === 'stars' ? 'a whole number ' : ''}from ${kind.min} to ${kind.max}`,
+  );
 }
 
 function deviceOf(text: string | undefined): string | null {
   const device = text?.normalize('NFC') ?? null;
   if (device === null || (device.length <= DEVICE_MAX_LENGTH && device.isWellFormed())) return device;
-  throw new SourceError(`the device ${quoted(device)} ${device.isWellFormed() ? `has more than ${DEVICE_MAX_LENGTH} characters` : 'is not well-formed Unicode'}`);
+  throw new SourceError(
+    `the device ${quoted(device)} ${device.isWellFormed() ? `has more than ${DEVICE_MAX_LENGTH} characters` : 'is not well-formed Unicode'}`,
+  );
 }

@@ -52,7 +52,7 @@ export class GroupedScratch {
     const { blocks, lines } = this.#groups[groupIndex]!;
     const written = blocks.flatMap(({ at, bytes }) => {
       const block = Buffer.allocUnsafe(bytes);
-      for (let read = 0; read < bytes; ) read += readSync(this.#file, block, read, bytes - read, at + read);
+      for (let read = 0; read < bytes;) read += readSync(this.#file, block, read, bytes - read, at + read);
       return block.toString().split('\n');
     });
     return written.concat(lines);
@@ -65,9 +65,12 @@ export class GroupedScratch {
   #write(group: Group): void {
     const block = Buffer.from(group.lines.join('\n'));
     try {
-      for (let written = 0; written < block.length; ) written += writeSync(this.#file, block, written, block.length - written, this.#sizeBytes + written);
+      for (let written = 0; written < block.length;)
+        written += writeSync(this.#file, block, written, block.length - written, this.#sizeBytes + written);
     } catch (error) {
-      throw new SourceError(`${tmpdir()} cannot hold the lists while they are put in order: ${(error as Error).message}. Choose another directory with TMPDIR`);
+      throw new SourceError(
+        `${tmpdir()} cannot hold the lists while they are put in order: ${(error as Error).message}. Choose another directory with TMPDIR`,
+      );
     }
     group.blocks.push({ at: this.#sizeBytes, bytes: block.length });
     this.#sizeBytes += block.length;
@@ -76,11 +79,19 @@ export class GroupedScratch {
 }
 
 /** Ids have no tabs, and JSON has no line ends. */
-export const encodeRecord = ({ user, film, atMs, order, value, line }: FilmRecord): string => `${user}\t${film}\t${atMs ?? ''}\t${order ?? ''}\t${line}\t${value === null ? '' : JSON.stringify(value)}`;
+export const encodeRecord = ({ user, film, atMs, order, value, line }: FilmRecord): string =>
+  `${user}\t${film}\t${atMs ?? ''}\t${order ?? ''}\t${line}\t${value === null ? '' : JSON.stringify(value)}`;
 
 export function decodeRecord(text: string): FilmRecord {
   const [user = '', film = '', atMs = '', order = '', line = '', value = ''] = text.split('\t');
-  return { user, film, atMs: numberIn(atMs), order: numberIn(order), line: Number(line), value: value === '' ? null : JSON.parse(value) };
+  return {
+    user,
+    film,
+    atMs: numberIn(atMs),
+    order: numberIn(order),
+    line: Number(line),
+    value: value === '' ? null : JSON.parse(value),
+  };
 }
 
 const numberIn = (text: string): number | null => (text === '' ? null : Number(text));

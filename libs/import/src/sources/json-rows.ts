@@ -61,7 +61,8 @@ export class ObjectShapes {
     if (this.rejectsUnknownDates && columns.date === undefined) {
       const used = Object.values(columns);
       const dated = dateKey(Object.entries(object).filter((_, at) => !used.includes(at)));
-      if (dated !== undefined) throw this.named.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.named.date);
+      if (dated !== undefined)
+        throw this.named.date === undefined ? unknownDates('key', dated) : ignoredDate(dated, this.named.date);
     }
     const texts: Partial<Record<Field, string>> = {};
     for (const [field, at] of Object.entries(columns) as [Field, number][]) {
@@ -76,7 +77,10 @@ export class ObjectShapes {
     if (known !== undefined) return known;
     // An object may lack what others have.
     const columns = columnsOf(keys, this.named, ['user', 'film']);
-    if (columns === null) throw new SourceError(`no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: say what they are called, such as --column user=customer`);
+    if (columns === null)
+      throw new SourceError(
+        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: say what they are called, such as --column user=customer`,
+      );
     for (const [field, name] of Object.entries(this.named)) if (field in columns) this.matched.add(name);
     if (this.#known.size === SHAPES_CACHED) this.#known.clear();
     if (shape.length <= CACHED_SHAPE_MAX_LENGTH) this.#known.set(shape, columns);
@@ -91,7 +95,8 @@ const isNested = (value: unknown): value is JsonObject => typeof value === 'obje
 
 /** Copies the value at a path such as `meta.added` to a top-level key of that name. */
 function withNestedKey(object: JsonObject, path: string): JsonObject {
-  const child = (parent: unknown, key: string): unknown => (isNested(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined);
+  const child = (parent: unknown, key: string): unknown =>
+    isNested(parent) && Object.hasOwn(parent, key) ? parent[key] : undefined;
   const value = path.split('.').reduce(child, object);
   return value === undefined ? object : { [path]: value, ...object };
 }

@@ -102,12 +102,16 @@ class ReadInRounds implements LiveSource {
     const start = firstAfter(users, after);
     const page = users.slice(start, start + PAGE_LISTS);
     const lists = await this.#read(page);
-    return { rows: page.map((row, at) => ({ row, version: versionOf(lists[at]!) })), next: start + PAGE_LISTS < users.length ? page.at(-1)! : null };
+    return {
+      rows: page.map((row, at) => ({ row, version: versionOf(lists[at]!) })),
+      next: start + PAGE_LISTS < users.length ? page.at(-1)! : null,
+    };
   }
 
   /** Looked up once for all parts of a round. If that fails, so does the whole round. */
   #usersBy(part: number, parts: number, isStart: boolean): Round['users'] {
-    if (this.#round?.parts !== parts || (isStart && this.#round.started.has(part))) this.#round = { parts, started: new Set(), users: this.#findUsers(parts) };
+    if (this.#round?.parts !== parts || (isStart && this.#round.started.has(part)))
+      this.#round = { parts, started: new Set(), users: this.#findUsers(parts) };
     this.#round.started.add(part);
     return this.#round.users;
   }
@@ -127,7 +131,8 @@ class ReadInRounds implements LiveSource {
 
   async #read(users: readonly string[]): Promise<readonly (readonly Item[])[]> {
     const lists = await this.lists.read(users);
-    if (lists.some((items) => items.length === 0) && !(await this.#isMostThere())) throw new SourceError(`the lists in ${this.lists.place} disappear while they are read`);
+    if (lists.some((items) => items.length === 0) && !(await this.#isMostThere()))
+      throw new SourceError(`the lists in ${this.lists.place} disappear while they are read`);
     return lists;
   }
 

@@ -25,5 +25,10 @@ it.each([
 ])('the number "%s" is %s', (text, expected) => expect(numberOf(text)).toBe(expected));
 
 it('the user says what the sign in 1.234 is', () => {
-  expect([numberOf('1.234', 'point'), numberOf('1.234', 'comma'), numberOf('1,234', 'comma'), numberOf('1,234', 'point')]).toEqual([1.234, 1234, 1.234, 1234]);
+  expect([
+    numberOf('1.234', 'point'),
+    numberOf('1.234', 'comma'),
+    numberOf('1,234', 'comma'),
+    numberOf('1,234', 'point'),
+  ]).toEqual([1.234, 1234, 1.234, 1234]);
 });

@@ -30,4 +30,5 @@ export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguo
  */
 export const unambiguous = (text: string): string => (/^-?\d+\.\d{3}$/.test(text) ? `${text}0` : text);
 
-const decimalOf = (text: string): number | null => (/^[+-]?\d*[.,]?\d+$|^[+-]?\d+[.,]$/.test(text) ? Number(text.replace(',', '.')) : null);
+const decimalOf = (text: string): number | null =>
+  /^[+-]?\d*[.,]?\d+$|^[+-]?\d+[.,]$/.test(text) ? Number(text.replace(',', '.')) : null;

@@ -14,18 +14,32 @@ import { type OpenedSource, openSource, SOURCE_OPTIONS, SOURCE_USAGE } from './o
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-sources-'));
 afterAll(() => rmSync(directory, { recursive: true }));
 const clock = new SimClock(Date.parse('2024-06-01'));
-const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } };
+const context: CallContext = {
+  deadlineMs: Infinity,
+  traceId: 't',
+  priority: 'background',
+  principal: { kind: 'service', name: 'test' },
+};
 
-const open = async (content: string, line: string, ports: Parameters<typeof openSource>[2] = { clock }): Promise<OpenedSource> => {
+const open = async (
+  content: string,
+  line: string,
+  ports: Parameters<typeof openSource>[2] = { clock },
+): Promise<OpenedSource> => {
   const file = path.join(directory, 'lists.csv');
   writeFileSync(file, content);
-  const { values, positionals } = parseArgs({ args: line.replace('FILE', file).split(' '), options: SOURCE_OPTIONS, allowPositionals: true });
+  const { values, positionals } = parseArgs({
+    args: line.replace('FILE', file).split(' '),
+    options: SOURCE_OPTIONS,
+    allowPositionals: true,
+  });
   return openSource(positionals[0]!, values, ports);
 };
 
 describe('a source on the command line', () => {
   it('is a file with options', async () => {
-    const line = 'FILE --column user=Kunde --column film=Nr --dates month-first --time-zone Europe/Berlin --order dates --undated 2024-01-01';
+    const line =
+      'FILE --column user=Kunde --column film=Nr --dates month-first --time-zone Europe/Berlin --order dates --undated 2024-01-01';
     const { source, ...about } = await open('Kunde;Nr;Datum;Date\nann;a;;1/2/2024\nann;b;;\nann;c;;1/1/2023', line);
     expect(about).toEqual({
       table: 'favorites',
@@ -39,22 +53,33 @@ describe('a source on the command line', () => {
       ],
     });
     const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));
-    expect(items.map(({ item, writtenAtMs }) => `${item} ${new Date(writtenAtMs).toISOString()}`)).toEqual(['c 2022-12-31T23:00:00.000Z', 'b 2024-01-01T00:00:00.000Z', 'a 2024-01-01T23:00:00.000Z']);
+    expect(items.map(({ item, writtenAtMs }) => `${item} ${new Date(writtenAtMs).toISOString()}`)).toEqual([
+      'c 2022-12-31T23:00:00.000Z',
+      'b 2024-01-01T00:00:00.000Z',
+      'a 2024-01-01T23:00:00.000Z',
+    ]);
   });
 
   it('has the genres of the catalog', async () => {
     const store = new MemoryListStore(new SimClock());
-    for (const request of catalogWrites([aFilm('emma-1996', { genre: 'Romantic Comedy' })])) await firstValueFrom(store.write(request, context));
+    for (const request of catalogWrites([aFilm('emma-1996', { genre: 'Romantic Comedy' })]))
+      await firstValueFrom(store.write(request, context));
     const genreOf = await firstValueFrom(catalogGenres(store, () => context));
     const { source } = await open('user,film\nann,emma-1996\nann,new', 'FILE', { clock, genreOf });
     const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));
-    expect(items.map(({ value }) => Buffer.from(value).toString())).toEqual(['\u0001{"zone":null,"device":null,"genre":"romantic-comedy"}', '\u0001{"zone":null,"device":null}']);
+    expect(items.map(({ value }) => Buffer.from(value).toString())).toEqual([
+      '\u0001{"zone":null,"device":null,"genre":"romantic-comedy"}',
+      '\u0001{"zone":null,"device":null}',
+    ]);
   });
 
   it.each([
     ['FILE --table films', '--table "films" is unknown: expected favorites or bookmarks or ratings'],
     ['FILE --dates european', '--dates "european" is unknown: expected day-first or month-first'],
-    ['FILE --column customer=a', '--column "customer=a": expected FIELD=NAME, where FIELD is user, film, date, order, device, seconds, stars'],
+    [
+      'FILE --column customer=a',
+      '--column "customer=a": expected FIELD=NAME, where FIELD is user, film, date, order, device, seconds, stars',
+    ],
     ['FILE --undated yesterday', '--undated "yesterday" is no date: expected one like 2024-12-31'],
     ['postgres://ann:secret@db/shop', 'postgres:// is not supported: expected a file, redis://, rediss:// or cassandra://'],
     ['FILE --key x', '--key is for Redis only'],

@@ -50,7 +50,13 @@ export const SOURCE_USAGE = `  --table favorites | bookmarks | ratings      what
   --scores order                               the scores of sorted sets are no dates
   --skip-other-keys                            skip keys whose user cannot be an id`;
 
-type Values = { readonly [Name in keyof typeof SOURCE_OPTIONS]?: (typeof SOURCE_OPTIONS)[Name] extends { multiple: true } ? readonly string[] : (typeof SOURCE_OPTIONS)[Name]['type'] extends 'boolean' ? boolean : string };
+type Values = {
+  readonly [Name in keyof typeof SOURCE_OPTIONS]?: (typeof SOURCE_OPTIONS)[Name] extends { multiple: true }
+    ? readonly string[]
+    : (typeof SOURCE_OPTIONS)[Name]['type'] extends 'boolean'
+      ? boolean
+      : string;
+};
 
 export interface OpenedSource {
   readonly source: FileSource | LiveSource;
@@ -88,10 +94,15 @@ export async function openSource(from: string, values: Values, ports: SourcePort
   // If the URL were treated as a file name, messages would show its password.
   const scheme = isRedis || isCassandra ? undefined : /^\s*(?:jdbc:)?[a-z][a-z0-9+.-]*:\/\//i.exec(from)?.[0];
   if (scheme !== undefined) {
-    throw new SourceError(`${scheme.trim() === scheme ? scheme : quoted(scheme)} is not supported: expected a file, redis://, rediss:// or cassandra://`);
+    throw new SourceError(
+      `${scheme.trim() === scheme ? scheme : quoted(scheme)} is not supported: expected a file, redis://, rediss:// or cassandra://`,
+    );
   }
-  const misplaced = [...(isRedis ? ['order' as const] : REDIS_ONLY), ...(isRedis || isCassandra ? FILE_ONLY : [])].find((name) => values[name] !== undefined);
-  if (misplaced !== undefined) throw new SourceError(`--${misplaced} is for ${REDIS_ONLY.some((name) => name === misplaced) ? 'Redis' : 'files'} only`);
+  const misplaced = [...(isRedis ? ['order' as const] : REDIS_ONLY), ...(isRedis || isCassandra ? FILE_ONLY : [])].find(
+    (name) => values[name] !== undefined,
+  );
+  if (misplaced !== undefined)
+    throw new SourceError(`--${misplaced} is for ${REDIS_ONLY.some((name) => name === misplaced) ? 'Redis' : 'files'} only`);
   const columns = columnsIn(values.column ?? []);
   const order = choice(values, 'order', ['rows', 'dates']);
   const table = chosenTable(choice(values, 'table', ['favorites', 'bookmarks', 'ratings']), columns, order !== undefined);
@@ -107,7 +118,8 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     exactIds: values['exact-ids'],
   };
   if (isRedis) {
-    if (values.key === undefined) throw new SourceError('say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}');
+    if (values.key === undefined)
+      throw new SourceError('say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}');
     if (columns.user !== undefined) throw new SourceError('--column user does not apply to Redis: the user is part of the key');
     const scores = choice(values, 'scores', ['order']);
     const source = await redisSource(from, {
@@ -132,7 +144,12 @@ export async function openSource(from: string, values: Values, ports: SourcePort
     escapes: choice(values, 'escapes', ['backslash', 'none']),
   };
   const source = await fileSource(withHome(from), { ...common, ...format, nowMs: clock.wallMs(), table, order, signal });
-  return { source, table: source.table, keepsExtra: true, reading: [`${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`, ...source.reading] };
+  return {
+    source,
+    table: source.table,
+    keepsExtra: true,
+    reading: [`${counted(source.films, 'film')} in ${counted(source.lists, 'list')}`, ...source.reading],
+  };
 }
 
 function choice<T extends string>(values: Values, name: keyof Values, known: readonly T[]): T | undefined {
@@ -146,7 +163,8 @@ function columnsIn(texts: readonly string[]): NamedColumns {
     texts.map((text, index) => {
       const at = text.indexOf('=');
       const field = text.slice(0, at);
-      if (at === -1 || at === text.length - 1 || !FIELDS.includes(field as Field)) throw new SourceError(`--column ${quoted(text)}: expected FIELD=NAME, where FIELD is ${FIELDS.join(', ')}`);
+      if (at === -1 || at === text.length - 1 || !FIELDS.includes(field as Field))
+        throw new SourceError(`--column ${quoted(text)}: expected FIELD=NAME, where FIELD is ${FIELDS.join(', ')}`);
       if (texts.slice(0, index).some((other) => other.startsWith(`${field}=`))) {
         throw new SourceError(`--column ${field} is given twice`);
       }

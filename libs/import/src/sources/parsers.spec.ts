@@ -44,7 +44,10 @@ async function all<T>(records: AsyncIterable<T>): Promise<T[] | SourceError> {
 }
 
 describe('CSV', () => {
-  const tables = fc.array(fc.array(awkward, { maxLength: 4 }).map((cells) => ['id', ...cells]), { maxLength: 5 });
+  const tables = fc.array(
+    fc.array(awkward, { maxLength: 4 }).map((cells) => ['id', ...cells]),
+    { maxLength: 5 },
+  );
   const WRITERS: Readonly<Record<Escapes, (cell: string, separator: string) => string>> = {
     none: (cell, separator) => (/["\r\n]/.test(cell) || cell.includes(separator) ? `"${cell.replaceAll('"', '""')}"` : cell),
     backslash: (cell, separator) => (cell.includes(separator) ? JSON.stringify(cell) : JSON.stringify(cell).slice(1, -1)),
@@ -121,9 +124,7 @@ describe('JSON', () => {
     fc.assert(
       fc.asyncProperty(objects, fc.nat(), chunkBytes, async (values, cut, size) => {
         const text = JSON.stringify(values);
-        expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(
-          SourceError,
-        );
+        expect(await all(jsonRecords(inChunks(text.slice(0, 1 + (cut % (text.length - 1))), size)))).toBeInstanceOf(SourceError);
       }),
       RUNS,
     ));

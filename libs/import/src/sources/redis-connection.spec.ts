@@ -82,7 +82,10 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     const terms = { cert: readFileSync(own.cert), key: readFileSync(own.key), ca: readFileSync(client.cert), requestCert: true };
     const proxy = createServer(terms, (socket) => {
       names.push(socket.servername);
-      socket.on('error', () => {}).pipe(connect(server.port, '127.0.0.1').on('error', () => {})).pipe(socket);
+      socket
+        .on('error', () => {})
+        .pipe(connect(server.port, '127.0.0.1').on('error', () => {}))
+        .pipe(socket);
     }).listen(0, '127.0.0.1');
     onTestFinished(() => void proxy.close());
     await once(proxy, 'listening');

@@ -49,7 +49,10 @@ export async function connectRedis(text: string, print?: (line: string) => void)
   try {
     await redis.connect();
     const cluster = await redis.info('cluster');
-    if (cluster.includes('cluster_enabled:1')) throw new SourceError(`${server} is a node of a Redis Cluster, which has only some of the keys. Copy from a server with all of them`);
+    if (cluster.includes('cluster_enabled:1'))
+      throw new SourceError(
+        `${server} is a node of a Redis Cluster, which has only some of the keys. Copy from a server with all of them`,
+      );
     isConnected = true;
     return redis;
   } catch (error) {

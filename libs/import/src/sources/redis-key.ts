@@ -10,7 +10,8 @@ export class KeyPattern {
   /** @throws SourceError without the place of the user */
   constructor(pattern: string) {
     const [before, after, ...more] = pattern.split(USER);
-    if (before === undefined || after === undefined || more.length > 0) throw new SourceError('--key needs {user} once, in the place of the user, such as --key favorites:{user}');
+    if (before === undefined || after === undefined || more.length > 0)
+      throw new SourceError('--key needs {user} once, in the place of the user, such as --key favorites:{user}');
     [this.#before, this.#after] = [before, after];
   }
 

@@ -63,8 +63,12 @@ export class RedisLists {
 
   #texts(user: string, type: RedisType, content: readonly string[]): FieldTexts[] {
     if (type === 'list' || type === 'set') return content.map((member) => this.#memberTexts(user, member));
-    const pairs = Array.from({ length: content.length / 2 }, (_, at): [string, string] => [content[2 * at]!, content[2 * at + 1]!]);
-    if (type === 'zset') return pairs.map(([member, score]) => ({ ...this.#scoreTexts(score), ...this.#memberTexts(user, member) }));
+    const pairs = Array.from({ length: content.length / 2 }, (_, at): [string, string] => [
+      content[2 * at]!,
+      content[2 * at + 1]!,
+    ]);
+    if (type === 'zset')
+      return pairs.map(([member, score]) => ({ ...this.#scoreTexts(score), ...this.#memberTexts(user, member) }));
     return pairs.map(([film, value]) => {
       if (!value.startsWith('{')) return { user, film, ...this.#valueTexts(value) };
       return this.#values.textsOf({ [USER]: user, [FILM]: film, ...objectIn(value) });
@@ -87,6 +91,10 @@ export class RedisLists {
   }
 
   #valueTexts(value: string): FieldTexts {
-    return this.options.table === 'favorites' ? { date: value } : this.options.table === 'bookmarks' ? { seconds: value } : { stars: value };
+    return this.options.table === 'favorites'
+      ? { date: value }
+      : this.options.table === 'bookmarks'
+        ? { seconds: value }
+        : { stars: value };
   }
 }

@@ -40,7 +40,13 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     sources.push(source);
     return source;
   };
-  const refusal = async (options?: Partial<RedisOptions>): Promise<string> => (await open(options).then(() => expect.unreachable('it was read'), (error: Error) => error)).message;
+  const refusal = async (options?: Partial<RedisOptions>): Promise<string> =>
+    (
+      await open(options).then(
+        () => expect.unreachable('it was read'),
+        (error: Error) => error,
+      )
+    ).message;
 
   it('has lists, sets, sorted sets and hashes, with their order and dates', async () => {
     await redis.rpush('favorites:list', 'ran-1985', 'alien-1979', 'ran-1985', 'heat-1995');
@@ -48,8 +54,16 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     await redis.zadd('favorites:dates', seconds('2022-03-01'), 'ran-1985', seconds('2022-01-01') * 1_000, 'alien-1979');
     await redis.zadd('favorites:newest-first', -seconds('2022-03-01'), 'ran-1985', -seconds('2022-04-01'), 'alien-1979');
     await redis.zadd('favorites:places', 2.5, 'ran-1985', -1, 'alien-1979');
-    await redis.hset('favorites:hash', { 'ran-1985': seconds('2022-03-01'), 'alien-1979': '2022-02-01', 'heat-1995': '{"addedAt":"2022-01-01T00:00:00.000Z","addedFrom":{"zone":"zone-a","device":"TV"}}' });
-    await redis.rpush('favorites:json', '{"movie":"ran-1985","at":"2022-03-01"}', '{"movie":"alien-1979","at":"2022-02-01","device":"Küche"}');
+    await redis.hset('favorites:hash', {
+      'ran-1985': seconds('2022-03-01'),
+      'alien-1979': '2022-02-01',
+      'heat-1995': '{"addedAt":"2022-01-01T00:00:00.000Z","addedFrom":{"zone":"zone-a","device":"TV"}}',
+    });
+    await redis.rpush(
+      'favorites:json',
+      '{"movie":"ran-1985","at":"2022-03-01"}',
+      '{"movie":"alien-1979","at":"2022-02-01","device":"Küche"}',
+    );
     await redis.set('favorites', 'something else');
     const lists: Lists = {
       list: ['ran-1985', 'alien-1979', 'heat-1995'].map((film) => plain(film, '2020-01-01')),
@@ -57,7 +71,11 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       dates: [plain('ran-1985', '2022-03-01'), plain('alien-1979', '2022-01-01')],
       'newest-first': [plain('alien-1979', '2022-04-01'), plain('ran-1985', '2022-03-01')],
       places: ['alien-1979', 'ran-1985'].map((film) => plain(film, '2020-01-01')),
-      hash: ['heat-1995 2022-01-01T00:00:00Z {"zone":null,"device":"TV"}', plain('alien-1979', '2022-02-01'), plain('ran-1985', '2022-03-01')],
+      hash: [
+        'heat-1995 2022-01-01T00:00:00Z {"zone":null,"device":"TV"}',
+        plain('alien-1979', '2022-02-01'),
+        plain('ran-1985', '2022-03-01'),
+      ],
       json: [plain('ran-1985', '2022-03-01'), 'alien-1979 2022-02-01T00:00:00Z {"zone":null,"device":"Küche"}'],
     };
     expect(await copiedLists(await open({ undatedMs: UNDATED_MS }))).toEqual(lists);
@@ -84,7 +102,9 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       for (let part = 0; part < 3; part++) {
         let after: string | null | undefined;
         do {
-          const { rows, next } = await firstValueFrom(source.scan({ table: 'favorites', part, parts: 3, ...(after && { after }) }, undefined as never));
+          const { rows, next } = await firstValueFrom(
+            source.scan({ table: 'favorites', part, parts: 3, ...(after && { after }) }, undefined as never),
+          );
           found.push(...rows.map(({ row, version }): [string, string] => [row, version]));
           after = next;
         } while (after !== null);
@@ -98,16 +118,36 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     await redis.del('favorites:user-8');
     await redis.zadd('favorites:zoe', seconds('2022-01-01'), 'ran-1985');
     const after = await scan();
-    expect([...after].filter(([user, version]) => before.get(user) !== version).map(([user]) => user).sort()).toEqual(['user-7', 'user-8', 'zoe']);
-    expect(await firstValueFrom(source.list({ table: 'favorites', row: 'user-8', limit: 5 }, undefined as never))).toMatchObject({ items: [], more: false });
+    expect(
+      [...after]
+        .filter(([user, version]) => before.get(user) !== version)
+        .map(([user]) => user)
+        .sort(),
+    ).toEqual(['user-7', 'user-8', 'zoe']);
+    expect(await firstValueFrom(source.list({ table: 'favorites', row: 'user-8', limit: 5 }, undefined as never))).toMatchObject({
+      items: [],
+      more: false,
+    });
   });
 
   it.each<[string, (redis: Redis) => Promise<unknown>, RegExp, Partial<RedisOptions>?]>([
     ['no lists', async () => {}, /^there are no lists in this database under keys like "favorites:\{user\}"$/],
-    ['films without dates', (to) => to.rpush('favorites:ann', 'a'), /^the key "favorites:ann": the film "a" has no date: .* --undated 2024-12-31$/],
+    [
+      'films without dates',
+      (to) => to.rpush('favorites:ann', 'a'),
+      /^the key "favorites:ann": the film "a" has no date: .* --undated 2024-12-31$/,
+    ],
     ['a key that is no list', (to) => to.set('favorites:ann', 'a'), /^the key "favorites:ann": it is a string: expected a list/],
-    ['a film that cannot be an id', (to) => to.rpush('favorites:ann', 'The Thing'), /^the key "favorites:ann": the film "The Thing" cannot be an id/],
-    ['a user that cannot be an id', (to) => to.rpush('favorites:ann:old', 'a'), /^the key "favorites:ann:old" has "ann:old" in the place of the user.* --skip-other-keys$/],
+    [
+      'a film that cannot be an id',
+      (to) => to.rpush('favorites:ann', 'The Thing'),
+      /^the key "favorites:ann": the film "The Thing" cannot be an id/,
+    ],
+    [
+      'a user that cannot be an id',
+      (to) => to.rpush('favorites:ann:old', 'a'),
+      /^the key "favorites:ann:old" has "ann:old" in the place of the user.* --skip-other-keys$/,
+    ],
     ['a key without a user', async () => {}, /--key needs \{user\} once/, { key: 'favorites' }],
   ])('refuses %s', async (_, fill, message, options) => {
     await fill(redis);
@@ -134,8 +174,14 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     await other.stop();
     await expect(scan()).rejects.toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE' });
     other = await startRedisAt(other.port);
-    const problem = (): Promise<string> => scan().then(() => 'none', ({ message }: Error) => message);
-    await expect.poll(problem, { timeout: 20_000 }).toMatch(/^0 of 1 lists are left in this database under keys like "favorites:\{user\}"/);
+    const problem = (): Promise<string> =>
+      scan().then(
+        () => 'none',
+        ({ message }: Error) => message,
+      );
+    await expect
+      .poll(problem, { timeout: 20_000 })
+      .toMatch(/^0 of 1 lists are left in this database under keys like "favorites:\{user\}"/);
     await add();
     expect(await scan()).toEqual(before);
   });
@@ -151,7 +197,10 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       [url.replace(/3$/, 'favorites'), /^the Redis database must be a number/],
     ];
     for (const [wrong, message] of failures) {
-      const { message: said } = await redisSource(wrong, DEFAULTS).then(() => expect.unreachable(wrong), (error: Error) => error);
+      const { message: said } = await redisSource(wrong, DEFAULTS).then(
+        () => expect.unreachable(wrong),
+        (error: Error) => error,
+      );
       expect(said).toMatch(message);
       expect(said).not.toMatch(/p%40ss|p@ss|secret/);
     }

@@ -33,7 +33,10 @@ const SCAN_COUNT = 1_000;
  * @throws SourceError if the server cannot be used, or if there are no lists or their first ones cannot be read
  */
 export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
-  const lists = new RedisLists({ ...options, timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone) });
+  const lists = new RedisLists({
+    ...options,
+    timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
+  });
   const pattern = new KeyPattern(options.key);
   const redis = await connectRedis(url, options.print);
   try {
@@ -76,7 +79,9 @@ class KeptInRedis implements LiveLists {
       const users = keys.map((key) => this.pattern.userOf(key));
       const other = users.find((user) => !ID_PATTERN.test(user));
       if (other !== undefined && this.options.skipsOthers !== true) {
-        throw new SourceError(`the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`);
+        throw new SourceError(
+          `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`,
+        );
       }
       for (const user of users) if (!ID_PATTERN.test(user)) skipped.add(user);
       yield other === undefined ? users : users.filter((user) => ID_PATTERN.test(user));
@@ -147,10 +152,12 @@ const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
 const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? COMMANDS[type as RedisType](key) : ['type', key]);
 
 /** ioredis makes an object of a hash. */
-const inTurn = (reply: unknown): string[] => (Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat());
+const inTurn = (reply: unknown): string[] =>
+  Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat();
 
 const answered = <T>(reply: Promise<T>): Promise<T> =>
   reply.catch((error: unknown) => {
     throw unavailable(error as Error);
   });
-const unavailable = (error: Error): TriptychError => new TriptychError('STORE_QUORUM_UNAVAILABLE', `Redis: ${error.message}`, { needed: 1, alive: 0 });
+const unavailable = (error: Error): TriptychError =>
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', `Redis: ${error.message}`, { needed: 1, alive: 0 });

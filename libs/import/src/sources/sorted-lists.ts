@@ -73,7 +73,9 @@ export class SortedLists implements FileSource {
       if (table !== this.table) return of({ rows: [], next: null });
       const { groupCount } = this.scratch;
       const group = after === undefined ? Math.floor((part * groupCount) / parts) : Number(after);
-      const rows = [...this.#group(group)].filter(([row]) => isInPart(row, request)).map(([row, items]) => ({ row, version: versionOf(items) }));
+      const rows = [...this.#group(group)]
+        .filter(([row]) => isInPart(row, request))
+        .map(([row, items]) => ({ row, version: versionOf(items) }));
       return of({ rows, next: group + 1 < ((part + 1) * groupCount) / parts ? String(group + 1) : null });
     });
   }
@@ -84,7 +86,9 @@ export class SortedLists implements FileSource {
   }
 
   #group(at: number): ReadonlyMap<string, readonly Item[]> {
-    const lists = this.#groups.get(at) ?? new Map([...this.#recordsIn(at)].map(([user, records]) => [user, itemsOf(this.#filmsOf(records), this.options)]));
+    const lists =
+      this.#groups.get(at) ??
+      new Map([...this.#recordsIn(at)].map(([user, records]) => [user, itemsOf(this.#filmsOf(records), this.options)]));
     this.#groups.delete(at);
     this.#groups.set(at, lists);
     if (this.#groups.size > GROUPS_CACHED) this.#groups.delete(this.#groups.keys().next().value!);

@@ -39,7 +39,8 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
   const { start, stats } = await startOf(file).catch((error: unknown) => {
     throw new SourceError(`${file} cannot be read: ${(error as Error).message}`);
   });
-  if (!stats.isFile()) throw new SourceError(`${file} is not a file: it is read more than once, so it cannot be a pipe or a directory`);
+  if (!stats.isFile())
+    throw new SourceError(`${file} is not a file: it is read more than once, so it cannot be a pipe or a directory`);
   const foreign = FOREIGN.find(([bytes]) => start.toString('hex').startsWith(bytes));
   if (foreign !== undefined) throw new SourceError(`${file} ${foreign[1]}`);
   const isGzipped = start[0] === 0x1f && start[1] === 0x8b;
@@ -52,7 +53,14 @@ export async function openText(file: string, encoding?: string, signal?: AbortSi
   const { name, markBytes } = encodingOf(file, sample, encoding);
   const stream = (): Readable => through(raw(), name === null ? withoutMark(markBytes) : decoding(name, markBytes, file));
   const text = (await firstChunk(stream(), file)).toString('latin1');
-  return { name: file, sizeBytes: stats.size, isGzipped, firstCharacter: /\S/.exec(text)?.[0] ?? '', modifiedMs: stats.mtimeMs, stream };
+  return {
+    name: file,
+    sizeBytes: stats.size,
+    isGzipped,
+    firstCharacter: /\S/.exec(text)?.[0] ?? '',
+    modifiedMs: stats.mtimeMs,
+    stream,
+  };
 }
 
 async function startOf(file: string) {
@@ -94,7 +102,9 @@ export const lineEndsIn = (text: string): number => text.match(/\r\n|\n|\r/g)?.l
 const unreadable = (file: string, error: unknown): Error => {
   if (error instanceof SourceError) return error;
   const { code, message } = error as NodeJS.ErrnoException;
-  return new SourceError(code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`);
+  return new SourceError(
+    code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`,
+  );
 };
 
 const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
@@ -171,7 +181,9 @@ export function textOf(bytes: string): string {
     return utf8.decode(Buffer.from(bytes, 'latin1'));
   } catch {
     const guess = windows1252.decode(Buffer.from(bytes, 'latin1'));
-    throw new SourceError(`${quoted(guess)} is not UTF-8: if it reads right here, add --encoding windows-1252, and otherwise the code page that the file was saved in`);
+    throw new SourceError(
+      `${quoted(guess)} is not UTF-8: if it reads right here, add --encoding windows-1252, and otherwise the code page that the file was saved in`,
+    );
   }
 }
 

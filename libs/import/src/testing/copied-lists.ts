@@ -27,24 +27,55 @@ export async function copiedLists(source: CopyPorts['source'], table = 'favorite
   return inMemory;
 }
 
-export async function copied(source: CopyPorts['source'], target: Target, clock: SimClock, table: string, keepsExtra = false): Promise<Lists> {
-  const context = (): CallContext => ({ deadlineMs: clock.monotonicMs() + 60_000, traceId: 'test', priority: 'background', principal: { kind: 'service', name: 'test' } });
-  const ports = { source, target, clock, context, keepsExtra, progress: { load: () => null, save: () => {} }, turn: () => of(null), atOnce: 2 };
+export async function copied(
+  source: CopyPorts['source'],
+  target: Target,
+  clock: SimClock,
+  table: string,
+  keepsExtra = false,
+): Promise<Lists> {
+  const context = (): CallContext => ({
+    deadlineMs: clock.monotonicMs() + 60_000,
+    traceId: 'test',
+    priority: 'background',
+    principal: { kind: 'service', name: 'test' },
+  });
+  const ports = {
+    source,
+    target,
+    clock,
+    context,
+    keepsExtra,
+    progress: { load: () => null, save: () => {} },
+    turn: () => of(null),
+    atOnce: 2,
+  };
   const round = await inVirtualTime(clock, copyRound(ports, partsOf([table], PARTS), 2));
   expect(round.failures).toEqual([]);
   expect(isComplete(round)).toBe(true);
   return await listsIn(target, clock, context, table);
 }
 
-async function listsIn(store: Pick<ListStore, 'list'> & TableScan, clock: SimClock, context: () => CallContext, table: string): Promise<Lists> {
+async function listsIn(
+  store: Pick<ListStore, 'list'> & TableScan,
+  clock: SimClock,
+  context: () => CallContext,
+  table: string,
+): Promise<Lists> {
   const lists: Record<string, string[]> = {};
   for (let part = 0; part < PARTS; part++) {
     let after: string | null | undefined;
     do {
-      const { rows, next } = await inVirtualTime(clock, store.scan({ table, part, parts: PARTS, ...(after && { after }) }, context()));
+      const { rows, next } = await inVirtualTime(
+        clock,
+        store.scan({ table, part, parts: PARTS, ...(after && { after }) }, context()),
+      );
       for (const { row } of rows) {
         const { items } = await inVirtualTime(clock, store.list({ table, row, limit: 500, level: 'QUORUM' }, context()));
-        lists[row] = items.map(({ item, writtenAtMs, value }) => `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`);
+        lists[row] = items.map(
+          ({ item, writtenAtMs, value }) =>
+            `${item} ${new Date(writtenAtMs).toISOString().replace('.000Z', 'Z')} ${Buffer.from(value).toString().slice(1)}`,
+        );
       }
       after = next;
     } while (after !== null);

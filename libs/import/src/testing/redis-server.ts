@@ -10,7 +10,8 @@ const HOST = '127.0.0.1';
 const TRIES = 5;
 
 /** For `lacks('redis', NO_REDIS)`. */
-export const NO_REDIS = spawnSync('redis-server', ['--version']).error === undefined ? null : 'there is no redis-server: install redis-server';
+export const NO_REDIS =
+  spawnSync('redis-server', ['--version']).error === undefined ? null : 'there is no redis-server: install redis-server';
 
 export interface RedisServer {
   readonly port: number;
@@ -31,7 +32,9 @@ export async function startRedis(...settings: readonly string[]): Promise<RedisS
 
 export async function startRedisAt(port: number, ...settings: readonly string[]): Promise<RedisServer> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-redis-'));
-  const server = spawn('redis-server', ['--port', String(port), '--bind', HOST, '--dir', directory, '--save', '', ...settings], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const server = spawn('redis-server', ['--port', String(port), '--bind', HOST, '--dir', directory, '--save', '', ...settings], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const exited = once(server, 'exit').finally(() => rmSync(directory, { recursive: true }));
   const isReady = await Promise.race([saysReady(server.stdout), exited.then(() => false)]);
   if (!isReady) throw new Error(`redis-server did not start at port ${port}`);

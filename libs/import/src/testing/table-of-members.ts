@@ -2,7 +2,12 @@
 import type { CqlSession, CqlSessionOptions } from '@app/cassandra-store';
 
 /** Name, kind and type, as Cassandra describes them. */
-export const COLUMNS: readonly (readonly string[])[] = [['Member', 'partition_key', 'int'], ['movie_id', 'clustering', 'text'], ['added_at', 'regular', 'timestamp'], ['note', 'regular', 'text']];
+export const COLUMNS: readonly (readonly string[])[] = [
+  ['Member', 'partition_key', 'int'],
+  ['movie_id', 'clustering', 'text'],
+  ['added_at', 'regular', 'timestamp'],
+  ['note', 'regular', 'text'],
+];
 
 /** Answers the queries that the source sends, from a Map. The token of a user is its number. */
 export class TableOfMembers implements CqlSession {
@@ -14,7 +19,10 @@ export class TableOfMembers implements CqlSession {
   opened: CqlSessionOptions | null = null;
   isClosed = false;
 
-  async execute({ query, parameters }: Parameters<CqlSession['execute']>[0], { rowsMax = Infinity }: Parameters<CqlSession['execute']>[1]) {
+  async execute(
+    { query, parameters }: Parameters<CqlSession['execute']>[0],
+    { rowsMax = Infinity }: Parameters<CqlSession['execute']>[1],
+  ) {
     this.asked.push(query);
     if (this.failsMidway && query.startsWith('SELECT DISTINCT') && (parameters[0] as bigint) > 0n) {
       this.failsMidway = false;
@@ -25,10 +33,16 @@ export class TableOfMembers implements CqlSession {
   }
 
   #rows(query: string, parameters: readonly unknown[]): Record<string, unknown>[] {
-    if (query.includes('system_schema')) return parameters.join() === 'shop,favorites' ? this.columns.map(([column_name, kind, type]) => ({ column_name, kind, type })) : [];
+    if (query.includes('system_schema'))
+      return parameters.join() === 'shop,favorites'
+        ? this.columns.map(([column_name, kind, type]) => ({ column_name, kind, type }))
+        : [];
     if (query.startsWith('SELECT DISTINCT')) {
       const [after, to] = parameters as [bigint, bigint];
-      return [...this.lists.keys()].filter((member) => BigInt(member) > after && BigInt(member) <= to).sort((a, b) => a - b).map((member) => ({ Member: member, place: BigInt(member) }));
+      return [...this.lists.keys()]
+        .filter((member) => BigInt(member) > after && BigInt(member) <= to)
+        .sort((a, b) => a - b)
+        .map((member) => ({ Member: member, place: BigInt(member) }));
     }
     const [member] = parameters as [number];
     return [...(this.lists.get(member) ?? [])].map(([movie_id, added_at]) => ({ Member: member, movie_id, added_at }));

@@ -17,7 +17,11 @@ export function addAllContract(clause: Clause): void {
   clause('gives each of many copies its own date, and keeps their order', (list) => {
     const dates = [3_000, 1_000, 2_000];
     list.answer(list.addAll(...['a', 'b', 'c'].map((item, at) => ({ item, writtenAtMs: dates[at]! }))));
-    expect(list.itemsInFull().map(({ item, writtenAtMs }) => [item, writtenAtMs])).toEqual([['a', 3_000], ['b', 1_000], ['c', 2_000]]);
+    expect(list.itemsInFull().map(({ item, writtenAtMs }) => [item, writtenAtMs])).toEqual([
+      ['a', 3_000],
+      ['b', 1_000],
+      ['c', 2_000],
+    ]);
   });
 
   clause('succeeds when all of many items are there', (list) => {
@@ -41,7 +45,8 @@ export function addAllContract(clause: Clause): void {
   });
 
   clause('refuses to add none, one twice, or more than 200 at once, and then adds nothing', (list) => {
-    for (const wanted of [[], ['a', 'b', 'a'], names(201)]) expect(list.endingOf(list.addAll(...wanted))).toEqual(['REQUEST_INVALID']);
+    for (const wanted of [[], ['a', 'b', 'a'], names(201)])
+      expect(list.endingOf(list.addAll(...wanted))).toEqual(['REQUEST_INVALID']);
     expect(list.items()).toEqual([]);
   });
 }

@@ -87,19 +87,31 @@ export function listStoreContract(
       }
     });
 
-    clause('says what an answer rests on', (list) => {
-      for (const { achieved } of [list.answer(list.write('film-1', list.add())), list.answer(list.page({ limit: 1 })), list.answer(list.get('film-1'))]) {
-        expect(achieved.level).toBe('QUORUM');
-        expect(achieved.replicas).toContain(achieved.node);
-        expect(achieved.zones).toContain(achieved.zone);
-        expect(achieved.replicas!.length).toBeGreaterThan(achieved.replicationFactor! / 2);
-      }
-    }, 'names replicas');
+    clause(
+      'says what an answer rests on',
+      (list) => {
+        for (const { achieved } of [
+          list.answer(list.write('film-1', list.add())),
+          list.answer(list.page({ limit: 1 })),
+          list.answer(list.get('film-1')),
+        ]) {
+          expect(achieved.level).toBe('QUORUM');
+          expect(achieved.replicas).toContain(achieved.node);
+          expect(achieved.zones).toContain(achieved.zone);
+          expect(achieved.replicas!.length).toBeGreaterThan(achieved.replicationFactor! / 2);
+        }
+      },
+      'names replicas',
+    );
 
     clause('answers at the level asked for, by default at the table’s, and says when it is the fallback', (list) => {
       for (const level of list.levels) {
         list.terms = { level, fallback: 'ONE' };
-        const replies = [list.answer(list.write(`film-${level}`, list.add())), list.answer(list.page({ limit: 1 })), list.answer(list.get('film-1'))];
+        const replies = [
+          list.answer(list.write(`film-${level}`, list.add())),
+          list.answer(list.page({ limit: 1 })),
+          list.answer(list.get('film-1')),
+        ];
         for (const { achieved } of replies) {
           expect(achieved).toMatchObject({ level, fallback: false });
           expect([achieved.tokenAhead ?? false, achieved.sloppy ?? false]).toEqual([false, false]);
@@ -180,7 +192,11 @@ export function listStoreContract(
       expect(item!.writtenAtMs).toBe(writtenAtMs);
       list.answer(list.write('b', { ...list.add(), placement: 'first' }, undefined, writtenAtMs - 1));
       list.answer(list.write('c', list.add(), undefined, list.clock.wallMs() + 86_400_000));
-      expect(list.itemsInFull().map(({ item: name, writtenAtMs: date }) => [name, date])).toEqual([['b', writtenAtMs - 1], ['a', writtenAtMs], ['c', expect.any(Number)]]);
+      expect(list.itemsInFull().map(({ item: name, writtenAtMs: date }) => [name, date])).toEqual([
+        ['b', writtenAtMs - 1],
+        ['a', writtenAtMs],
+        ['c', expect.any(Number)],
+      ]);
       expect(list.found('c')!.writtenAtMs).toBeLessThan(list.clock.wallMs() + 1_000);
       list.answer(list.write('a', { kind: 'move', placement: 'last' }));
       expect(list.found('a')).toMatchObject({ value: item!.value, writtenAtMs });
@@ -308,7 +324,7 @@ export function listStoreContract(
             }
             const seen: string[] = [];
             let after: Item | undefined;
-            for (let more = true; more; ) {
+            for (let more = true; more;) {
               const page = list.answer(list.page({ limit, ...(after && { after }) }));
               expect(page.items.length).toBeLessThanOrEqual(limit);
               expect(page.more && page.items.length === 0).toBe(false);
@@ -324,51 +340,67 @@ export function listStoreContract(
       );
     });
 
-    clause('refuses new items when the list is full, until one is removed, and nothing else', (list) => {
-      for (let at = 0; at < MAX_ITEMS; at++) list.added(`film-${at}`);
-      expect(list.failure(list.write('one-more', list.add())).code).toBe('LIST_FULL');
-      expect(list.answer(list.write('film-3', list.add())).item?.item).toBe('film-3');
-      list.answer(list.write('film-3', { kind: 'move', placement: 'first' }));
-      list.answer(list.write('film-4', { kind: 'remove' }));
-      expect(list.failure(list.addAll('one-more', 'film-3', 'and-one')).code).toBe('LIST_FULL');
-      expect(list.items()).toHaveLength(MAX_ITEMS - 1);
-      list.answer(list.addAll('one-more', 'film-3'));
-      expect(list.items()).toHaveLength(MAX_ITEMS);
-    }, 'limits lists');
+    clause(
+      'refuses new items when the list is full, until one is removed, and nothing else',
+      (list) => {
+        for (let at = 0; at < MAX_ITEMS; at++) list.added(`film-${at}`);
+        expect(list.failure(list.write('one-more', list.add())).code).toBe('LIST_FULL');
+        expect(list.answer(list.write('film-3', list.add())).item?.item).toBe('film-3');
+        list.answer(list.write('film-3', { kind: 'move', placement: 'first' }));
+        list.answer(list.write('film-4', { kind: 'remove' }));
+        expect(list.failure(list.addAll('one-more', 'film-3', 'and-one')).code).toBe('LIST_FULL');
+        expect(list.items()).toHaveLength(MAX_ITEMS - 1);
+        list.answer(list.addAll('one-more', 'film-3'));
+        expect(list.items()).toHaveLength(MAX_ITEMS);
+      },
+      'limits lists',
+    );
 
     for (const applied of [true, false]) {
-      clause(`continues a write whose reply was lost (applied: ${applied}), with one effect`, (list) => {
-        list.added('a', 'b');
-        const operation = { ...list.add(), placement: 'first' } as const;
-        const pending = list.lose('new', operation, applied);
-        const { item } = list.answer(list.write('new', operation, pending));
-        expect(list.items()).toEqual(['new', 'a', 'b']);
-        expect(item).toEqual(pending.result);
-        expect(list.found('new')).toEqual(item);
-        list.answer(list.write('new', { kind: 'move', placement: 'last' }));
-        list.answer(list.write('new', operation, pending));
-        expect(list.items()).toEqual(['a', 'b', 'new']);
-      }, 'continues writes');
+      clause(
+        `continues a write whose reply was lost (applied: ${applied}), with one effect`,
+        (list) => {
+          list.added('a', 'b');
+          const operation = { ...list.add(), placement: 'first' } as const;
+          const pending = list.lose('new', operation, applied);
+          const { item } = list.answer(list.write('new', operation, pending));
+          expect(list.items()).toEqual(['new', 'a', 'b']);
+          expect(item).toEqual(pending.result);
+          expect(list.found('new')).toEqual(item);
+          list.answer(list.write('new', { kind: 'move', placement: 'last' }));
+          list.answer(list.write('new', operation, pending));
+          expect(list.items()).toEqual(['a', 'b', 'new']);
+        },
+        'continues writes',
+      );
 
-      clause(`overrides for good a write whose reply was lost (applied: ${applied})`, (list) => {
-        const add = list.add();
-        const pending = list.lose('a', add, applied);
-        list.answer(list.write('a', { kind: 'remove' }, pending));
-        expect(list.items()).toEqual([]);
-        list.answer(list.write('a', add, pending));
-        expect(list.items()).toEqual([]);
-      }, 'continues writes');
+      clause(
+        `overrides for good a write whose reply was lost (applied: ${applied})`,
+        (list) => {
+          const add = list.add();
+          const pending = list.lose('a', add, applied);
+          list.answer(list.write('a', { kind: 'remove' }, pending));
+          expect(list.items()).toEqual([]);
+          list.answer(list.write('a', add, pending));
+          expect(list.items()).toEqual([]);
+        },
+        'continues writes',
+      );
 
-      clause(`overrides such a write (applied: ${applied}) for a session that sends only what it has seen`, (list) => {
-        const add = list.add();
-        const { pending, seen } = list.lost('a', add, applied);
-        list.terms = { level: 'QUORUM', seen: seen! };
-        const removed = list.answer(list.write('a', { kind: 'remove' }));
-        list.terms = { level: 'QUORUM', seen: removed.seen };
-        expect(list.items()).toEqual([]);
-        list.answer(list.write('a', add, pending));
-        expect(list.items()).toEqual([]);
-      }, 'overrides by session');
+      clause(
+        `overrides such a write (applied: ${applied}) for a session that sends only what it has seen`,
+        (list) => {
+          const add = list.add();
+          const { pending, seen } = list.lost('a', add, applied);
+          list.terms = { level: 'QUORUM', seen: seen! };
+          const removed = list.answer(list.write('a', { kind: 'remove' }));
+          list.terms = { level: 'QUORUM', seen: removed.seen };
+          expect(list.items()).toEqual([]);
+          list.answer(list.write('a', add, pending));
+          expect(list.items()).toEqual([]);
+        },
+        'overrides by session',
+      );
     }
 
     getContract(clause);

@@ -1,6 +1,15 @@
 /** Asks a ListStore for one user, and lets virtual time pass until it has answered. */
 import type { Observable, Subscription } from 'rxjs';
-import { assert, type CallContext, type ConsistencyLevel, type Item, type ListRequest, type NewItem, type Operation, type TriptychError } from '@app/contracts';
+import {
+  assert,
+  type CallContext,
+  type ConsistencyLevel,
+  type Item,
+  type ListRequest,
+  type NewItem,
+  type Operation,
+  type TriptychError,
+} from '@app/contracts';
 import type { SimClock } from '@app/time';
 import type { ListStore, ListStoreRequest, PendingWrite, RowEvent, WriteFailure, WriteReply } from '../list-store.js';
 
@@ -99,7 +108,14 @@ export class ListStoreDriver {
   }
 
   write(item: string, operation: Operation, pending?: PendingWrite, writtenAtMs?: number): Observable<WriteReply> {
-    const request = { table: this.table, row: 'user-7', item, operation, ...this.terms, ...(writtenAtMs !== undefined && { writtenAtMs }) };
+    const request = {
+      table: this.table,
+      row: 'user-7',
+      item,
+      operation,
+      ...this.terms,
+      ...(writtenAtMs !== undefined && { writtenAtMs }),
+    };
     return this.#harness.store.write(pending === undefined ? request : { ...request, pending }, this.#context());
   }
 
@@ -110,7 +126,8 @@ export class ListStoreDriver {
 
   page(request: { limit: number; after?: Item; row?: string; table?: string; fromEnd?: true }): ReturnType<ListStore['list']> {
     const { after, ...rest } = request;
-    const cursor: Pick<ListRequest, 'after'> = after === undefined ? {} : { after: { position: after.position, item: after.item } };
+    const cursor: Pick<ListRequest, 'after'> =
+      after === undefined ? {} : { after: { position: after.position, item: after.item } };
     return this.#harness.store.list({ table: this.table, row: 'user-7', ...this.terms, ...rest, ...cursor }, this.#context());
   }
 
@@ -158,7 +175,10 @@ export class ListStoreDriver {
   }
 
   lost(item: string, operation: Operation, applied: boolean): WriteFailure {
-    assert(this.#harness.loseNextReply !== undefined, "a harness that cannot lose replies declares that 'continues writes' is not kept");
+    assert(
+      this.#harness.loseNextReply !== undefined,
+      "a harness that cannot lose replies declares that 'continues writes' is not kept",
+    );
     this.#harness.loseNextReply(applied);
     return this.failure(this.write(item, operation)) as WriteFailure;
   }

@@ -25,7 +25,8 @@ listStoreContract(
   ({ maxItems }) => {
     const clock = new SimClock();
     const store = new MemoryListStore(clock, { maxItems });
-    const bare = <T extends RowReply>(call: (request: any, context: CallContext) => Observable<T>) =>
+    const bare =
+      <T extends RowReply>(call: (request: any, context: CallContext) => Observable<T>) =>
       (request: ListStoreRequest, context: CallContext): Observable<T> => {
         if (request.level === 'LINEARIZABLE') return throwError(() => new TriptychError('LEVEL_NOT_ALLOWED', 'not offered'));
         const { seen: _, ...rest } = request;
@@ -93,7 +94,9 @@ describe('MemoryListStore', () => {
     const store = new MemoryListStore(clock);
     store.delayMs = 100;
     const heard: string[] = [];
-    store.list(request, context(50)).subscribe({ error: (error: TriptychError) => heard.push(`${error.code} at ${clock.monotonicMs()}`) });
+    store
+      .list(request, context(50))
+      .subscribe({ error: (error: TriptychError) => heard.push(`${error.code} at ${clock.monotonicMs()}`) });
     clock.advance(200);
     expect(heard).toEqual(['STORE_READ_TIMEOUT at 50']);
   });

@@ -65,7 +65,15 @@ export class MemoryListStore implements ListStore, TableScan {
       const resumed = pending !== undefined && sameOperation(pending.operation, operation);
       const prepared = resumed
         ? { delta: pending.delta, item: pending.result, seen }
-        : this.#rows.prepare({ table, row, item, operation, writtenAtMs, ...(pending && { pending: pending.delta }), ...(seen && { seen }) });
+        : this.#rows.prepare({
+            table,
+            row,
+            item,
+            operation,
+            writtenAtMs,
+            ...(pending && { pending: pending.delta }),
+            ...(seen && { seen }),
+          });
       if (prepared.delta === null) return { item: prepared.item, achieved: achieved(level), seen: prepared.seen! };
       const { delta } = prepared;
       const applied = this.#lostReplies.shift();
@@ -74,7 +82,11 @@ export class MemoryListStore implements ListStore, TableScan {
         const left = { table, row, item, operation, delta, result: prepared.item };
         throw new UncertainWrite('STORE_WRITE_UNCERTAIN', 'the reply was lost', {}, left, prepared.seen);
       }
-      return { item: prepared.item, achieved: achieved(level), seen: this.#rows.seenAfter({ table, row, ...(prepared.seen && { seen: prepared.seen }) }) };
+      return {
+        item: prepared.item,
+        achieved: achieved(level),
+        seen: this.#rows.seenAfter({ table, row, ...(prepared.seen && { seen: prepared.seen }) }),
+      };
     });
   }
 
@@ -86,11 +98,19 @@ export class MemoryListStore implements ListStore, TableScan {
   }
 
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
-    return this.#answer(request, context, (level) => ({ ...this.#rows.list(request), achieved: achieved(level), seen: this.#rows.seenAfter(request) }));
+    return this.#answer(request, context, (level) => ({
+      ...this.#rows.list(request),
+      achieved: achieved(level),
+      seen: this.#rows.seenAfter(request),
+    }));
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
-    return this.#answer(request, context, (level) => ({ items: this.#rows.get(request), achieved: achieved(level), seen: this.#rows.seenAfter(request) }));
+    return this.#answer(request, context, (level) => ({
+      items: this.#rows.get(request),
+      achieved: achieved(level),
+      seen: this.#rows.seenAfter(request),
+    }));
   }
 
   /** Answers at once, whatever the delay. */
@@ -121,7 +141,9 @@ export class MemoryListStore implements ListStore, TableScan {
       };
       if (context.deadlineMs !== Infinity) {
         const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
-        subscriber.add(this.clock.after(Math.max(0, context.deadlineMs - this.clock.monotonicMs()), () => subscriber.error(late)));
+        subscriber.add(
+          this.clock.after(Math.max(0, context.deadlineMs - this.clock.monotonicMs()), () => subscriber.error(late)),
+        );
       }
       if (this.delayMs === 0) start();
       else subscriber.add(this.clock.after(this.delayMs, start));
@@ -134,7 +156,10 @@ export class MemoryListStore implements ListStore, TableScan {
       const failure = this.#failures.shift();
       if (failure !== undefined) return throwError(() => failure);
       const partOf = (row: string): number => Number(countingSessionMemory.rowId({ table, row }) % BigInt(parts));
-      const rows = this.#rows.versions(table).filter(({ row }) => row > after && partOf(row) === part).sort((a, b) => (a.row < b.row ? -1 : 1));
+      const rows = this.#rows
+        .versions(table)
+        .filter(({ row }) => row > after && partOf(row) === part)
+        .sort((a, b) => (a.row < b.row ? -1 : 1));
       return of({ rows: rows.slice(0, 2), next: rows.length > 2 ? rows[1]!.row : null });
     });
   }
@@ -150,7 +175,11 @@ export class MemoryListStore implements ListStore, TableScan {
   }
 
   /** Takes effect at the end of the delay, so a call that is cancelled before has none. */
-  #answer<T extends RowReply>({ level = 'QUORUM', fallback }: ListStoreRequest, context: CallContext, act: (level: ConsistencyLevel) => T): Observable<T> {
+  #answer<T extends RowReply>(
+    { level = 'QUORUM', fallback }: ListStoreRequest,
+    context: CallContext,
+    act: (level: ConsistencyLevel) => T,
+  ): Observable<T> {
     return new Observable<T>((subscriber) => {
       const finish = (): void => {
         try {

@@ -70,7 +70,9 @@ interface Prepared {
 }
 
 /** Tables in which an add of an item that is there replaces its value. */
-const REPLACED_BY_ADD: ReadonlySet<string> = new Set(FILM_TABLES.filter(({ siblings }) => siblings === 'latest').map(({ name }) => name));
+const REPLACED_BY_ADD: ReadonlySet<string> = new Set(
+  FILM_TABLES.filter(({ siblings }) => siblings === 'latest').map(({ name }) => name),
+);
 const VALUE_MAX_BYTES = 8 * 1024;
 const PAGE_MAX_ITEMS = 500;
 /** How far ahead of this clock another one may be. */
@@ -89,13 +91,18 @@ export class MemoryRows {
     const prepared = this.#prepare(request);
     if (prepared.delta === null) return { ...prepared, seen: this.seenAfter(request) };
     const { count, pending } = decodeSeen(request.seen);
-    return { ...prepared, seen: encodeSeen({ count, pending: [...pending, { item: request.item, id: decode(prepared.delta).id }] }) };
+    return {
+      ...prepared,
+      seen: encodeSeen({ count, pending: [...pending, { item: request.item, id: decode(prepared.delta).id }] }),
+    };
   }
 
   #prepare(request: PrepareRequest, row = this.#row(request)): Prepared {
     const { item, operation } = request;
     const present = row.items.get(item);
-    const supersedes = decodeSeen(request.seen).pending.filter((other) => other.item === item).map(({ id }) => id);
+    const supersedes = decodeSeen(request.seen)
+      .pending.filter((other) => other.item === item)
+      .map(({ id }) => id);
     if (request.pending !== undefined) supersedes.push(decode(request.pending).id);
     const common = { id: ++this.#lastId, supersedes, item };
     const replaces = operation.kind === 'add' && REPLACED_BY_ADD.has(request.table);
@@ -103,19 +110,31 @@ export class MemoryRows {
       if (present === undefined && supersedes.length === 0) return { delta: null, item: null };
       return { delta: encode({ ...common, position: null, valueHex: '', writtenAtMs: 0, moves: false }), item: null };
     }
-    if (present === undefined && operation.kind === 'move') throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
+    if (present === undefined && operation.kind === 'move')
+      throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
     if (operation.kind === 'add') {
       if (operation.value.length > VALUE_MAX_BYTES) throw new TriptychError('STORE_VALUE_TOO_LARGE', 'the value is too large');
       if (present === undefined) this.#checkRoom(row.items.size + 1);
-      if (present !== undefined && !replaces && operation.placement === undefined && supersedes.length === 0) return { delta: null, item: present };
+      if (present !== undefined && !replaces && operation.placement === undefined && supersedes.length === 0)
+        return { delta: null, item: present };
     }
-    const position = operation.placement === undefined && present !== undefined
-      ? present.position
-      : positionAt(operation.placement ?? 'last', item, ordered(row));
-    const written = (replaces ? undefined : present) ?? { value: (operation as Extract<Operation, { kind: 'add' }>).value, writtenAtMs: request.writtenAtMs };
+    const position =
+      operation.placement === undefined && present !== undefined
+        ? present.position
+        : positionAt(operation.placement ?? 'last', item, ordered(row));
+    const written = (replaces ? undefined : present) ?? {
+      value: (operation as Extract<Operation, { kind: 'add' }>).value,
+      writtenAtMs: request.writtenAtMs,
+    };
     const nowMs = this.options.wallMs();
     const { value, writtenAtMs = nowMs } = written;
-    const delta = { ...common, position, valueHex: Buffer.from(value).toString('hex'), writtenAtMs: writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs, moves: operation.kind === 'move' };
+    const delta = {
+      ...common,
+      position,
+      valueHex: Buffer.from(value).toString('hex'),
+      writtenAtMs: writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs,
+      moves: operation.kind === 'move',
+    };
     return { delta: encode(delta), item: { item, position, value, writtenAtMs: delta.writtenAtMs } };
   }
 
@@ -185,7 +204,8 @@ export class MemoryRows {
       throw new TriptychError('REQUEST_INVALID', `limit must be 1 to ${PAGE_MAX_ITEMS}, is ${limit}`);
     }
     if (fromEnd) {
-      if (after !== undefined || where !== undefined) throw new TriptychError('REQUEST_INVALID', 'a page from the end is the only one, and has no filter');
+      if (after !== undefined || where !== undefined)
+        throw new TriptychError('REQUEST_INVALID', 'a page from the end is the only one, and has no filter');
       const items = ordered(this.#row(request));
       return { items: items.slice(-limit).reverse(), more: items.length > limit, fromEnd };
     }
@@ -232,7 +252,8 @@ export class MemoryRows {
   #row({ table, row }: RowKey): Row {
     const key = JSON.stringify([table, row]);
     let found = this.#rows.get(key);
-    if (found === undefined) this.#rows.set(key, (found = { items: new Map(), known: new Set(), steps: [], forgottenCount: 0, listeners: new Set() }));
+    if (found === undefined)
+      this.#rows.set(key, (found = { items: new Map(), known: new Set(), steps: [], forgottenCount: 0, listeners: new Set() }));
     return found;
   }
 }
@@ -268,7 +289,8 @@ function positionAt(placement: Placement, moved: string, list: readonly Item[]):
   if (found === undefined) throw new TriptychError('NEIGHBOUR_NOT_FOUND', `${neighbour} is not in the list`, { neighbour });
   if (neighbour === moved) return found.position;
   const at = others.indexOf(found);
-  if ('before' in placement) return others[at - 1] === undefined ? wholePosition(found.position, -1) : between(others[at - 1]!.position, found.position);
+  if ('before' in placement)
+    return others[at - 1] === undefined ? wholePosition(found.position, -1) : between(others[at - 1]!.position, found.position);
   return others[at + 1] === undefined ? wholePosition(found.position, 1) : between(found.position, others[at + 1]!.position);
 }
 

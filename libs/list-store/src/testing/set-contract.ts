@@ -5,10 +5,14 @@ import type { ListStoreDriver } from './list-store-driver.js';
 
 export function setContract(clauseOf: Clause): void {
   const clause: Clause = (title, test, promise) =>
-    clauseOf(title, (list) => {
-      list.table = 'bookmarks';
-      test(list);
-    }, promise);
+    clauseOf(
+      title,
+      (list) => {
+        list.table = 'bookmarks';
+        test(list);
+      },
+      promise,
+    );
   const values = (list: ListStoreDriver): string[] => list.itemsInFull().map(({ value }) => new TextDecoder().decode(value));
   const set = (value: string) => ({ kind: 'add', value: new TextEncoder().encode(value) }) as const;
 
@@ -66,21 +70,29 @@ export function setContract(clauseOf: Clause): void {
   });
 
   for (const applied of [true, false]) {
-    clause(`continues a replacement whose reply was lost (applied: ${applied}), and does not undo a later one`, (list) => {
-      list.answer(list.write('a', set('1')));
-      const pending = list.lose('a', set('2'), applied);
-      list.answer(list.write('a', set('2'), pending));
-      expect(values(list)).toEqual(['2']);
-      list.answer(list.write('a', set('3')));
-      list.answer(list.write('a', set('2'), pending));
-      expect(values(list)).toEqual(['3']);
-    }, 'continues writes');
+    clause(
+      `continues a replacement whose reply was lost (applied: ${applied}), and does not undo a later one`,
+      (list) => {
+        list.answer(list.write('a', set('1')));
+        const pending = list.lose('a', set('2'), applied);
+        list.answer(list.write('a', set('2'), pending));
+        expect(values(list)).toEqual(['2']);
+        list.answer(list.write('a', set('3')));
+        list.answer(list.write('a', set('2'), pending));
+        expect(values(list)).toEqual(['3']);
+      },
+      'continues writes',
+    );
 
-    clause(`overrides for good a replacement whose reply was lost (applied: ${applied})`, (list) => {
-      const pending = list.lose('a', set('1'), applied);
-      list.answer(list.write('a', set('2'), pending));
-      list.answer(list.write('a', set('1'), pending));
-      expect(values(list)).toEqual(['2']);
-    }, 'continues writes');
+    clause(
+      `overrides for good a replacement whose reply was lost (applied: ${applied})`,
+      (list) => {
+        const pending = list.lose('a', set('1'), applied);
+        list.answer(list.write('a', set('2'), pending));
+        list.answer(list.write('a', set('1'), pending));
+        expect(values(list)).toEqual(['2']);
+      },
+      'continues writes',
+    );
   }
 }

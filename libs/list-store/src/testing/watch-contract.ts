@@ -48,25 +48,29 @@ export function watchContract(clauseOf: Clause): void {
     two.subscription.unsubscribe();
   });
 
-  clause('sends a watcher who comes back only what it missed', (list) => {
-    list.added('a', 'b');
-    const before = list.watch();
-    before.subscription.unsubscribe();
-    const same = list.watch(before.seen);
-    // Only that the watch is on.
-    expect(same.heard).toEqual(['']);
-    same.subscription.unsubscribe();
-    list.added('c', 'gone');
-    list.answer(list.write('a', { kind: 'remove' }));
-    list.answer(list.write('gone', { kind: 'remove' }));
-    list.answer(list.write('b', { kind: 'move', placement: 'last' }));
-    const after = list.watch(before.seen);
-    expect(after.heard.flatMap((step) => step.split(' + ')).sort()).toEqual(['added c', 'moved b', 'removed a']);
-    list.added('d');
-    list.settle();
-    expect(after.heard.at(-1)).toBe('added d');
-    after.subscription.unsubscribe();
-  }, 'resumes watches');
+  clause(
+    'sends a watcher who comes back only what it missed',
+    (list) => {
+      list.added('a', 'b');
+      const before = list.watch();
+      before.subscription.unsubscribe();
+      const same = list.watch(before.seen);
+      // Only that the watch is on.
+      expect(same.heard).toEqual(['']);
+      same.subscription.unsubscribe();
+      list.added('c', 'gone');
+      list.answer(list.write('a', { kind: 'remove' }));
+      list.answer(list.write('gone', { kind: 'remove' }));
+      list.answer(list.write('b', { kind: 'move', placement: 'last' }));
+      const after = list.watch(before.seen);
+      expect(after.heard.flatMap((step) => step.split(' + ')).sort()).toEqual(['added c', 'moved b', 'removed a']);
+      list.added('d');
+      list.settle();
+      expect(after.heard.at(-1)).toBe('added d');
+      after.subscription.unsubscribe();
+    },
+    'resumes watches',
+  );
 
   clause('sends a watcher the whole list when what it missed is no longer known', (list) => {
     list.added('a', 'b');
@@ -94,16 +98,24 @@ export function watchContract(clauseOf: Clause): void {
     let watching = list.watch();
     for (let turn = 0; turn < 60; turn++) {
       const item = `film-${random.below(8)}`;
-      const operation = random.pick<Operation>([{ kind: 'remove' }, list.add(), { ...list.add(), placement: random.pick(['first', 'last'] as const) }]);
+      const operation = random.pick<Operation>([
+        { kind: 'remove' },
+        list.add(),
+        { ...list.add(), placement: random.pick(['first', 'last'] as const) },
+      ]);
       list.answer(list.write(item, operation));
       if (random.fraction() < 0.2) {
         watching.subscription.unsubscribe();
         const [{ seen }, { list: kept }] = [watching, watching];
-        for (let missed = random.below(6); missed > 0; missed--) list.answer(list.write(`film-${random.below(8)}`, random.pick([{ kind: 'remove' }, list.add()] as const)));
+        for (let missed = random.below(6); missed > 0; missed--)
+          list.answer(list.write(`film-${random.below(8)}`, random.pick([{ kind: 'remove' }, list.add()] as const)));
         watching = list.watch(seen);
         if (!watching.heard[0]?.startsWith('full')) {
           const told = [...watching.list];
-          const gone = watching.heard.flatMap((step) => step.split(' + ')).filter((step) => step.startsWith('removed ')).map((step) => step.slice('removed '.length));
+          const gone = watching.heard
+            .flatMap((step) => step.split(' + '))
+            .filter((step) => step.startsWith('removed '))
+            .map((step) => step.slice('removed '.length));
           watching.list.clear();
           for (const [name, held] of kept) if (!gone.includes(name)) watching.list.set(name, held);
           for (const [name, held] of told) watching.list.set(name, held);

@@ -40,8 +40,10 @@ export class ClusterAuth {
 
   /** @throws CommandError if the cluster issues no tokens, or the user's name is no id */
   async tokenFor(request: TokenRequest): Promise<string> {
-    if (this.hasIdentityProvider) throw new CommandError(`this cluster accepts tokens of the identity provider in ${KEYS_SETTING}, and issues none`);
-    if (this.#issuer === null) throw new CommandError(`this cluster needs no tokens: ${commandTo('start', '--auth')} makes one that does`);
+    if (this.hasIdentityProvider)
+      throw new CommandError(`this cluster accepts tokens of the identity provider in ${KEYS_SETTING}, and issues none`);
+    if (this.#issuer === null)
+      throw new CommandError(`this cluster needs no tokens: ${commandTo('start', '--auth')} makes one that does`);
     return this.#issuer.tokenFor(request);
   }
 }

@@ -20,7 +20,11 @@ export async function cassandraOptionsOf(
 }
 
 /** For the supervisor's own calls, in the way of the gateways. */
-export function cassandraConnectionOf(plan: ClusterPlan, options: CassandraOptions, environment: Environment): Omit<CassandraConnectionOptions, 'open'> {
+export function cassandraConnectionOf(
+  plan: ClusterPlan,
+  options: CassandraOptions,
+  environment: Environment,
+): Omit<CassandraConnectionOptions, 'open'> {
   const { processes } = plan;
   const { contactPoints } = options;
   const gateway = processes.find(({ role }) => role === 'gateway')!;

@@ -28,20 +28,43 @@ export function withCassandra(plan: ClusterPlan, { contactPoints }: CassandraOpt
     const name = `cassandra-${store.name.slice(0, 1)}`;
     // Nodes of a Cassandra have different addresses and equal ports.
     const common = { host: addressOf(index), port: firsts[0]!.port, adminPort: null };
-    return { ...store, ...common, name, role: 'cassandra', dataDirectory: path.join(path.dirname(path.dirname(store.dataDirectory!)), name, 'data') };
+    return {
+      ...store,
+      ...common,
+      name,
+      role: 'cassandra',
+      dataDirectory: path.join(path.dirname(path.dirname(store.dataDirectory!)), name, 'data'),
+    };
   });
   const others = plan.processes.filter(({ role }) => role !== 'store');
   return { ...plan, processes: contactPoints === null ? [...others, ...own] : others };
 }
 
 /** Variables that a process of the plan needs besides its usual ones. @param given the environment of the supervisor */
-export function cassandraEnvironmentFor(child: PlannedProcess, { processes }: ClusterPlan, given: NodeJS.ProcessEnv, { contactPoints, jars, isLean = false }: CassandraOptions): NodeJS.ProcessEnv {
+export function cassandraEnvironmentFor(
+  child: PlannedProcess,
+  { processes }: ClusterPlan,
+  given: NodeJS.ProcessEnv,
+  { contactPoints, jars, isLean = false }: CassandraOptions,
+): NodeJS.ProcessEnv {
   const nodes = processes.filter(({ role }) => role === 'cassandra');
   if (child.role === 'cassandra') {
-    assert(child.dataDirectory !== null && child.zone !== null && jars !== null, 'a node of Cassandra has data, a rack and its program');
+    assert(
+      child.dataDirectory !== null && child.zone !== null && jars !== null,
+      'a node of Cassandra has data, a rack and its program',
+    );
     const index = nodes.findIndex(({ name }) => name === child.name);
     const heapMb = isLean ? HEAP_MB.lean : HEAP_MB.usual;
-    const node: LocalNode = { index, nodeCount: nodes.length, rack: child.zone, directory: child.dataDirectory, cqlPort: child.port, storagePort: child.port + 1, heapMb, isLean };
+    const node: LocalNode = {
+      index,
+      nodeCount: nodes.length,
+      rack: child.zone,
+      directory: child.dataDirectory,
+      cqlPort: child.port,
+      storagePort: child.port + 1,
+      heapMb,
+      isLean,
+    };
     return { TRIPTYCH_CASSANDRA_NODE: JSON.stringify({ node, jars }) };
   }
   if (child.role !== 'gateway') return {};
@@ -52,7 +75,9 @@ export function cassandraEnvironmentFor(child: PlannedProcess, { processes }: Cl
     TRIPTYCH_ENGINE: 'cassandra',
     TRIPTYCH_SEEDS: textOfAddresses(contactPoints ?? nodes),
     TRIPTYCH_MEMBERS: '',
-    TRIPTYCH_REPLICATION_FACTOR: isOwn ? String(Math.min(COPIES_WANTED, nodes.length)) : (given.TRIPTYCH_REPLICATION_FACTOR ?? String(COPIES_WANTED)),
+    TRIPTYCH_REPLICATION_FACTOR: isOwn
+      ? String(Math.min(COPIES_WANTED, nodes.length))
+      : (given.TRIPTYCH_REPLICATION_FACTOR ?? String(COPIES_WANTED)),
     ...(isOwn && { TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER }),
     ...(isOwn && isFirst && { TRIPTYCH_CASSANDRA_SCHEMA: 'create' }),
     ...(!isFirst && { TRIPTYCH_CASSANDRA_SCHEMA: 'check' }),

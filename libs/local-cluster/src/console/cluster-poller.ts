@@ -51,7 +51,9 @@ export class ClusterPoller {
   }
 
   async #states<T>(role: ProcessRecord['role']): Promise<Record<string, T>> {
-    const told = await Promise.all(this.#running(role).map(async (process) => [process.name, await this.#ask<T>(process, 'state')] as const));
+    const told = await Promise.all(
+      this.#running(role).map(async (process) => [process.name, await this.#ask<T>(process, 'state')] as const),
+    );
     return Object.fromEntries(told.flatMap(([name, state]) => (state === null ? [] : [[name, state]])));
   }
 
@@ -60,6 +62,8 @@ export class ClusterPoller {
   }
 
   #ask<T>(process: ProcessRecord, path: string): Promise<T | null> {
-    return adminCall<T>(this.cluster.adminTokenFile, process, { method: 'GET', path, timeoutMs: ANSWER_TIMEOUT_MS }).catch(() => null);
+    return adminCall<T>(this.cluster.adminTokenFile, process, { method: 'GET', path, timeoutMs: ANSWER_TIMEOUT_MS }).catch(
+      () => null,
+    );
   }
 }

@@ -31,7 +31,20 @@ class Scene {
   lists = new Map<string, ConsoleList>();
   processes = ['a1 store', 'gateway-a gateway'].map((one): ProcessRecord => {
     const [name, role] = one.split(' ') as [string, 'store' | 'gateway'];
-    return { name, role, zone: zoneId('zone-a'), region: 'local', host: 'h', port: 1, adminPort: 2, dataDirectory: null, pid: 1, state: 'running', since: '', exit: null };
+    return {
+      name,
+      role,
+      zone: zoneId('zone-a'),
+      region: 'local',
+      host: 'h',
+      port: 1,
+      adminPort: 2,
+      dataDirectory: null,
+      pid: 1,
+      state: 'running',
+      since: '',
+      exit: null,
+    };
   });
   readonly feed: ConsoleFeed;
   constructor() {
@@ -91,7 +104,15 @@ describe('the feed of the console', () => {
     const browser = new Browser();
     scene.feed.watch(browser, null);
     expect(browser.events).toEqual(['state']);
-    expect(Object.keys(browser.got[0]!.parts).sort()).toEqual(['circuits', 'cluster', 'events', 'list', 'nodes', 'processes', 'zones']);
+    expect(Object.keys(browser.got[0]!.parts).sort()).toEqual([
+      'circuits',
+      'cluster',
+      'events',
+      'list',
+      'nodes',
+      'processes',
+      'zones',
+    ]);
     expect(browser.got[0]!.parts.cluster).toMatchObject({ faults: true });
     await scene.pass(100);
     expect(browser.events).toEqual(['state', 'cluster+nodes']);
@@ -99,14 +120,22 @@ describe('the feed of the console', () => {
     scene.served = 30;
     await scene.pass(POLL_EVERY_MS);
     expect(browser.events).toEqual(['zones']);
-    expect(browser.got[0]!.parts.zones![0]!.sample).toMatchObject({ requestsPerSecond: expect.closeTo(30, -1), errorsPerSecond: 0 });
+    expect(browser.got[0]!.parts.zones![0]!.sample).toMatchObject({
+      requestsPerSecond: expect.closeTo(30, -1),
+      errorsPerSecond: 0,
+    });
     browser.forget();
     scene.told = { hintsWaiting: 3 };
     scene.processes = scene.processes.map((one) => ({ ...one, state: 'paused' }));
     scene.feed.processesChanged();
     await scene.pass(POLL_EVERY_MS);
     expect(browser.events).toEqual(['processes', 'events', 'nodes+zones']);
-    expect(browser.got[1]!.parts.events!.at(-1)).toMatchObject({ id: 1, kind: 'repair', zone: 'zone-a', text: 'a1 stores hints for nodes that are down' });
+    expect(browser.got[1]!.parts.events!.at(-1)).toMatchObject({
+      id: 1,
+      kind: 'repair',
+      zone: 'zone-a',
+      text: 'a1 stores hints for nodes that are down',
+    });
   });
 
   it('sends each browser the list that it watches, and only when it changes', async () => {
@@ -118,7 +147,9 @@ describe('the feed of the console', () => {
     for (const browser of [ann, bob]) browser.forget();
     scene.lists.set('ann', { user: 'ann', replicas: [{ node: 'a1', zone: 'zone-a', row: null }] });
     await scene.pass(2 * LIST_POLL_EVERY_MS);
-    expect(ann.got.filter(({ parts }) => parts.list !== undefined)).toEqual([{ event: 'changed', parts: { list: scene.lists.get('ann') } }]);
+    expect(ann.got.filter(({ parts }) => parts.list !== undefined)).toEqual([
+      { event: 'changed', parts: { list: scene.lists.get('ann') } },
+    ]);
     expect(bob.got.filter(({ parts }) => parts.list !== undefined)).toEqual([]);
     // A browser that joins later gets it at once.
     const late = new Browser();

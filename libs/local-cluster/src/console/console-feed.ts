@@ -6,7 +6,15 @@ import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleState, ZoneSample }
 import type { Cancel, Clock } from '@app/time';
 import type { ProcessRecord } from '@app/cluster-admin';
 import type { ClusterPoller } from './cluster-poller.js';
-import { circuitsOf, eventsBetween, membershipOf, sampleBetween, nodeReport, type ClusterSnapshot, type Observed } from './process-states.js';
+import {
+  circuitsOf,
+  eventsBetween,
+  membershipOf,
+  sampleBetween,
+  nodeReport,
+  type ClusterSnapshot,
+  type Observed,
+} from './process-states.js';
 
 /** The write side of one browser's stream. */
 export interface Viewer {
@@ -85,7 +93,10 @@ export class ConsoleFeed {
 
   addEvent(kind: ConsoleEvent['kind'], zone: string | null, text: string): void {
     this.#eventCount++;
-    this.#events = [...this.#events.slice(1 - EVENTS_KEPT), { id: this.#eventCount, atMs: this.ports.clock.wallMs(), kind, zone, text }];
+    this.#events = [
+      ...this.#events.slice(1 - EVENTS_KEPT),
+      { id: this.#eventCount, atMs: this.ports.clock.wallMs(), kind, zone, text },
+    ];
     this.#publish({ events: this.#events });
   }
 
@@ -167,11 +178,16 @@ export class ConsoleFeed {
     const nodes = this.#nodes(snapshot);
     // Keep the circuits of a gateway that answers late; one that has ended has none.
     const late = this.ports.processes().filter(({ name, state }) => state === 'running' && !(name in snapshot.gateways));
-    const circuits = [...circuitsOf(snapshot.gateways), ...this.#observed.circuits.filter(({ gateway }) => late.some(({ name }) => name === gateway))];
+    const circuits = [
+      ...circuitsOf(snapshot.gateways),
+      ...this.#observed.circuits.filter(({ gateway }) => late.some(({ name }) => name === gateway)),
+    ];
     const epoch = membership?.epoch ?? this.#observed.epoch;
     const seen: Observed = { epoch, nodes, circuits };
     // The first poll has nothing to compare with.
-    if (this.#previous !== null) for (const { kind, zone, text } of eventsBetween(this.#observed, seen, (name) => this.#zoneOf(name))) this.addEvent(kind, zone, text);
+    if (this.#previous !== null)
+      for (const { kind, zone, text } of eventsBetween(this.#observed, seen, (name) => this.#zoneOf(name)))
+        this.addEvent(kind, zone, text);
     this.#observed = seen;
     this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), zones: this.#zones(), nodes, circuits });
     this.#previous = snapshot;
@@ -194,9 +210,13 @@ export class ConsoleFeed {
   }
 
   #zones(): ConsoleState['zones'] {
-    return this.ports.processes().flatMap(({ role, zone }) =>
-      role === 'gateway' && zone !== null ? [{ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }] : [],
-    );
+    return this.ports
+      .processes()
+      .flatMap(({ role, zone }) =>
+        role === 'gateway' && zone !== null
+          ? [{ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }]
+          : [],
+      );
   }
 
   #nodes(snapshot: ClusterSnapshot | null): ConsoleNode[] {
@@ -234,7 +254,10 @@ export class ConsoleFeed {
 
   #sendState(viewer: Viewer, watching: Subscription): void {
     const parts = [...this.#parts].map(([part, json]) => `"${part}":${json}`);
-    const list = watching.user === null ? 'null' : (this.#lists.get(watching.user) ?? JSON.stringify({ user: watching.user, replicas: [] } satisfies ConsoleList));
+    const list =
+      watching.user === null
+        ? 'null'
+        : (this.#lists.get(watching.user) ?? JSON.stringify({ user: watching.user, replicas: [] } satisfies ConsoleList));
     watching.hasMissed = false;
     watching.isBehind = !viewer.send('state', `{${parts.join(',')},"list":${list}}`);
   }

@@ -25,7 +25,12 @@ let happened: string[];
 
 beforeEach(async () => {
   directory = mkdtempSync(path.join(tmpdir(), 'console-server-'));
-  for (const [name, text] of Object.entries({ 'index.html': '<!doctype html>', 'console.js': 'let x', 'console.css': 'a {}', 'notes.txt': 'not for browsers' })) {
+  for (const [name, text] of Object.entries({
+    'index.html': '<!doctype html>',
+    'console.js': 'let x',
+    'console.css': 'a {}',
+    'notes.txt': 'not for browsers',
+  })) {
     writeFileSync(path.join(directory, name), text);
   }
   [viewers, viewerCount, acted, happened] = [[], 0, [], []];
@@ -69,25 +74,41 @@ afterEach(async () => {
 });
 
 /** Sends exactly these headers: `fetch` does not let a caller choose Host. */
-function ask(method: string, at: string, headers: OutgoingHttpHeaders): Promise<{ status: number; headers: IncomingMessage['headers']; text: string }> {
+function ask(
+  method: string,
+  at: string,
+  headers: OutgoingHttpHeaders,
+): Promise<{ status: number; headers: IncomingMessage['headers']; text: string }> {
   return new Promise((resolve, reject) => {
     request({ host: '127.0.0.1', port, method, path: at, headers, agent: false }, (response) => {
       let text = '';
       response.on('data', (chunk) => (text += chunk));
       response.on('end', () => resolve({ status: response.statusCode!, headers: response.headers, text }));
-    }).on('error', reject).end();
+    })
+      .on('error', reject)
+      .end();
   });
 }
 const codeOf = (text: string): string => (JSON.parse(text) as { code: string }).code;
 
 describe('the page', () => {
   it('is served to any browser on this machine without a token, and may load nothing from elsewhere', async () => {
-    for (const [at, type, text] of [['/', 'text/html', '<!doctype html>'], ['/console.js', 'text/javascript', 'let x'], ['/console.css', 'text/css', 'a {}']] as const) {
+    for (const [at, type, text] of [
+      ['/', 'text/html', '<!doctype html>'],
+      ['/console.js', 'text/javascript', 'let x'],
+      ['/console.css', 'text/css', 'a {}'],
+    ] as const) {
       const page = await ask('GET', at, {});
       expect([page.status, page.text]).toEqual([200, text]);
       expect(page.headers['content-type']).toContain(type);
-      expect(page.headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'/);
-      expect(page.headers).toMatchObject({ 'referrer-policy': 'no-referrer', 'x-content-type-options': 'nosniff', 'cross-origin-resource-policy': 'same-origin' });
+      expect(page.headers['content-security-policy']).toMatch(
+        /^default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'/,
+      );
+      expect(page.headers).toMatchObject({
+        'referrer-policy': 'no-referrer',
+        'x-content-type-options': 'nosniff',
+        'cross-origin-resource-policy': 'same-origin',
+      });
     }
   });
 
@@ -118,7 +139,11 @@ describe('everything else', () => {
       expect([refused.status, codeOf(refused.text)]).toEqual([401, 'AUTHENTICATION_REQUIRED']);
     }
     expect((await ask(method, `${at}?token=${TOKEN}`, {})).status).toBe(401);
-    for (const headers of [{ host: 'evil.example' }, { origin: 'http://evil.example' }, { origin: `http://127.0.0.1:${port + 1}` }]) {
+    for (const headers of [
+      { host: 'evil.example' },
+      { origin: 'http://evil.example' },
+      { origin: `http://127.0.0.1:${port + 1}` },
+    ]) {
       const refused = await ask(method, at, { ...AUTHORIZED, ...headers });
       expect([refused.status, codeOf(refused.text)]).toEqual([403, 'ACCESS_DENIED']);
     }
@@ -133,7 +158,9 @@ describe('everything else', () => {
 
 describe('the stream', () => {
   const open = (query: string): Promise<IncomingMessage> =>
-    new Promise((resolve) => get({ host: '127.0.0.1', port, path: `/console/events${query}`, headers: AUTHORIZED, agent: false }, resolve));
+    new Promise((resolve) =>
+      get({ host: '127.0.0.1', port, path: `/console/events${query}`, headers: AUTHORIZED, agent: false }, resolve),
+    );
 
   it('sends server-sent events, the state first, and ends when the browser leaves', async () => {
     const stream = await open('?user=ann');

@@ -44,7 +44,11 @@ export interface ConsoleServerPorts {
 }
 
 const ZONE_ACTIONS: readonly ZoneAction[] = ['kill', 'pause', 'slow', 'cut', 'heal'];
-const PAGE_TYPES: Readonly<Record<string, string>> = { '.html': 'text/html; charset=utf-8', '.js': 'text/javascript; charset=utf-8', '.css': 'text/css; charset=utf-8' };
+const PAGE_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+};
 const PAGE_HEADERS = {
   'content-security-policy':
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
@@ -57,11 +61,15 @@ const PAGE_HEADERS = {
 const RETRY_MS = 1_000;
 
 /** Derived from the admin token by a one-way function: it opens the console and no node's admin port. */
-export const consoleTokenOf = (adminToken: string): string => createHmac('sha256', adminToken).update('console').digest('base64url');
+export const consoleTokenOf = (adminToken: string): string =>
+  createHmac('sha256', adminToken).update('console').digest('base64url');
 
 /** @param directory holds index.html, which is served at the root @throws CommandError if it does not exist */
 export function pagesIn(directory: string): AdminPage[] {
-  if (!existsSync(directory)) throw new CommandError(`the console's page is not built (${directory} does not exist): run npm run build, or start with --console off`);
+  if (!existsSync(directory))
+    throw new CommandError(
+      `the console's page is not built (${directory} does not exist): run npm run build, or start with --console off`,
+    );
   return readdirSync(directory).flatMap((name) => {
     const type = PAGE_TYPES[path.extname(name)];
     if (type === undefined) return [];
@@ -74,30 +82,40 @@ export function pagesIn(directory: string): AdminPage[] {
 export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
   const { token, pages, feed, actions, issuer, random, say } = ports;
   const tokenOf = async (user: string): Promise<string | null> => (issuer.hasAuth ? issuer.tokenFor({ user }) : null);
-  const log = { error: ({ err }: { readonly err: unknown }, message: string) => say(`console: ${message}: ${(err as Error).message}`) };
+  const log = {
+    error: ({ err }: { readonly err: unknown }, message: string) => say(`console: ${message}: ${(err as Error).message}`),
+  };
   const server = adminServer([], { token, random, log, pages });
 
   server.get<{ Querystring: { user?: string } }>('/console/events', ({ query: { user } }, reply) => {
     if (user !== undefined) requireId(user, 'user');
-    if (feed.viewerCount >= VIEWERS_MAX) throw new TriptychError('CIRCUIT_SATURATED', `${VIEWERS_MAX} browsers are already watching`, { circuit: 'console', capacity: VIEWERS_MAX });
+    if (feed.viewerCount >= VIEWERS_MAX)
+      throw new TriptychError('CIRCUIT_SATURATED', `${VIEWERS_MAX} browsers are already watching`, {
+        circuit: 'console',
+        capacity: VIEWERS_MAX,
+      });
     stream(reply, feed, user ?? null);
   });
 
-  server.post<{ Params: { zone: string; action: string } }>('/console/zones/:zone/:action', async ({ params: { zone, action } }): Promise<ActionAnswer> => {
-    const known = ZONE_ACTIONS.find((one) => one === action);
-    if (known === undefined) throw new TriptychError('ROUTE_UNKNOWN', `there is no action ${JSON.stringify(action)}`, { action });
-    try {
-      const answer = await actions.act(known, zone);
-      feed.addEvent('action', zone, `${known} ${zone}: ${answer.text}`);
-      return answer;
-    } catch (error) {
-      // A refusal of the supervisor or of a node is an answer, not a server error.
-      if (!(error instanceof CommandError)) throw error;
-      return { done: false, text: error.message };
-    } finally {
-      feed.zoneFaultsChanged();
-    }
-  });
+  server.post<{ Params: { zone: string; action: string } }>(
+    '/console/zones/:zone/:action',
+    async ({ params: { zone, action } }): Promise<ActionAnswer> => {
+      const known = ZONE_ACTIONS.find((one) => one === action);
+      if (known === undefined)
+        throw new TriptychError('ROUTE_UNKNOWN', `there is no action ${JSON.stringify(action)}`, { action });
+      try {
+        const answer = await actions.act(known, zone);
+        feed.addEvent('action', zone, `${known} ${zone}: ${answer.text}`);
+        return answer;
+      } catch (error) {
+        // A refusal of the supervisor or of a node is an answer, not a server error.
+        if (!(error instanceof CommandError)) throw error;
+        return { done: false, text: error.message };
+      } finally {
+        feed.zoneFaultsChanged();
+      }
+    },
+  );
 
   server.get<{ Params: { user: string } }>('/console/users/:user/token', async ({ params: { user } }) => {
     requireId(user, 'user');
@@ -127,7 +145,11 @@ export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
 function stream(reply: FastifyReply, feed: ConsoleServerPorts['feed'], user: string | null): void {
   reply.hijack();
   const { raw } = reply;
-  raw.writeHead(200, { ...reply.getHeaders() as Record<string, string>, ...EVENT_STREAM_HEADERS, 'x-content-type-options': 'nosniff' });
+  raw.writeHead(200, {
+    ...(reply.getHeaders() as Record<string, string>),
+    ...EVENT_STREAM_HEADERS,
+    'x-content-type-options': 'nosniff',
+  });
   raw.write(`retry: ${RETRY_MS}\n\n`);
   // JSON has no raw line breaks, so each event is one line of data.
   const viewer: Viewer = { send: (event, data) => raw.write(`event: ${event}\ndata: ${data}\n\n`) };
@@ -137,5 +159,6 @@ function stream(reply: FastifyReply, feed: ConsoleServerPorts['feed'], user: str
 }
 
 function requireId(name: string, what: string): void {
-  if (!ID_PATTERN.test(name)) throw new TriptychError('REQUEST_INVALID', `a ${what} id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+  if (!ID_PATTERN.test(name))
+    throw new TriptychError('REQUEST_INVALID', `a ${what} id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
 }

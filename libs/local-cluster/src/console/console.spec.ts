@@ -13,7 +13,8 @@ async function opened(environment: NodeJS.ProcessEnv = {}) {
   writeFileSync(path.join(page, 'index.html'), 'the page');
   const cluster = await stubs.cluster(environment, { console: page });
   const { origin, hash } = new URL(cluster.consoleUrl!);
-  const ask = (method: string, at: string) => fetch(`${origin}/console/${at}`, { method, headers: { authorization: `Bearer ${hash.replace('#token=', '')}` } });
+  const ask = (method: string, at: string) =>
+    fetch(`${origin}/console/${at}`, { method, headers: { authorization: `Bearer ${hash.replace('#token=', '')}` } });
   return { cluster, ask };
 }
 
@@ -31,7 +32,12 @@ async function shown(stream: Response): Promise<ConsoleState> {
 it('no longer shows a store node after it was removed', async () => {
   const { cluster, ask } = await opened();
   const { name } = await cluster.addStore('zone-b');
-  expect((await shown(await ask('GET', 'events'))).processes).toContainEqual({ name, role: 'store', zone: 'zone-b', state: 'running' });
+  expect((await shown(await ask('GET', 'events'))).processes).toContainEqual({
+    name,
+    role: 'store',
+    zone: 'zone-b',
+    state: 'running',
+  });
   await cluster.removeStore(name);
   expect((await shown(await ask('GET', 'events'))).processes.map((process) => process.name)).not.toContain(name);
 });

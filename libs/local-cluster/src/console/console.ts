@@ -35,7 +35,17 @@ export interface Console {
 }
 
 /** Settles once it listens. */
-export async function openConsole({ cluster, clusterId, replicationFactor, hasFaults, host, port, directory, tvDirectory, say }: ConsoleOptions): Promise<Console> {
+export async function openConsole({
+  cluster,
+  clusterId,
+  replicationFactor,
+  hasFaults,
+  host,
+  port,
+  directory,
+  tvDirectory,
+  say,
+}: ConsoleOptions): Promise<Console> {
   const processes = () => cluster.processes;
   const token = consoleTokenOf(adminToken(cluster.adminTokenFile));
   const faults = new ZoneFaults(cluster);
@@ -44,12 +54,16 @@ export async function openConsole({ cluster, clusterId, replicationFactor, hasFa
   const faultOf = (zone: string) => faults.of(zone);
   const feed = new ConsoleFeed({ clock: systemClock, poller, clusterId, replicationFactor, hasFaults, processes, faultOf });
   const stopWatching = watchBackups(cluster.dataDirectory, (line) => feed.addEvent('action', null, line));
-  const pages = [...pagesIn(directory), ...(tvDirectory === null ? [] : tvPages(tvDirectory, cluster.processes, cluster.hasAuth))];
+  const pages = [
+    ...pagesIn(directory),
+    ...(tvDirectory === null ? [] : tvPages(tvDirectory, cluster.processes, cluster.hasAuth)),
+  ];
   const server = consoleServer({ token, pages, feed, actions, processes, issuer: cluster, random: systemRandom, say });
   await server.listen({ host, port });
   return {
     url: `http://${host}:${port}/#token=${token}`,
-    tvUrl: tvDirectory === null ? null : `http://${host}:${port}${TV_PATH}${hasFaults || cluster.hasAuth ? `#token=${token}` : ''}`,
+    tvUrl:
+      tvDirectory === null ? null : `http://${host}:${port}${TV_PATH}${hasFaults || cluster.hasAuth ? `#token=${token}` : ''}`,
     processChanged({ plan: { name, zone }, state, exitReason }) {
       feed.addEvent('process', zone, state === 'exited' ? `${name} ${exitReason}` : `${name} is ${state}`);
       feed.processesChanged();

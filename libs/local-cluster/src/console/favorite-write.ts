@@ -5,11 +5,21 @@ import type { WriteAnswer } from '@app/contracts';
 const ANSWER_TIMEOUT_MS = 4_000;
 
 /** @param token of the user; null if the gateway wants none */
-export async function writeFavorite(gateway: string, method: 'PUT' | 'DELETE', user: string, film: string, token: string | null = null): Promise<WriteAnswer> {
+export async function writeFavorite(
+  gateway: string,
+  method: 'PUT' | 'DELETE',
+  user: string,
+  film: string,
+  token: string | null = null,
+): Promise<WriteAnswer> {
   const beganMs = performance.now();
   const url = `${gateway}/v1/users/${encodeURIComponent(user)}/favorites/${encodeURIComponent(film)}`;
   try {
-    const response = await fetch(url, { method, headers: token === null ? {} : { authorization: `Bearer ${token}` }, signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS) });
+    const response = await fetch(url, {
+      method,
+      headers: token === null ? {} : { authorization: `Bearer ${token}` },
+      signal: AbortSignal.timeout(ANSWER_TIMEOUT_MS),
+    });
     const text = await response.text();
     return {
       status: response.status,

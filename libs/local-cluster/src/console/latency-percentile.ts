@@ -1,4 +1,3 @@
-
 /** As a gateway reports it. Bucket i ends at lowestMs * 2 ** (i / perDoubling); empty buckets at the end are left out. */
 export interface LatencyCounts {
   readonly lowestMs: number;

@@ -7,12 +7,32 @@ describe('what a gateway served between two polls', () => {
   const before = gatewayState({ ok: 100, failed: 2, abandoned: 1, latencies: { '2xx': [90, 10], '5xx': [0, 2] } });
 
   it('is given per second, with errors, abandoned requests, and percentiles of that time alone', () => {
-    const after = gatewayState({ ok: 300, failed: 4, abandoned: 3, inFlight: 7, latencies: { '2xx': [90, 208, 2], '5xx': [0, 4] } });
-    expect(sampleBetween(before, after, 2_000, 55)).toEqual({ atMs: 55, requestsPerSecond: 102, errorsPerSecond: 2, p50Ms: 2, p99Ms: 2, inFlight: 7 });
+    const after = gatewayState({
+      ok: 300,
+      failed: 4,
+      abandoned: 3,
+      inFlight: 7,
+      latencies: { '2xx': [90, 208, 2], '5xx': [0, 4] },
+    });
+    expect(sampleBetween(before, after, 2_000, 55)).toEqual({
+      atMs: 55,
+      requestsPerSecond: 102,
+      errorsPerSecond: 2,
+      p50Ms: 2,
+      p99Ms: 2,
+      inFlight: 7,
+    });
   });
 
   it('is zero without requests, and unknown if the gateway restarted', () => {
-    expect(sampleBetween(before, before, 1_000, 1)).toEqual({ atMs: 1, requestsPerSecond: 0, errorsPerSecond: 0, p50Ms: null, p99Ms: null, inFlight: 0 });
+    expect(sampleBetween(before, before, 1_000, 1)).toEqual({
+      atMs: 1,
+      requestsPerSecond: 0,
+      errorsPerSecond: 0,
+      p50Ms: null,
+      p99Ms: null,
+      inFlight: 0,
+    });
     expect(sampleBetween(before, gatewayState({ ok: 3 }), 1_000, 1)).toBeNull();
   });
 });
@@ -35,30 +55,61 @@ it('a store node reports its problems and the peers it cannot reach', () => {
 
 it('the members are those of the node with the highest epoch', () => {
   const member = { node: nodeId('a1'), zone: zoneId('zone-a'), region: 'local', host: 'h', port: 1, weight: 1 };
-  expect(membershipOf({ a1: storeState({ epoch: 3 }), b1: storeState({ epoch: 4, members: [member] }) })).toEqual({ epoch: 4, phase: 'stable', members: [member] });
+  expect(membershipOf({ a1: storeState({ epoch: 3 }), b1: storeState({ epoch: 4, members: [member] }) })).toEqual({
+    epoch: 4,
+    phase: 'stable',
+    members: [member],
+  });
   expect(membershipOf({})).toBeNull();
 });
 
 describe('the events between two polls', () => {
-  const node = (hintsWaiting: number, rowsRepaired = 0): ConsoleNode => ({ node: 'a1', zone: 'zone-a', share: null, told: nodeReport(storeState({ hintsWaiting, rowsRepaired })) });
-  const circuit = (name: string, state: ConsoleCircuit['state']): ConsoleCircuit => ({ gateway: 'gateway-b', circuit: name, state });
+  const node = (hintsWaiting: number, rowsRepaired = 0): ConsoleNode => ({
+    node: 'a1',
+    zone: 'zone-a',
+    share: null,
+    told: nodeReport(storeState({ hintsWaiting, rowsRepaired })),
+  });
+  const circuit = (name: string, state: ConsoleCircuit['state']): ConsoleCircuit => ({
+    gateway: 'gateway-b',
+    circuit: name,
+    state,
+  });
   const between = (before: { nodes?: ConsoleNode[]; circuits?: ConsoleCircuit[]; epoch?: number }, after: typeof before) =>
-    eventsBetween({ epoch: 1, nodes: [], circuits: [], ...before }, { epoch: 1, nodes: [], circuits: [], ...after }, () => 'zone-b').map(({ kind, zone, text }) => `${kind} ${zone}: ${text}`);
+    eventsBetween(
+      { epoch: 1, nodes: [], circuits: [], ...before },
+      { epoch: 1, nodes: [], circuits: [], ...after },
+      () => 'zone-b',
+    ).map(({ kind, zone, text }) => `${kind} ${zone}: ${text}`);
 
   it('are one line for all circuits of a gateway that made the same change', () => {
-    const closed = circuitsOf({ 'gateway-b': gatewayState({ circuits: { 'store-read/a1': 'closed', 'store-read/a2': 'closed', 'store-read/c1': 'closed' } }) });
+    const closed = circuitsOf({
+      'gateway-b': gatewayState({
+        circuits: { 'store-read/a1': 'closed', 'store-read/a2': 'closed', 'store-read/c1': 'closed' },
+      }),
+    });
     const open = [circuit('store-read/a2', 'open'), circuit('store-read/a1', 'open'), circuit('store-read/c1', 'closed')];
-    expect(between({ circuits: closed }, { circuits: open })).toEqual(['circuit zone-b: gateway-b: open circuits store-read/a1, store-read/a2']);
+    expect(between({ circuits: closed }, { circuits: open })).toEqual([
+      'circuit zone-b: gateway-b: open circuits store-read/a1, store-read/a2',
+    ]);
     expect(between({ circuits: open }, { circuits: open })).toEqual([]);
-    expect(between({ circuits: open }, { circuits: closed })).toEqual(['circuit zone-b: gateway-b: closed circuits store-read/a1, store-read/a2']);
-    expect(between({}, { circuits: [circuit('store-write/a1', 'half-open')] })).toEqual(['circuit zone-b: gateway-b: half-open circuit store-write/a1']);
+    expect(between({ circuits: open }, { circuits: closed })).toEqual([
+      'circuit zone-b: gateway-b: closed circuits store-read/a1, store-read/a2',
+    ]);
+    expect(between({}, { circuits: [circuit('store-write/a1', 'half-open')] })).toEqual([
+      'circuit zone-b: gateway-b: half-open circuit store-write/a1',
+    ]);
   });
 
   it('are the first waiting hint, the delivery of the last one, repaired rows, and a membership change', () => {
-    expect(between({ nodes: [node(0)] }, { nodes: [node(5)] })).toEqual(['repair zone-a: a1 stores hints for nodes that are down']);
+    expect(between({ nodes: [node(0)] }, { nodes: [node(5)] })).toEqual([
+      'repair zone-a: a1 stores hints for nodes that are down',
+    ]);
     expect(between({ nodes: [node(5)] }, { nodes: [node(9)] })).toEqual([]);
     expect(between({ nodes: [node(9)] }, { nodes: [node(0)] })).toEqual(['repair zone-a: a1 delivered all its hints']);
-    expect(between({ nodes: [node(0, 1)] }, { nodes: [node(0, 2)] })).toEqual(['repair zone-a: a1 repaired a row by anti-entropy']);
+    expect(between({ nodes: [node(0, 1)] }, { nodes: [node(0, 2)] })).toEqual([
+      'repair zone-a: a1 repaired a row by anti-entropy',
+    ]);
     expect(between({}, { epoch: 2 })).toEqual(['ring null: membership changed: epoch 2']);
   });
 

@@ -3,7 +3,11 @@ import type { ConsoleCircuit, ConsoleNode, NodeTold, RingMember, ZoneSample } fr
 import { differenceOf, type LatencyCounts, percentile } from './latency-percentile.js';
 
 export interface GatewayState {
-  readonly requests: { readonly inFlight: number; readonly answered: Readonly<Record<string, number>>; readonly abandoned: number };
+  readonly requests: {
+    readonly inFlight: number;
+    readonly answered: Readonly<Record<string, number>>;
+    readonly abandoned: number;
+  };
   readonly latencies: Readonly<Record<string, LatencyCounts>>;
   readonly store: { readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[] };
 }
@@ -15,7 +19,11 @@ export interface StoreState {
     readonly hints: { readonly waitingCount: number; readonly replayed: number };
     readonly antiEntropy: { readonly rowsRepaired: number; readonly agreedAgoMs: Readonly<Record<string, number | null>> };
     readonly slotSync: { readonly waitingSlots: number };
-    readonly membership: { readonly epoch: number; readonly phase: 'unknown' | 'stable' | 'joint'; readonly members: readonly RingMember[] };
+    readonly membership: {
+      readonly epoch: number;
+      readonly phase: 'unknown' | 'stable' | 'joint';
+      readonly members: readonly RingMember[];
+    };
   };
   readonly peers: Readonly<Record<string, { readonly state: 'up' | 'suspect' | 'down' }>>;
 }
@@ -54,18 +62,23 @@ export function nodeReport({ storage, store, peers }: StoreState): NodeTold {
   const agreed = Object.entries(store.antiEntropy.agreedAgoMs).map(([peer, agoMs]) => ({ peer, agoMs }));
   return {
     storage: storage.state,
-    down: Object.entries(peers).flatMap(([node, { state }]) => (state === 'down' ? [node] : [])).sort(),
+    down: Object.entries(peers)
+      .flatMap(([node, { state }]) => (state === 'down' ? [node] : []))
+      .sort(),
     hintsWaiting: store.hints.waitingCount,
     hintsReplayed: store.hints.replayed,
     rowsRepaired: store.antiEntropy.rowsRepaired,
     damagedRows: store.damagedRows,
     slotsUnsynced: store.slotSync.waitingSlots,
-    leastAgreed: agreed.toSorted((a, b) => (b.agoMs ?? Infinity) - (a.agoMs ?? Infinity) || (a.peer < b.peer ? -1 : 1))[0] ?? null,
+    leastAgreed:
+      agreed.toSorted((a, b) => (b.agoMs ?? Infinity) - (a.agoMs ?? Infinity) || (a.peer < b.peer ? -1 : 1))[0] ?? null,
   };
 }
 
 export function circuitsOf(gateways: ClusterSnapshot['gateways']): ConsoleCircuit[] {
-  return Object.entries(gateways).flatMap(([gateway, { store }]) => store.circuits.map(({ circuit, state }) => ({ gateway, circuit, state })));
+  return Object.entries(gateways).flatMap(([gateway, { store }]) =>
+    store.circuits.map(({ circuit, state }) => ({ gateway, circuit, state })),
+  );
 }
 
 /** The one with the highest epoch: a node that is cut off may have missed the last change. */
@@ -91,10 +104,19 @@ export function eventsBetween(before: Observed, after: Observed, zoneOf: (proces
   const happenings: ObservedEvent[] = [];
   for (const gateway of new Set(after.circuits.map((circuit) => circuit.gateway))) {
     for (const state of ['open', 'half-open', 'closed'] as const) {
-      const changed = after.circuits.filter((one) => one.gateway === gateway && one.state === state && (stateIn(before, one) ?? 'closed') !== state);
+      const changed = after.circuits.filter(
+        (one) => one.gateway === gateway && one.state === state && (stateIn(before, one) ?? 'closed') !== state,
+      );
       if (changed.length === 0) continue;
-      const names = changed.map(({ circuit }) => circuit).sort().join(', ');
-      happenings.push({ kind: 'circuit', zone: zoneOf(gateway), text: `${gateway}: ${state} ${changed.length === 1 ? 'circuit' : 'circuits'} ${names}` });
+      const names = changed
+        .map(({ circuit }) => circuit)
+        .sort()
+        .join(', ');
+      happenings.push({
+        kind: 'circuit',
+        zone: zoneOf(gateway),
+        text: `${gateway}: ${state} ${changed.length === 1 ? 'circuit' : 'circuits'} ${names}`,
+      });
     }
   }
   for (const { node, zone, told } of after.nodes) {

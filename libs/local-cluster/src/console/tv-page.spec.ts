@@ -24,7 +24,13 @@ afterEach(() => rmSync(directory, { recursive: true }));
 it('tells the page where the gateways are, and no secret', () => {
   const [page] = tvPages(directory, processes);
   const setup = /<script id="setup"[^>]*>(.*?)<\/script>/.exec(String(page!.body))![1]!;
-  expect(JSON.parse(setup)).toEqual({ gateways: [{ url: 'http://127.0.0.1:2', zone: 'zone-a' }, { url: 'http://127.0.0.1:3', zone: 'zone-b' }], hasAuth: false });
+  expect(JSON.parse(setup)).toEqual({
+    gateways: [
+      { url: 'http://127.0.0.1:2', zone: 'zone-a' },
+      { url: 'http://127.0.0.1:3', zone: 'zone-b' },
+    ],
+    hasAuth: false,
+  });
 });
 
 it('lets the page run its own script and style, call the gateways and this server, and nothing else', () => {

@@ -14,9 +14,15 @@ export const TV_PATH = '/tv';
 /** @param directory holds index.html   @param hasAuth the gateways want tokens, which the page gets from the console @throws CommandError if it does not */
 export function tvPages(directory: string, processes: readonly ProcessRecord[], hasAuth = false): AdminPage[] {
   const file = path.join(directory, 'index.html');
-  if (!existsSync(file)) throw new CommandError(`the TV's page is not built (${file} does not exist): run npm run build, or start with --console off`);
-  const gateways = processes.filter(({ role }) => role === 'gateway').map(({ host, port, zone }) => ({ url: `http://${host}:${port}`, zone }));
-  const html = readFileSync(file, 'utf8').replace(/(<script id="setup"[^>]*>)/, (tag) => tag + JSON.stringify({ gateways, hasAuth }));
+  if (!existsSync(file))
+    throw new CommandError(`the TV's page is not built (${file} does not exist): run npm run build, or start with --console off`);
+  const gateways = processes
+    .filter(({ role }) => role === 'gateway')
+    .map(({ host, port, zone }) => ({ url: `http://${host}:${port}`, zone }));
+  const html = readFileSync(file, 'utf8').replace(
+    /(<script id="setup"[^>]*>)/,
+    (tag) => tag + JSON.stringify({ gateways, hasAuth }),
+  );
   const headers = {
     'content-type': 'text/html; charset=utf-8',
     'content-security-policy': [
@@ -40,6 +46,8 @@ export function tvPages(directory: string, processes: readonly ProcessRecord[], 
 
 /** Allows exactly the scripts or styles that the page came with. */
 function hashesOf(html: string, tags: RegExp): string {
-  const hashes = [...html.matchAll(tags)].map(([, text = '']) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`);
+  const hashes = [...html.matchAll(tags)].map(
+    ([, text = '']) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`,
+  );
   return hashes.length === 0 ? "'none'" : hashes.join(' ');
 }

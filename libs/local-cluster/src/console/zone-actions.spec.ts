@@ -8,7 +8,20 @@ let asked: string[];
 let keptBy: string[];
 beforeEach(() => ([asked, keptBy] = [[], []]));
 
-const process: ProcessRecord = { name: 'a1', role: 'store', zone: zoneId('zone-a'), region: 'local', host: 'h', port: 1, adminPort: 2, dataDirectory: null, pid: 1, state: 'running', since: '', exit: null };
+const process: ProcessRecord = {
+  name: 'a1',
+  role: 'store',
+  zone: zoneId('zone-a'),
+  region: 'local',
+  host: 'h',
+  port: 1,
+  adminPort: 2,
+  dataDirectory: null,
+  pid: 1,
+  state: 'running',
+  since: '',
+  exit: null,
+};
 const TEXTS = { start: 'started', stop: 'stopped', resume: 'was not paused', kill: 'killed', pause: 'paused' };
 const actions = (hasFaults = true) =>
   new ZoneActions(
@@ -35,7 +48,8 @@ const actions = (hasFaults = true) =>
 describe('a fault in a zone', () => {
   it('is refused without --faults, whatever its kind; healing is not', async () => {
     const off = actions(false);
-    for (const action of ['kill', 'pause', 'slow', 'cut'] as const) await expect(off.act(action, 'zone-a')).rejects.toMatchObject({ code: 'ACCESS_DENIED' });
+    for (const action of ['kill', 'pause', 'slow', 'cut'] as const)
+      await expect(off.act(action, 'zone-a')).rejects.toMatchObject({ code: 'ACCESS_DENIED' });
     expect(asked).toEqual([]);
     expect(await off.act('heal', 'zone-a')).toMatchObject({ done: true });
   });
@@ -57,12 +71,18 @@ describe('a fault in a zone', () => {
 
 describe('healing a zone', () => {
   it('resumes, removes the rules and starts, in this order', async () => {
-    expect(await actions().act('heal', 'zone-a')).toEqual({ done: true, text: 'zone-a healed: 1 started, 0 resumed, 4 link rules removed' });
+    expect(await actions().act('heal', 'zone-a')).toEqual({
+      done: true,
+      text: 'zone-a healed: 1 started, 0 resumed, 4 link rules removed',
+    });
     expect(asked).toEqual(['resume zone-a', 'heal zone-a', 'start zone-a']);
   });
 
   it('is reported as failed while a process still has a rule', async () => {
     keptBy = ['b1'];
-    expect(await actions().act('heal', 'zone-a')).toEqual({ done: false, text: 'b1 could not remove the link rules for zone-a: heal it again' });
+    expect(await actions().act('heal', 'zone-a')).toEqual({
+      done: false,
+      text: 'b1 could not remove the link rules for zone-a: heal it again',
+    });
   });
 });

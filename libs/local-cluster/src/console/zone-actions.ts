@@ -20,9 +20,11 @@ export class ZoneActions {
 
   /** @throws ACCESS_DENIED where faults are off; ROUTE_UNKNOWN; CommandError */
   async act(action: ZoneAction, zone: string): Promise<ActionAnswer> {
-    if (!this.cluster.processes.some((process) => process.zone === zone)) throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
+    if (!this.cluster.processes.some((process) => process.zone === zone))
+      throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
     if (action === 'heal') return this.#heal(zone);
-    if (!this.hasFaults) throw new TriptychError('ACCESS_DENIED', 'start the cluster with --faults to kill, pause, slow or cut a zone from here');
+    if (!this.hasFaults)
+      throw new TriptychError('ACCESS_DENIED', 'start the cluster with --faults to kill, pause, slow or cut a zone from here');
     if (action === 'kill' || action === 'pause') return answerOf(await this.cluster.act(action, zone));
     const rules = await this.wire.inject(zone, action);
     return { done: true, text: `${zone} is ${action === 'cut' ? 'cut off' : 'slow'} (${rules} link rules)` };
@@ -35,9 +37,14 @@ export class ZoneActions {
     const started = await this.cluster.act('start', zone);
     const failed = started.filter(({ done }) => !done);
     if (failed.length > 0) return answerOf(failed);
-    if (keptBy.length > 0) return { done: false, text: `${keptBy.join(', ')} could not remove the link rules for ${zone}: heal it again` };
-    const count = (outcomes: readonly ActionOutcome[], text: string) => outcomes.filter((outcome) => outcome.text === text).length;
-    return { done: true, text: `${zone} healed: ${count(started, 'started')} started, ${count(resumed, 'resumed')} resumed, ${lifted} link rules removed` };
+    if (keptBy.length > 0)
+      return { done: false, text: `${keptBy.join(', ')} could not remove the link rules for ${zone}: heal it again` };
+    const count = (outcomes: readonly ActionOutcome[], text: string) =>
+      outcomes.filter((outcome) => outcome.text === text).length;
+    return {
+      done: true,
+      text: `${zone} healed: ${count(started, 'started')} started, ${count(resumed, 'resumed')} resumed, ${lifted} link rules removed`,
+    };
   }
 }
 

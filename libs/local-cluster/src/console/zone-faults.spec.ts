@@ -62,17 +62,39 @@ async function run(name: string): Promise<void> {
   await once(server, 'listening');
   servers.push(server);
   const { port } = server.address() as AddressInfo;
-  const [role, zone] = [name.startsWith('gateway') ? 'gateway' : 'store', zoneId(`zone-${name.replace('gateway-', '')[0]}`)] as const;
-  processes.push({ name, role, zone, region: 'local', host: '127.0.0.1', port: 1, adminPort: port, dataDirectory: null, pid: 100, state: 'running', since: '', exit: null });
+  const [role, zone] = [
+    name.startsWith('gateway') ? 'gateway' : 'store',
+    zoneId(`zone-${name.replace('gateway-', '')[0]}`),
+  ] as const;
+  processes.push({
+    name,
+    role,
+    zone,
+    region: 'local',
+    host: '127.0.0.1',
+    port: 1,
+    adminPort: port,
+    dataDirectory: null,
+    pid: 100,
+    state: 'running',
+    since: '',
+    exit: null,
+  });
 }
-const changed = (name: string, now: Partial<ProcessRecord>) => (processes = processes.map((process) => (process.name === name ? { ...process, ...now } : process)));
+const changed = (name: string, now: Partial<ProcessRecord>) =>
+  (processes = processes.map((process) => (process.name === name ? { ...process, ...now } : process)));
 /** Replaces a process by a new one, which has no rules. */
 function restart(name: string): void {
   for (const key of rules.keys()) if (key.startsWith(`${name} `)) rules.delete(key);
   changed(name, { pid: 200 });
 }
 const inForce = () => [...rules.values()].sort();
-const CUT = ['a1 -> gateway-b b1: hold', 'b1 -> gateway-a a1: hold', 'gateway-a -> gateway-b b1: hold', 'gateway-b -> gateway-a a1: hold'];
+const CUT = [
+  'a1 -> gateway-b b1: hold',
+  'b1 -> gateway-a a1: hold',
+  'gateway-a -> gateway-b b1: hold',
+  'gateway-b -> gateway-a a1: hold',
+];
 
 describe('a zone that is cut off', () => {
   it('neither sends nor receives, gateways included; other zones are not affected, and healing removes every rule', async () => {
@@ -106,7 +128,13 @@ describe('a zone that is cut off', () => {
     expect(inForce()).toEqual(CUT);
     await run('b2');
     await faults.reapply();
-    expect(inForce()).toEqual(['a1 -> gateway-b b1 b2: hold', 'b1 -> gateway-a a1: hold', 'b2 -> gateway-a a1: hold', 'gateway-a -> gateway-b b1 b2: hold', 'gateway-b -> gateway-a a1: hold']);
+    expect(inForce()).toEqual([
+      'a1 -> gateway-b b1 b2: hold',
+      'b1 -> gateway-a a1: hold',
+      'b2 -> gateway-a a1: hold',
+      'gateway-a -> gateway-b b1 b2: hold',
+      'gateway-b -> gateway-a a1: hold',
+    ]);
     await faults.heal('zone-a');
     expect(inForce()).toEqual([]);
   });
@@ -143,7 +171,10 @@ describe('a slow zone', () => {
   it('delays what it sends, also between its own processes, and replaces a cut', async () => {
     await faults.inject('zone-a', 'cut');
     expect(await faults.inject('zone-a', 'slow')).toBe(2);
-    expect([inForce(), faults.of('zone-a')]).toEqual([['a1 -> gateway-a gateway-b b1: {"delayMs":40}', 'gateway-a -> a1 gateway-b b1: {"delayMs":40}'], 'slow']);
+    expect([inForce(), faults.of('zone-a')]).toEqual([
+      ['a1 -> gateway-a gateway-b b1: {"delayMs":40}', 'gateway-a -> a1 gateway-b b1: {"delayMs":40}'],
+      'slow',
+    ]);
   });
 
   it('can be cut off from another zone as well', async () => {

@@ -91,7 +91,11 @@ export class ZoneFaults {
     const { processes } = this.cluster;
     for (const rule of this.#installed) if (!processes.some((process) => isAt(process, rule))) this.#installed.delete(rule);
     const wired = processes.filter(({ adminPort }) => adminPort !== null);
-    await allOf(wired.filter(({ state }) => state === 'running').map((process) => this.#applyTo(process, rulesFor(process, wired, this.#faults))));
+    await allOf(
+      wired
+        .filter(({ state }) => state === 'running')
+        .map((process) => this.#applyTo(process, rulesFor(process, wired, this.#faults))),
+    );
   }
 
   async #applyTo(process: ProcessRecord, wanted: readonly WireRule[]): Promise<void> {
@@ -108,13 +112,22 @@ export class ZoneFaults {
 
   async #install(process: ProcessRecord, rule: WireRule): Promise<void> {
     const body = { peer: rule.peers, fault: LINK_FAULTS[rule.fault] };
-    const { id } = await adminCall<{ id: string }>(this.cluster.adminTokenFile, process, { method: 'POST', path: 'faults', body, timeoutMs: CALL_TIMEOUT_MS });
+    const { id } = await adminCall<{ id: string }>(this.cluster.adminTokenFile, process, {
+      method: 'POST',
+      path: 'faults',
+      body,
+      timeoutMs: CALL_TIMEOUT_MS,
+    });
     this.#installed.add({ ...rule, process: process.name, pid: process.pid, id });
   }
 
   async #remove(process: ProcessRecord, rule: InstalledRule): Promise<void> {
     try {
-      await adminCall(this.cluster.adminTokenFile, process, { method: 'DELETE', path: `faults/${rule.id}`, timeoutMs: CALL_TIMEOUT_MS });
+      await adminCall(this.cluster.adminTokenFile, process, {
+        method: 'DELETE',
+        path: `faults/${rule.id}`,
+        timeoutMs: CALL_TIMEOUT_MS,
+      });
     } catch (error) {
       // The process refuses when it has no such rule: somebody removed them all.
       if (!(error instanceof CommandError)) throw error;
@@ -129,7 +142,8 @@ function rulesFor(process: ProcessRecord, wired: readonly ProcessRecord[], fault
   // The first rule for a peer wins, so a slow zone gets no rule for peers that are cut off.
   const isCut = (peer: ProcessRecord) => [...faults].some(([zone, fault]) => fault === 'cut' && isCutBy(zone, peer));
   return [...faults].flatMap(([zone, fault]) => {
-    const isAffected = (peer: ProcessRecord) => (fault === 'cut' ? isCutBy(zone, peer) : process.zone === zone && peer.name !== process.name && !isCut(peer));
+    const isAffected = (peer: ProcessRecord) =>
+      fault === 'cut' ? isCutBy(zone, peer) : process.zone === zone && peer.name !== process.name && !isCut(peer);
     const peers = wired.filter(isAffected).map(({ name }) => name);
     return peers.length === 0 ? [] : [{ zone, fault, peers }];
   });

@@ -19,7 +19,10 @@ export const BLOCKED_BY_FETCH: readonly number[] = [
 ];
 
 /** The first port that cannot be used, and why; null if all can. */
-export async function firstUnusablePort(host: string, ports: readonly number[]): Promise<{ port: number; reason: string } | null> {
+export async function firstUnusablePort(
+  host: string,
+  ports: readonly number[],
+): Promise<{ port: number; reason: string } | null> {
   const neverFetched = ports.find((port) => BLOCKED_BY_FETCH.includes(port));
   if (neverFetched !== undefined) return { port: neverFetched, reason: 'cannot be used: browsers and fetch block it' };
   const servers: Server[] = [];
@@ -48,5 +51,7 @@ export async function freePortBlock(host: string, count: number): Promise<number
     const ports = Array.from({ length: count }, (_, index) => base + index);
     if ((await firstUnusablePort(host, ports)) === null) return base;
   }
-  throw new CommandError(`found no ${count} consecutive free ports between ${LOWEST_PORT} and ${HIGHEST_PORT}: choose one with --port`);
+  throw new CommandError(
+    `found no ${count} consecutive free ports between ${LOWEST_PORT} and ${HIGHEST_PORT}: choose one with --port`,
+  );
 }

@@ -1,6 +1,14 @@
 /** Plans a cluster and checks that all its ports can be used. */
 import { checkLayout } from '@app/store';
-import { HOST, planCluster, portCountOf, ringMembersOf, type ClusterLayout, type ClusterPlan, type PlanDetails } from '@app/cluster-admin';
+import {
+  HOST,
+  planCluster,
+  portCountOf,
+  ringMembersOf,
+  type ClusterLayout,
+  type ClusterPlan,
+  type PlanDetails,
+} from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { firstUnusablePort, freePortBlock } from './free-ports.js';
 
@@ -11,10 +19,16 @@ export interface PortsWanted {
 }
 
 /** @throws CommandError if a port cannot be used, or the layout cannot survive what it must */
-export async function planOnPorts(layout: ClusterLayout, { port, dataDirectory, hasConsole }: PortsWanted, details: PlanDetails): Promise<ClusterPlan> {
+export async function planOnPorts(
+  layout: ClusterLayout,
+  { port, dataDirectory, hasConsole }: PortsWanted,
+  details: PlanDetails,
+): Promise<ClusterPlan> {
   const count = portCountOf(layout, details.changes);
   if (port + count > 65_536) {
-    throw new CommandError(`the cluster needs ${count} ports from ${port} upwards, and the highest port is 65535: choose a lower --port`);
+    throw new CommandError(
+      `the cluster needs ${count} ports from ${port} upwards, and the highest port is 65535: choose a lower --port`,
+    );
   }
   const plan = planCluster(layout, port === 0 ? await freePortBlock(HOST, count) : port, dataDirectory, details);
   const verdict = checkLayout(ringMembersOf(plan), plan.replicationFactor, plan.survive);
@@ -25,7 +39,10 @@ export async function planOnPorts(layout: ClusterLayout, { port, dataDirectory, 
     users.set(own, name);
     if (adminPort !== null) users.set(adminPort, `admin calls of ${name}`);
   }
-  const unfit = await firstUnusablePort(HOST, [...users.keys()].sort((a, b) => a - b));
+  const unfit = await firstUnusablePort(
+    HOST,
+    [...users.keys()].sort((a, b) => a - b),
+  );
   if (unfit === null) return plan;
   throw new CommandError(
     `port ${unfit.port} (for ${users.get(unfit.port)}) ${unfit.reason}; ` +

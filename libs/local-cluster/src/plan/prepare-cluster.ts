@@ -16,7 +16,13 @@ export async function openClusterDirectory(options: ClusterOptions, say: Say): P
   const weakness = cassandra?.contactPoints ? null : zoneLossProblem(layout);
   if (weakness !== null && survive === 'zone') throw new CommandError(weakness);
   if (weakness !== null) say(`warning: ${weakness}`);
-  return openDataDirectory({ path: options.dataDirectory, layout, fresh, ...(cassandra && { cassandra }), ...(migration && { migration }) });
+  return openDataDirectory({
+    path: options.dataDirectory,
+    layout,
+    fresh,
+    ...(cassandra && { cassandra }),
+    ...(migration && { migration }),
+  });
 }
 
 /** A cluster that has run before keeps its store nodes and the loss that it must survive. @throws CommandError if a port cannot be used */
@@ -28,6 +34,10 @@ export async function planStart(options: ClusterOptions, { path, previous }: Dat
   if (survive !== undefined && survive !== aim) {
     say(`warning: ignoring --survive ${survive}: this cluster was created with --survive ${aim}, which only --fresh can change`);
   }
-  const plan = await planOnPorts(layout, { port, dataDirectory: path, hasConsole: options.console !== undefined }, { changes, survive: aim });
+  const plan = await planOnPorts(
+    layout,
+    { port, dataDirectory: path, hasConsole: options.console !== undefined },
+    { changes, survive: aim },
+  );
   return new GrowingPlan(cassandra === undefined ? plan : withCassandra(plan, cassandra), changes, path);
 }

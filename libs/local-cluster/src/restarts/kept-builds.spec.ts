@@ -35,7 +35,9 @@ function cluster(release: string, stubSettings: NodeJS.ProcessEnv = {}, more: Pa
 
 async function command(...words: string[]) {
   const said: string[] = [];
-  await runCommand([...words, '--data', stubs.directory], {}, (line) => said.push(line), dist()).catch((error: Error) => said.push(error.message));
+  await runCommand([...words, '--data', stubs.directory], {}, (line) => said.push(line), dist()).catch((error: Error) =>
+    said.push(error.message),
+  );
   return said;
 }
 const releases = (one: Supervisor) => one.processes.map(({ name, release }) => `${name} ${release}`);
@@ -60,7 +62,10 @@ it('a process that is started again keeps its release until it is upgraded; supe
 
   await one.stop();
   const again = await cluster('v3');
-  expect([releases(again), kept()]).toEqual([['round-robin v3', 'gateway-a v3', 'a1 v3'], ['v2', 'v3']]);
+  expect([releases(again), kept()]).toEqual([
+    ['round-robin v3', 'gateway-a v3', 'a1 v3'],
+    ['v2', 'v3'],
+  ]);
   expect((await command('upgrade', '--back')).at(-1)).toBe('done: zone-a runs v2');
   await again.stop();
   await cluster('v4', {}, { fresh: true });
@@ -86,7 +91,12 @@ it('`upgrade --back` skips a release with which the cluster was never ready', as
 it('a copy finds the packages of an installed build: those in a folder of its own first, then those beside it', async () => {
   build('v1');
   const folders = [path.join(dist(), 'node_modules'), path.join(dist(), '../node_modules')] as const;
-  const files = [[folders[0], 'own'], [folders[0], 'both'], [folders[1], 'both'], [folders[1], 'shared']].map((parts) => path.join(...parts, 'index.js'));
+  const files = [
+    [folders[0], 'own'],
+    [folders[0], 'both'],
+    [folders[1], 'both'],
+    [folders[1], 'shared'],
+  ].map((parts) => path.join(...parts, 'index.js'));
   for (const file of files) {
     mkdirSync(path.dirname(file), { recursive: true });
     writeFileSync(file, '');
@@ -99,7 +109,10 @@ it('a copy finds the packages of an installed build: those in a folder of its ow
 });
 
 it('an upgrade runs alone, and ends with its caller', async () => {
-  const one = await cluster('v1', { STUB_BEHIND: 'a1', STUB_MEMBERSHIP: '{ "features": { "active": [], "waiting": [{ "feature": "table ratings", "for": ["a1"] }] } }' });
+  const one = await cluster('v1', {
+    STUB_BEHIND: 'a1',
+    STUB_MEMBERSHIP: '{ "features": { "active": [], "waiting": [{ "feature": "table ratings", "for": ["a1"] }] } }',
+  });
   expect(await command('status')).toContain('table ratings is not in use yet: it waits for a1');
   build('v2');
   const left = new AbortController();
@@ -107,9 +120,13 @@ it('an upgrade runs alone, and ends with its caller', async () => {
   expect(await command('upgrade')).toEqual([expect.stringContaining('another upgrade is in progress')]);
   expect(await command('add', 'zone-a')).toEqual(['an upgrade is in progress']);
   await eventually('a1 runs v2', () => releases(one).includes('a1 v2') && states(one)['gateway-a'] === 'running');
-  expect(await command('status')).toContain('zone-a is being upgraded to v2: if that was interrupted, repeat it, or return with upgrade --back');
+  expect(await command('status')).toContain(
+    'zone-a is being upgraded to v2: if that was interrupted, repeat it, or return with upgrade --back',
+  );
   left.abort();
-  await expect(running).rejects.toThrow('the upgrade was interrupted. Now zone-a runs v2. Repeat the command to go on, or return to v1 with: ');
+  await expect(running).rejects.toThrow(
+    'the upgrade was interrupted. Now zone-a runs v2. Repeat the command to go on, or return to v1 with: ',
+  );
 });
 
 it('is refused without a named build, on either side', async () => {
@@ -119,7 +136,9 @@ it('is refused without a named build, on either side', async () => {
   cpSync(STUB, path.join(dist(), 'apps/gateway/main.js'));
   expect(readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js'), 'utf8')).toBe(program);
   // Its stack traces name the same sources (`--enable-source-maps`).
-  const { sourceRoot, sources } = JSON.parse(readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js.map'), 'utf8'));
+  const { sourceRoot, sources } = JSON.parse(
+    readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js.map'), 'utf8'),
+  );
   expect(new URL(sourceRoot + sources[0])).toEqual(pathToFileURL(path.join(dist(), '../apps/gateway/src/main.ts')));
   rmSync(path.join(dist(), 'build.json'));
   expect(await command('upgrade')).toEqual([expect.stringMatching(/\/dist has no build\.json: run npm run build$/)]);

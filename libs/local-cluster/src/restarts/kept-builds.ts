@@ -9,7 +9,19 @@
  *
  * They are copies, not hard links: `nest build` writes into the files of dist/.
  */
-import { appendFileSync, constants, cpSync, existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  constants,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { releaseIn } from '@app/runtime';
@@ -36,7 +48,11 @@ export class KeptBuilds {
    * @param directory for the copies   @param build the directory that scripts/build.mjs makes
    * @param previous the last run of the cluster   @throws CommandError if the build has no build.json
    */
-  constructor(private readonly directory: string, build: string, previous: ClusterRecord | null) {
+  constructor(
+    private readonly directory: string,
+    build: string,
+    previous: ClusterRecord | null,
+  ) {
     // Copied again even if it is there: a power loss may have cut off the last copy.
     this.first = this.add(build, new Set());
     const record = buildsAtStart(this.first, previous);
@@ -91,7 +107,8 @@ function copyBuild(build: string, copy: string): void {
     if (existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
   }
   writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
-  for (const folder of [DOCS, TRACING, CASSANDRA_PROGRAMS]) if (existsSync(path.join(build, folder))) cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
+  for (const folder of [DOCS, TRACING, CASSANDRA_PROGRAMS])
+    if (existsSync(path.join(build, folder))) cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
   linkPackages(build, copy);
 }
 

@@ -12,8 +12,12 @@ const stubs = stubClusters();
 /** By process: its mode, and the name in its certificate. */
 async function seenBy(cluster: Supervisor): Promise<Record<string, [mode: string | undefined, name: string | undefined]>> {
   const seen = cluster.processes.map(async ({ name, host, port }) => {
-    const { TRIPTYCH_TLS, TRIPTYCH_TLS_DIR } = (await (await fetch(`http://${host}:${port}/`)).json()) as Record<string, string | undefined>;
-    const certificate = TRIPTYCH_TLS_DIR && new X509Certificate(readFileSync(path.join(TRIPTYCH_TLS_DIR, 'tls.crt'))).subjectAltName;
+    const { TRIPTYCH_TLS, TRIPTYCH_TLS_DIR } = (await (await fetch(`http://${host}:${port}/`)).json()) as Record<
+      string,
+      string | undefined
+    >;
+    const certificate =
+      TRIPTYCH_TLS_DIR && new X509Certificate(readFileSync(path.join(TRIPTYCH_TLS_DIR, 'tls.crt'))).subjectAltName;
     return [name, [TRIPTYCH_TLS, certificate]] as const;
   });
   return Object.fromEntries(await Promise.all(seen)) as Awaited<ReturnType<typeof seenBy>>;

@@ -2,7 +2,16 @@
 import { certificateDirectory } from '@app/certificates';
 import type { TlsMode } from '@app/environment';
 import type { WireNetwork } from '@app/wire';
-import { type PlannedProcess, certify, type Named, networkFor, OWN_CALLS, changeTls, type TlsHost, type RestartLimits } from '@app/cluster-admin';
+import {
+  type PlannedProcess,
+  certify,
+  type Named,
+  networkFor,
+  OWN_CALLS,
+  changeTls,
+  type TlsHost,
+  type RestartLimits,
+} from '@app/cluster-admin';
 import { SupervisedRestarts, type SupervisedRestartsPorts } from './supervised-restarts.js';
 
 export interface SupervisedTlsPorts extends SupervisedRestartsPorts {
@@ -76,6 +85,9 @@ export class SupervisedTls extends SupervisedRestarts<SupervisedTlsPorts> implem
   }
 
   restart(names: readonly string[], mode: TlsMode): Promise<string | null> {
-    return this.restartAs(names, ({ plan, launch }) => ({ ...launch, environment: { ...launch.environment, ...this.environmentFor(plan, mode) } }));
+    return this.restartAs(names, ({ plan, launch }) => ({
+      ...launch,
+      environment: { ...launch.environment, ...this.environmentFor(plan, mode) },
+    }));
   }
 }

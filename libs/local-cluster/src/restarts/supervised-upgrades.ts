@@ -1,5 +1,12 @@
 /** What the supervisor does for upgrades: it gives processes the programs of a release, and restarts them from another. */
-import { type BuildsRecord, type PlannedProcess, upgrade, type UpgradeCommand, type UpgradeHost, type RestartLimits } from '@app/cluster-admin';
+import {
+  type BuildsRecord,
+  type PlannedProcess,
+  upgrade,
+  type UpgradeCommand,
+  type UpgradeHost,
+  type RestartLimits,
+} from '@app/cluster-admin';
 import type { KeptBuilds } from './kept-builds.js';
 import type { Launch } from '../supervisor/supervised-process.js';
 import { SupervisedRestarts, type SupervisedRestartsPorts } from './supervised-restarts.js';
@@ -18,7 +25,10 @@ export class SupervisedUpgrades extends SupervisedRestarts<SupervisedUpgradesPor
 
   /** For a process that is new: it runs what its zone runs. */
   programFor(child: PlannedProcess): Pick<Launch, 'entry' | 'release'> {
-    return this.#programOf(child, this.ports.children().find(({ plan }) => plan.zone === child.zone)?.launch.release ?? this.ownRelease);
+    return this.#programOf(
+      child,
+      this.ports.children().find(({ plan }) => plan.zone === child.zone)?.launch.release ?? this.ownRelease,
+    );
   }
 
   #programOf({ role }: PlannedProcess, release: string): Pick<Launch, 'entry' | 'release'> {

@@ -47,11 +47,7 @@ export function environmentOf(
     TRIPTYCH_PORT_METRICS: String(child.metricsPort),
   });
   if (child.role === 'round-robin') {
-    return {
-      ...environment,
-      TRIPTYCH_PORT_HTTP: String(child.port),
-      TRIPTYCH_GATEWAYS: addressesOf(plan, 'gateway'),
-    };
+    return { ...environment, TRIPTYCH_PORT_HTTP: String(child.port), TRIPTYCH_GATEWAYS: addressesOf(plan, 'gateway') };
   }
   return {
     ...environment,

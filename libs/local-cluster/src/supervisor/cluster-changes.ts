@@ -32,7 +32,9 @@ export class ClusterChanges {
     this.#refuseDuringRestarts('an upgrade is in progress');
     const kind = command.kind === 'cancel' ? 'cancel' : 'members';
     if (this.#running.has(kind)) {
-      throw new CommandError(kind === 'cancel' ? 'the change is already being cancelled' : 'another membership change is in progress');
+      throw new CommandError(
+        kind === 'cancel' ? 'the change is already being cancelled' : 'another membership change is in progress',
+      );
     }
     await this.#run(kind, () => changeMembers(members, command, say, ending));
   }
@@ -40,7 +42,8 @@ export class ClusterChanges {
   /** @param left aborted when nobody waits for the end any more */
   async upgrade(command: UpgradeCommand, say: (line: string) => void, left: AbortSignal): Promise<void> {
     const { upgrades } = this.ports;
-    if (upgrades === null) throw new CommandError(`this cluster has no copy of its programs to upgrade: stop it and run ${commandTo('start')}`);
+    if (upgrades === null)
+      throw new CommandError(`this cluster has no copy of its programs to upgrade: stop it and run ${commandTo('start')}`);
     this.#refuseDuringRestarts('another upgrade is in progress; one that was interrupted ends when its zone has started again');
     this.#refuseDuringMemberChange();
     await this.#run('upgrade', () => upgrades.run(command, say, this.#limits(left)));

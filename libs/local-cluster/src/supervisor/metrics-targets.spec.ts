@@ -8,7 +8,11 @@ let directory: string;
 beforeEach(() => (directory = mkdtempSync(path.join(tmpdir(), 'metrics-targets-'))));
 afterEach(() => rmSync(directory, { recursive: true }));
 
-const process = (name: string, metricsPort?: number) => ({ name, host: '127.0.0.1', ...(metricsPort !== undefined && { metricsPort }) });
+const process = (name: string, metricsPort?: number) => ({
+  name,
+  host: '127.0.0.1',
+  ...(metricsPort !== undefined && { metricsPort }),
+});
 
 it('lists each metrics port under the name of its process, and is written only if that changes', () => {
   const file = path.join(directory, METRICS_TARGETS);

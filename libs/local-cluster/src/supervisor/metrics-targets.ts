@@ -16,7 +16,9 @@ export interface MeasuredProcess {
 /** Only if something has changed, because Prometheus reads the file again each time. */
 export function writeMetricsTargets(directory: string, processes: readonly MeasuredProcess[]): void {
   const file = path.join(directory, METRICS_TARGETS);
-  const groups = processes.flatMap(({ name, host, metricsPort }) => (metricsPort === undefined ? [] : [{ targets: [`${host}:${metricsPort}`], labels: { instance: name } }]));
+  const groups = processes.flatMap(({ name, host, metricsPort }) =>
+    metricsPort === undefined ? [] : [{ targets: [`${host}:${metricsPort}`], labels: { instance: name } }],
+  );
   const text = `${JSON.stringify(groups, null, 2)}\n`;
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
   writeFileSync(`${file}.next`, text);

@@ -29,7 +29,8 @@ export class ProcessActions {
     const chosen = choose();
     const acting = this.#act(action, chosen);
     if (action === 'kill' || action === 'stop') {
-      for (const overruled of this.#starts) for (const child of chosen) overruled.set(child, action === 'kill' ? 'killed' : 'stopped');
+      for (const overruled of this.#starts)
+        for (const child of chosen) overruled.set(child, action === 'kill' ? 'killed' : 'stopped');
       const forget = () => this.#endings.delete(acting);
       this.#endings.set(acting, chosen);
       acting.then(forget, forget);
@@ -42,7 +43,9 @@ export class ProcessActions {
     this.#starts.add(overruled);
     try {
       const chosen = choose();
-      await Promise.allSettled([...this.#endings].flatMap(([ending, children]) => (children.some((child) => chosen.includes(child)) ? [ending] : [])));
+      await Promise.allSettled(
+        [...this.#endings].flatMap(([ending, children]) => (children.some((child) => chosen.includes(child)) ? [ending] : [])),
+      );
       return await this.#act('start', choose(), overruled);
     } finally {
       this.#starts.delete(overruled);
@@ -73,7 +76,12 @@ export async function inStages(
   }
 }
 
-async function actOnOne(action: Action, child: SupervisedProcess, limits: ActionLimits, overruled: Superseded): Promise<[done: boolean, text: string]> {
+async function actOnOne(
+  action: Action,
+  child: SupervisedProcess,
+  limits: ActionLimits,
+  overruled: Superseded,
+): Promise<[done: boolean, text: string]> {
   const { state } = child;
   switch (action) {
     case 'kill':

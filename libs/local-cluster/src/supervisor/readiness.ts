@@ -37,7 +37,8 @@ export class Readiness {
       if (obstacle !== '' && obstacle !== this.#obstacles.get(name)) this.#progressed();
       this.#obstacles.set(name, obstacle);
       await this.#look();
-      if (performance.now() - this.#progressMs >= timeoutMs) throw new CommandError(`${name} listens but was not ready in ${timeoutMs / 1000} s; see its log`);
+      if (performance.now() - this.#progressMs >= timeoutMs)
+        throw new CommandError(`${name} listens but was not ready in ${timeoutMs / 1000} s; see its log`);
       await delay(POLL_MS);
     }
   }

@@ -17,7 +17,15 @@ export interface ClusterStart {
 }
 
 /** Settles once every gateway is ready. @throws CommandError if one takes too long; the signal's reason when that is aborted */
-export async function startAll({ children, nodes, timeoutMs, progressIntervalMs, beforeGateways, say, signal }: ClusterStart): Promise<void> {
+export async function startAll({
+  children,
+  nodes,
+  timeoutMs,
+  progressIntervalMs,
+  beforeGateways,
+  say,
+  signal,
+}: ClusterStart): Promise<void> {
   const beganMs = performance.now();
   const readiness = new Readiness(nodes);
   let hasEnded = false;

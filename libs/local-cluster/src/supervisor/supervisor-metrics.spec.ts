@@ -7,7 +7,13 @@ import { serveSupervisorMetrics } from './supervisor-metrics.js';
 
 it('tells whether the backups are up to date', async () => {
   const dataDirectory = mkdtempSync(path.join(tmpdir(), 'supervisor-'));
-  const metrics = await serveSupervisorMetrics({ host: '127.0.0.1', clusterId: 'c', release: null, dataDirectory, say: () => expect.unreachable() });
+  const metrics = await serveSupervisorMetrics({
+    host: '127.0.0.1',
+    clusterId: 'c',
+    release: null,
+    dataDirectory,
+    say: () => expect.unreachable(),
+  });
   const scrape = async () => (await fetch(`http://127.0.0.1:${metrics.metricsPort}/metrics`)).text();
   try {
     expect(await scrape()).toContain('triptych_process_info{role="supervisor"');
@@ -16,7 +22,9 @@ it('tells whether the backups are up to date', async () => {
     writeReport(dataDirectory, 's3://b/c', { coveredMs: 1_000, withinMs: null, failure: 'access denied' });
     const text = await scrape();
     expect(text).toContain('triptych_backup_behind{to="/backups/a"} 0\ntriptych_backup_behind{to="s3://b/c"} 1\n');
-    expect(text).toContain(`triptych_backup_covered_timestamp_seconds{to="/backups/a"} ${coveredMs / 1_000}\ntriptych_backup_covered_timestamp_seconds{to="s3://b/c"} 1\n`);
+    expect(text).toContain(
+      `triptych_backup_covered_timestamp_seconds{to="/backups/a"} ${coveredMs / 1_000}\ntriptych_backup_covered_timestamp_seconds{to="s3://b/c"} 1\n`,
+    );
   } finally {
     metrics.close();
     rmSync(dataDirectory, { recursive: true });

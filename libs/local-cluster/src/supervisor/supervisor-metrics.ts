@@ -22,7 +22,13 @@ export interface SupervisorMetricsOptions {
   readonly say: (line: string) => void;
 }
 
-export async function serveSupervisorMetrics({ host, clusterId, release, dataDirectory, say }: SupervisorMetricsOptions): Promise<SupervisorMetrics> {
+export async function serveSupervisorMetrics({
+  host,
+  clusterId,
+  release,
+  dataDirectory,
+  say,
+}: SupervisorMetricsOptions): Promise<SupervisorMetrics> {
   const log = { error: (details: object, message: string) => say(`${message}: ${String((details as { err?: unknown }).err)}`) };
   const metrics = (): string => {
     const text = new MetricsText();
@@ -32,5 +38,10 @@ export async function serveSupervisorMetrics({ host, clusterId, release, dataDir
   };
   const server = metricsServer({ metrics, obstacle: () => null, log });
   await once(server.listen({ host, port: 0 }), 'listening');
-  return { name: SUPERVISOR, host, metricsPort: (server.address() as AddressInfo).port, close: () => server.close().closeAllConnections() };
+  return {
+    name: SUPERVISOR,
+    host,
+    metricsPort: (server.address() as AddressInfo).port,
+    close: () => server.close().closeAllConnections(),
+  };
 }

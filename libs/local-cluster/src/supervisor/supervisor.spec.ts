@@ -39,7 +39,13 @@ describe('a start', () => {
     const one = await cluster();
     const written = readClusterFile(stubs.directory);
     expect(written).toEqual(one.status());
-    expect(written).toMatchObject({ format: 1, zones: 2, nodesPerZone: 1, replicationFactor: 2, supervisor: { pid: process.pid } });
+    expect(written).toMatchObject({
+      format: 1,
+      zones: 2,
+      nodesPerZone: 1,
+      replicationFactor: 2,
+      supervisor: { pid: process.pid },
+    });
     for (const { name, host, port, zone, pid, state, dataDirectory, exit } of written?.processes ?? []) {
       const answer = await fetch(`http://${host}:${port}/`);
       expect(answer.headers.get('served-by')).toBe(name);
@@ -91,7 +97,10 @@ describe('a start', () => {
       () => 'launched',
       (error: Error) => error.message,
     );
-    const running = await eventually('the gateways are starting', () => existsSync(stubs.events) && roles(told(), 'started').length === 2 && pids(one));
+    const running = await eventually(
+      'the gateways are starting',
+      () => existsSync(stubs.events) && roles(told(), 'started').length === 2 && pids(one),
+    );
     await one.stop();
     expect(await launched).toBe('stopped before it was ready');
     expect(running.filter(isAlive)).toEqual([]);
@@ -112,19 +121,28 @@ describe('a start', () => {
 
   it('loads initial data once the gateways are ready, and waits for it', async () => {
     const seen: string[] = [];
-    const one = await cluster({}, {
-      load: async ({ clusterId, plan }) => {
-        const gateway = plan.processes.find(({ role }) => role === 'gateway');
-        seen.push(clusterId, String((await fetch(`http://${gateway?.host}:${gateway?.port}/health/ready`)).status));
+    const one = await cluster(
+      {},
+      {
+        load: async ({ clusterId, plan }) => {
+          const gateway = plan.processes.find(({ role }) => role === 'gateway');
+          seen.push(clusterId, String((await fetch(`http://${gateway?.host}:${gateway?.port}/health/ready`)).status));
+        },
       },
-    });
+    );
     expect(seen).toEqual([one.clusterId, '200']);
   });
 
   it('loads data into a new cluster when its store nodes run and before its gateways do, but not into one that ran before', async () => {
     const running: string[][] = [];
     for (let start = 0; start < 2; start++) {
-      const one = stubs.supervisor({}, { preload: async () => void running.push([...new Set(one.processes.filter(({ state }) => state === 'running').map(({ role }) => role))]) });
+      const one = stubs.supervisor(
+        {},
+        {
+          preload: async () =>
+            void running.push([...new Set(one.processes.filter(({ state }) => state === 'running').map(({ role }) => role))]),
+        },
+      );
       await one.launch();
       await one.stop();
     }
@@ -154,9 +172,15 @@ describe('a start', () => {
 
   it('waits for a gateway for as long as there is progress, and passes on what it says', async () => {
     const said: string[] = [];
-    const one = stubs.supervisor({ STUB_COMPARING: 'gateway-b' }, { say: (line) => said.push(line), progressIntervalMs: 500, startTimeoutMs: 5_000 });
+    const one = stubs.supervisor(
+      { STUB_COMPARING: 'gateway-b' },
+      { say: (line) => said.push(line), progressIntervalMs: 500, startTimeoutMs: 5_000 },
+    );
     await one.launch();
-    const progress = said.flatMap((line) => /^starting \(\d+ s\): waiting for the gateways to be ready \((\d+)% of all lists can be read\)$/.exec(line)?.[1] ?? []);
+    const progress = said.flatMap(
+      (line) =>
+        /^starting \(\d+ s\): waiting for the gateways to be ready \((\d+)% of all lists can be read\)$/.exec(line)?.[1] ?? [],
+    );
     expect(progress.length).toBeGreaterThan(1);
     expect(progress.map(Number)).toEqual(progress.map(Number).toSorted((a, b) => a - b));
     await one.stop();
@@ -185,7 +209,8 @@ describe('a start', () => {
     expect(said).toEqual([]);
     const third = await cluster({}, { ...options, survive: 'node' });
     expect(third.plan.survive).toBe('nothing');
-    const warning = 'warning: ignoring --survive node: this cluster was created with --survive nothing, which only --fresh can change';
+    const warning =
+      'warning: ignoring --survive node: this cluster was created with --survive nothing, which only --fresh can change';
     expect(said).toEqual([warning]);
   });
 
@@ -218,7 +243,9 @@ describe('a start', () => {
     const { origin, hash } = new URL(one.consoleUrl!);
     expect(one.status().supervisor?.console).toBe(one.consoleUrl);
     expect(await (await fetch(origin)).text()).toBe('the page');
-    const stream = await fetch(`${origin}/console/events`, { headers: { authorization: `Bearer ${hash.replace('#token=', '')}` } });
+    const stream = await fetch(`${origin}/console/events`, {
+      headers: { authorization: `Bearer ${hash.replace('#token=', '')}` },
+    });
     expect(stream.status).toBe(200);
     await one.stop();
     // An open stream does not delay the stop.
@@ -228,7 +255,9 @@ describe('a start', () => {
   });
 
   it('is refused if its ports go beyond 65535', async () => {
-    expect(await refusal({}, { port: 65_530 })).toContain('the cluster needs 15 ports from 65530 upwards, and the highest port is 65535');
+    expect(await refusal({}, { port: 65_530 })).toContain(
+      'the cluster needs 15 ports from 65530 upwards, and the highest port is 65535',
+    );
   });
 
   it('is refused in a directory in use, without disturbing the cluster there', async () => {
@@ -252,7 +281,10 @@ describe('a start', () => {
     await first.stopAtOnce();
     const stubborn = startStub({ TRIPTYCH_CLUSTER_ID: clusterId, TRIPTYCH_NODE_ID: 'a1' });
     const stranger = startStub({ TRIPTYCH_CLUSTER_ID: 'another', TRIPTYCH_NODE_ID: 'b1' });
-    const stale = { ...first.status(), processes: processes.map((one) => ({ ...one, pid: { a1: stubborn.pid, b1: stranger.pid }[one.name] ?? null })) };
+    const stale = {
+      ...first.status(),
+      processes: processes.map((one) => ({ ...one, pid: { a1: stubborn.pid, b1: stranger.pid }[one.name] ?? null })),
+    };
     writeFileSync(path.join(stubs.directory, 'cluster.json'), JSON.stringify(stale));
     await Promise.all([stubborn.listening, stranger.listening]);
     const said: string[] = [];
@@ -416,7 +448,10 @@ describe('a disk that takes no writes', () => {
 
   it('ends a start with one line that names the cause', async () => {
     block('auth.key');
-    const failure = await stubs.supervisor({}, { auth: true }).launch().catch((error: unknown) => error);
+    const failure = await stubs
+      .supervisor({}, { auth: true })
+      .launch()
+      .catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(CommandError);
     expect((failure as Error).message).toMatch(new RegExp(`^the cluster in ${stubs.directory} cannot start: EISDIR: .*$`));
   });

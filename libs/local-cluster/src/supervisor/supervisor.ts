@@ -8,7 +8,29 @@ import { readEnginesFile, writeEnginesFile } from '@app/environment';
 import { releaseIn, unlessAborted } from '@app/runtime';
 import { assert } from '@app/contracts';
 import { tcpNetwork, type WireNetwork } from '@app/wire';
-import { serveAdmin, type Action, type ActionOutcome, type AdminTarget, type TlsCommand, CLUSTER_FORMAT, writeClusterFile, type ClusterRecord, type ProcessRecord, HOST, START_ORDER, type ClusterPlan, type PlannedProcess, type MemberCommand, migrationEnvironmentFor, readMembers, type MembersState, readFeatures, type Features, type TokenRequest, type UpgradeCommand } from '@app/cluster-admin';
+import {
+  serveAdmin,
+  type Action,
+  type ActionOutcome,
+  type AdminTarget,
+  type TlsCommand,
+  CLUSTER_FORMAT,
+  writeClusterFile,
+  type ClusterRecord,
+  type ProcessRecord,
+  HOST,
+  START_ORDER,
+  type ClusterPlan,
+  type PlannedProcess,
+  type MemberCommand,
+  migrationEnvironmentFor,
+  readMembers,
+  type MembersState,
+  readFeatures,
+  type Features,
+  type TokenRequest,
+  type UpgradeCommand,
+} from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { environmentOf } from './child-environment.js';
 import { ClusterAuth } from '../access/cluster-auth.js';
@@ -37,8 +59,23 @@ const RETURN_TIMEOUT_MS = 300_000;
 /** A running cluster. Each `target` is the name of a zone, of a role or of a process. */
 export type ClusterHandle = Pick<
   Supervisor,
-  | 'clusterId' | 'dataDirectory' | 'plan' | 'processes' | 'consoleUrl' | 'tvUrl'
-  | 'kill' | 'start' | 'pause' | 'resume' | 'stop' | 'changeMembers' | 'members' | 'network' | 'tokenFor' | 'hasAuth' | 'hasIdentityProvider'
+  | 'clusterId'
+  | 'dataDirectory'
+  | 'plan'
+  | 'processes'
+  | 'consoleUrl'
+  | 'tvUrl'
+  | 'kill'
+  | 'start'
+  | 'pause'
+  | 'resume'
+  | 'stop'
+  | 'changeMembers'
+  | 'members'
+  | 'network'
+  | 'tokenFor'
+  | 'hasAuth'
+  | 'hasIdentityProvider'
 >;
 
 /** @throws CommandError if the start fails; then nothing is left running */
@@ -80,7 +117,11 @@ export class Supervisor implements AdminTarget {
     this.#startTimeoutMs = options.startTimeoutMs ?? 120_000;
     this.#stopTimeoutMs = options.stopTimeoutMs ?? 15_000;
     this.#auth = new ClusterAuth(options.environment ?? process.env);
-    this.#actions = new ProcessActions({ startTimeoutMs: this.#startTimeoutMs, stopTimeoutMs: this.#stopTimeoutMs, ending: this.#interrupt.signal });
+    this.#actions = new ProcessActions({
+      startTimeoutMs: this.#startTimeoutMs,
+      stopTimeoutMs: this.#stopTimeoutMs,
+      ending: this.#interrupt.signal,
+    });
   }
 
   get clusterId(): string {
@@ -117,7 +158,8 @@ export class Supervisor implements AdminTarget {
     } catch (error) {
       await this.stop();
       // From the system, such as a full disk: no bug of ours.
-      if (error instanceof Error && 'syscall' in error) throw new CommandError(`the cluster in ${this.options.dataDirectory} cannot start: ${error.message}`, { cause: error });
+      if (error instanceof Error && 'syscall' in error)
+        throw new CommandError(`the cluster in ${this.options.dataDirectory} cannot start: ${error.message}`, { cause: error });
       throw error;
     }
   }
@@ -155,18 +197,42 @@ export class Supervisor implements AdminTarget {
 
   #allowChanges(): void {
     const { previous, certificates } = this.#opened;
-    const restarts = { children: () => this.#children, actions: this.#actions, adminTokenFile: this.adminTokenFile, survive: () => this.plan.survive };
+    const restarts = {
+      children: () => this.#children,
+      actions: this.#actions,
+      adminTokenFile: this.adminTokenFile,
+      survive: () => this.plan.survive,
+    };
     const record = (): void => this.#record();
     this.#upgrades = this.#openUpgrades({ ...restarts, record });
     const mode = this.options.tls ?? previous?.tls ?? 'off';
-    this.#tls = new SupervisedTls({ ...restarts, directory: certificates, clusterId: this.clusterId, mode, say: this.#say, record });
+    this.#tls = new SupervisedTls({
+      ...restarts,
+      directory: certificates,
+      clusterId: this.clusterId,
+      mode,
+      say: this.#say,
+      record,
+    });
     const { returnTimeoutMs = RETURN_TIMEOUT_MS } = this.options;
-    this.#changes = new ClusterChanges({ members: this, upgrades: this.#upgrades, tls: this.#tls, returnTimeoutMs, ending: this.#interrupt.signal });
+    this.#changes = new ClusterChanges({
+      members: this,
+      upgrades: this.#upgrades,
+      tls: this.#tls,
+      returnTimeoutMs,
+      ending: this.#interrupt.signal,
+    });
   }
 
   async #serve(): Promise<void> {
     this.#admin = await serveAdmin(this.#opened.adminSocket, this);
-    this.#metrics = await serveSupervisorMetrics({ host: HOST, clusterId: this.clusterId, release: this.#upgrades?.ownRelease ?? null, dataDirectory: this.#opened.path, say: this.#say });
+    this.#metrics = await serveSupervisorMetrics({
+      host: HOST,
+      clusterId: this.clusterId,
+      release: this.#upgrades?.ownRelease ?? null,
+      dataDirectory: this.#opened.path,
+      say: this.#say,
+    });
     if (this.options.console !== undefined) this.#console = await this.#openConsole(this.options.console, this.plan);
   }
 
@@ -175,7 +241,15 @@ export class Supervisor implements AdminTarget {
     const { progressIntervalMs = 5_000, cassandra, migration } = this.options;
     const isNew = this.#opened.previous === null && cassandra === undefined && migration === undefined;
     const beforeGateways = async (): Promise<void> => (isNew ? this.options.preload?.(this, signal) : undefined);
-    await startAll({ children: this.#children, nodes: this, timeoutMs: this.#startTimeoutMs, progressIntervalMs, beforeGateways, say: this.#say, signal });
+    await startAll({
+      children: this.#children,
+      nodes: this,
+      timeoutMs: this.#startTimeoutMs,
+      progressIntervalMs,
+      beforeGateways,
+      say: this.#say,
+      signal,
+    });
     this.#recordEngines();
     await unlessAborted(this.options.load?.(this, signal) ?? Promise.resolve(), signal);
   }
@@ -196,7 +270,17 @@ export class Supervisor implements AdminTarget {
   #openConsole(directory: string, { consolePort, replicationFactor }: ClusterPlan): Promise<Console> {
     const { clusterId } = this;
     const hasFaults = this.#auth.environment.TRIPTYCH_FAULTS === 'on';
-    return openConsole({ cluster: this, clusterId, replicationFactor, hasFaults, host: HOST, port: consolePort, directory, tvDirectory: this.hasIdentityProvider ? null : (this.options.tv ?? null), say: this.#say });
+    return openConsole({
+      cluster: this,
+      clusterId,
+      replicationFactor,
+      hasFaults,
+      host: HOST,
+      port: consolePort,
+      directory,
+      tvDirectory: this.hasIdentityProvider ? null : (this.options.tv ?? null),
+      say: this.#say,
+    });
   }
 
   /** @param plan the cluster as this child gets to know it */
@@ -255,7 +339,10 @@ export class Supervisor implements AdminTarget {
   }
 
   status(): ClusterRecord {
-    const { plan: { layout, replicationFactor, survive }, changes } = this.#planned;
+    const {
+      plan: { layout, replicationFactor, survive },
+      changes,
+    } = this.#planned;
     return {
       format: CLUSTER_FORMAT,
       clusterId: this.clusterId,

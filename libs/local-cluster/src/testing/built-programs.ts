@@ -26,9 +26,11 @@ export async function buildPrograms(): Promise<BuiltPrograms> {
   const { configurationOf } = (await import(configurationFile)) as {
     configurationOf: (entry: Record<string, string>) => RspackOptions;
   };
-  const configuration = configurationOf(
-    { 'apps/cluster/main': path.join(SOURCES, 'main.ts'), 'apps/cluster/cli': path.join(SOURCES, 'cli.ts'), 'apps/cluster/round-robin': path.join(ROOT, 'apps/round-robin/src/main.ts') },
-  );
+  const configuration = configurationOf({
+    'apps/cluster/main': path.join(SOURCES, 'main.ts'),
+    'apps/cluster/cli': path.join(SOURCES, 'cli.ts'),
+    'apps/cluster/round-robin': path.join(ROOT, 'apps/round-robin/src/main.ts'),
+  });
   // Stubs store no films, so loading them would only run into its timeout.
   const noFilms = path.join(directory, 'no-films.js');
   writeFileSync(noFilms, 'export const loadCatalog = async () => 0;');
@@ -65,7 +67,12 @@ export interface RunningProgram {
 }
 
 /** @param settings TRIPTYCH_* and STUB_* variables */
-export function runProgram({ directory }: BuiltPrograms, name: string, words: readonly string[], settings: NodeJS.ProcessEnv = {}): RunningProgram {
+export function runProgram(
+  { directory }: BuiltPrograms,
+  name: string,
+  words: readonly string[],
+  settings: NodeJS.ProcessEnv = {},
+): RunningProgram {
   const child = spawn(process.execPath, [path.join(directory, 'apps', 'cluster', `${name}.js`), ...words], {
     cwd: directory,
     env: { PATH: process.env.PATH, ...settings },

@@ -3,7 +3,11 @@ import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 /** Returns the first value of `read` that is not false, null or undefined. @throws after `withinMs`, naming `what` */
-export async function eventually<T>(what: string, read: () => T | Promise<T>, withinMs = 10_000): Promise<Exclude<T, false | null | undefined>> {
+export async function eventually<T>(
+  what: string,
+  read: () => T | Promise<T>,
+  withinMs = 10_000,
+): Promise<Exclude<T, false | null | undefined>> {
   const endMs = performance.now() + withinMs;
   for (;;) {
     const value = await read();

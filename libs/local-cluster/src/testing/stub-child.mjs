@@ -48,7 +48,10 @@ function storeState() {
     antiEntropy: { rowsRepaired: 0, agreedAgoMs: {} },
     membership: { epoch: 1, phase: 'stable', members: [], ...JSON.parse(process.env.STUB_MEMBERSHIP ?? '{}') },
   };
-  const trouble = asked('TROUBLED') && { notReadyReason: 'it is cut off', problems: [{ kind: 'certificate', detail: 'it has expired' }] };
+  const trouble = asked('TROUBLED') && {
+    notReadyReason: 'it is cut off',
+    problems: [{ kind: 'certificate', detail: 'it has expired' }],
+  };
   return { storage: { state: 'open' }, store, peers: Object.fromEntries(peers), ...trouble };
 }
 const admin = createServer((request, response) => {

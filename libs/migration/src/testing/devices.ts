@@ -35,10 +35,14 @@ export class Devices {
     if (this.#isOver) return;
     const { random } = this;
     const gateway = random.pick(this.gateways);
-    const again = (now: Uint8Array | undefined): void => void this.clock.after(random.below(PAUSE_MAX_MS), () => this.#next(session, now));
+    const again = (now: Uint8Array | undefined): void =>
+      void this.clock.after(random.below(PAUSE_MAX_MS), () => this.#next(session, now));
     const common = { session, user: KEY.row, level: 'QUORUM' } as const;
     const terms = { ...KEY, level: 'QUORUM', ...(seen && { seen }) } as const;
-    const operation = random.below(2) === 0 ? this.#recorder.beginRead(common) : this.#recorder.beginWrite({ ...common, kind: random.pick(['add', 'remove'] as const), film: random.pick(FILMS) });
+    const operation =
+      random.below(2) === 0
+        ? this.#recorder.beginRead(common)
+        : this.#recorder.beginWrite({ ...common, kind: random.pick(['add', 'remove'] as const), film: random.pick(FILMS) });
     const failed = (): void => {
       this.#recorder.ended(operation, 'unknown');
       again(undefined);
@@ -54,7 +58,8 @@ export class Devices {
       });
       return;
     }
-    const asked = operation.kind === 'add' ? ({ kind: 'add', value: Buffer.from(operation.id) } as const) : ({ kind: 'remove' } as const);
+    const asked =
+      operation.kind === 'add' ? ({ kind: 'add', value: Buffer.from(operation.id) } as const) : ({ kind: 'remove' } as const);
     gateway.write({ ...terms, item: operation.film, operation: asked }, this.#context()).subscribe({
       next: (reply) => {
         this.#recorder.ended(operation, 'acknowledged');
@@ -65,6 +70,11 @@ export class Devices {
   }
 
   #context(): CallContext {
-    return { deadlineMs: this.clock.monotonicMs() + 2_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } };
+    return {
+      deadlineMs: this.clock.monotonicMs() + 2_000,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'ann' },
+    };
   }
 }

@@ -11,7 +11,12 @@ const BYTES = new Set(['seen', 'atLeast', 'delta']);
 
 /** @param mark one ASCII letter: `o` for the store that has the lists before a migration */
 export function markedStore<S extends ListStore>(store: S, mark: string): MigrationSide & { readonly store: S } {
-  const give = (value: unknown): unknown => changed(value, (text) => mark + text, (bytes) => Buffer.concat([Buffer.from(mark), bytes]));
+  const give = (value: unknown): unknown =>
+    changed(
+      value,
+      (text) => mark + text,
+      (bytes) => Buffer.concat([Buffer.from(mark), bytes]),
+    );
   const take = (value: unknown): unknown =>
     changed(
       value,
@@ -25,7 +30,13 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
       },
     );
   const call = (name: keyof (ListStore & TableScan)) => (request: unknown, context: unknown) =>
-    defer(() => ((store as unknown as ListStore & TableScan)[name] as (request: unknown, context: unknown) => Observable<unknown>).call(store, take(request), context)).pipe(
+    defer(() =>
+      ((store as unknown as ListStore & TableScan)[name] as (request: unknown, context: unknown) => Observable<unknown>).call(
+        store,
+        take(request),
+        context,
+      ),
+    ).pipe(
       map(give),
       catchError((error: object) => throwError(() => Object.assign(error, give({ ...error })))),
     );

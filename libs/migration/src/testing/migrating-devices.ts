@@ -48,7 +48,8 @@ export class MigratingDevices {
   copy(from: Side = 'old'): MendedList {
     let mended: MendedList | undefined;
     const target = this.#sides[from === 'old' ? 'new' : 'old'].store;
-    const context = () => ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'copy' } }) as const;
+    const context = () =>
+      ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'copy' } }) as const;
     mendList({ source: this.#sides[from].store, target, context }, KEY).subscribe((result) => (mended = result));
     while (mended === undefined) this.clock.advance(CALL_MAX_MS);
     return mended;

@@ -17,7 +17,8 @@ import { slowStore } from './slow-store.js';
 
 type Sides = Readonly<Record<Side, MigrationSide & { readonly store: ListStore & TableScan }>>;
 
-export const context = () => ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'migrate' } }) as const;
+export const context = () =>
+  ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'migrate' } }) as const;
 
 export interface RunningGateway {
   readonly migrating: MigratingStore;
@@ -40,7 +41,8 @@ export class Migration {
     const { clock } = this;
     this.random = new SeededRandom(seed);
     this.reach = { old: new Reach(clock), new: new Reach(clock) };
-    const side = (name: Side) => this.reach[name].through(markedStore(slowStore(new MemoryListStore(clock), clock, this.random), name[0]!));
+    const side = (name: Side) =>
+      this.reach[name].through(markedStore(slowStore(new MemoryListStore(clock), clock, this.random), name[0]!));
     this.sides = { old: side('old'), new: side('new') };
     this.gateways = ['gateway-a', 'gateway-b'].map((name) => this.open(name));
     this.#command = this.open('migrate', { isReporting: false }).migrating;
@@ -48,11 +50,21 @@ export class Migration {
   }
 
   /** @param sides from another migration of the same stores: swapped */
-  open(gateway: string, { isReporting = true, sides = this.sides }: { readonly isReporting?: boolean; readonly sides?: Sides } = {}): RunningGateway {
+  open(
+    gateway: string,
+    { isReporting = true, sides = this.sides }: { readonly isReporting?: boolean; readonly sides?: Sides } = {},
+  ): RunningGateway {
     const { clock, random } = this;
     const reach = new Reach(clock);
     const settings = new LiveSettings(undefined, () => migrating.settingsChanged());
-    const migrating: MigratingStore = new MigratingStore({ gateway, sides: { old: reach.through(sides.old), new: reach.through(sides.new) }, settings, clock, random, isReporting });
+    const migrating: MigratingStore = new MigratingStore({
+      gateway,
+      sides: { old: reach.through(sides.old), new: reach.through(sides.new) },
+      settings,
+      clock,
+      random,
+      isReporting,
+    });
     const following = followSettings(settings, { store: migrating.store, clock }).subscribe();
     const kill = (): void => {
       following.unsubscribe();
@@ -68,7 +80,10 @@ export class Migration {
     return new PlanChanges({
       clock,
       change: (change) => this.#command.changePlan(change, { by: 'ann', copies: 3 }),
-      reports: () => forkJoin(Object.values(sides).map((side) => readReports(side, briefly()).pipe(catchError(() => of([]))))).pipe(map((all) => all.flat())),
+      reports: () =>
+        forkJoin(Object.values(sides).map((side) => readReports(side, briefly()).pipe(catchError(() => of([]))))).pipe(
+          map((all) => all.flat()),
+        ),
     });
   }
 
@@ -100,9 +115,20 @@ export class Migration {
     const { store } = sides[from];
     const source: Pick<ListStore, 'list'> & TableScan = {
       list: (request, call) => store.list(request, call),
-      scan: (request, call) => store.scan(request, call).pipe(map((page) => ({ ...page, rows: page.rows.filter(({ row }) => isCopied({ table: request.table, row })) }))),
+      scan: (request, call) =>
+        store
+          .scan(request, call)
+          .pipe(map((page) => ({ ...page, rows: page.rows.filter(({ row }) => isCopied({ table: request.table, row })) }))),
     };
-    const ports = { source, target: sides[from === 'old' ? 'new' : 'old'].store, context, clock, progress, turn: () => of(null), atOnce: 4 };
+    const ports = {
+      source,
+      target: sides[from === 'old' ? 'new' : 'old'].store,
+      context,
+      clock,
+      progress,
+      turn: () => of(null),
+      atOnce: 4,
+    };
     return this.run(copyRound(ports, partsOf(['favorites', 'catalog'], 4), 2))!;
   }
 

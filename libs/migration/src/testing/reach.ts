@@ -23,10 +23,14 @@ export class Reach {
     this.#isCut = false;
   }
 
-  through<S extends ListStore & TableScan>(side: MigrationSide & { readonly store: S }): MigrationSide & { readonly store: ListStore & TableScan } {
+  through<S extends ListStore & TableScan>(
+    side: MigrationSide & { readonly store: S },
+  ): MigrationSide & { readonly store: ListStore & TableScan } {
     const { store } = side;
-    const call = <Request, Reply>(send: (request: Request, context: CallContext) => Observable<Reply>) =>
-      (request: Request, context: CallContext): Observable<Reply> => defer(() => (this.#isCut ? this.#failsAt(context.deadlineMs) : send(request, context)));
+    const call =
+      <Request, Reply>(send: (request: Request, context: CallContext) => Observable<Reply>) =>
+      (request: Request, context: CallContext): Observable<Reply> =>
+        defer(() => (this.#isCut ? this.#failsAt(context.deadlineMs) : send(request, context)));
     const reached: ListStore & TableScan = {
       write: call((request, context) => store.write(request, context)),
       addAll: call((request, context) => store.addAll(request, context)),
@@ -36,7 +40,10 @@ export class Reach {
       scan: call((request, context) => store.scan(request, context)),
       watch: (request, context) => {
         const lost$ = defer(() => this.#failsAt(this.clock.monotonicMs() + STREAM_MS));
-        const events$ = concat(store.watch(request, context), NEVER).pipe(filter(() => !this.#isCut), takeUntil(this.#cuts));
+        const events$ = concat(store.watch(request, context), NEVER).pipe(
+          filter(() => !this.#isCut),
+          takeUntil(this.#cuts),
+        );
         return defer(() => (this.#isCut ? lost$ : concat(events$, lost$)));
       },
     };
@@ -44,6 +51,8 @@ export class Reach {
   }
 
   #failsAt(atMs: number): Observable<never> {
-    return new Observable((subscriber) => this.clock.after(Math.max(0, atMs - this.clock.monotonicMs()), () => subscriber.error(unreachable())));
+    return new Observable((subscriber) =>
+      this.clock.after(Math.max(0, atMs - this.clock.monotonicMs()), () => subscriber.error(unreachable())),
+    );
   }
 }

@@ -15,8 +15,13 @@ export function slowStore(store: ListStore & TableScan, clock: SimClock, random:
         subscriber.complete();
       }),
     );
-  const slow = <Request, Reply>(call: (request: Request, context: CallContext) => Observable<Reply>) =>
-    (request: Request, context: CallContext): Observable<Reply> => defer(() => part(null)).pipe(concatMap(() => call(request, context)), concatMap(part));
+  const slow =
+    <Request, Reply>(call: (request: Request, context: CallContext) => Observable<Reply>) =>
+    (request: Request, context: CallContext): Observable<Reply> =>
+      defer(() => part(null)).pipe(
+        concatMap(() => call(request, context)),
+        concatMap(part),
+      );
   return {
     write: slow((request, context) => store.write(request, context)),
     addAll: slow((request, context) => store.addAll(request, context)),

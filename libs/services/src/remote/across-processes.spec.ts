@@ -14,7 +14,12 @@ import { filmsDeclaration } from './service-declaration.js';
 const PROGRAM = fileURLToPath(new URL('../testing/service-child.ts', import.meta.url));
 const HOOKS = fileURLToPath(new URL('../../../wire/src/testing/typescript-hooks.mjs', import.meta.url));
 const soon = { timeout: 30_000, interval: 5 };
-const context = (timeoutMs = 10_000): CallContext => ({ deadlineMs: systemClock.monotonicMs() + timeoutMs, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'test' } });
+const context = (timeoutMs = 10_000): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + timeoutMs,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'test' },
+});
 
 let child: ChildProcess;
 let client: WireClient;
@@ -25,7 +30,14 @@ beforeAll(async () => {
   child.on('message', (message) => Object.assign(reported, message));
   await vi.waitUntil(() => reported.port !== undefined, soon);
   const address = { host: '127.0.0.1', port: reported.port! };
-  client = new WireClient({ address, peer: 'films-a1', identity: identityOf('gateway-a', 'gateway'), network: tcpNetwork(), clock: systemClock, random: systemRandom });
+  client = new WireClient({
+    address,
+    peer: 'films-a1',
+    identity: identityOf('gateway-a', 'gateway'),
+    network: tcpNetwork(),
+    clock: systemClock,
+    random: systemRandom,
+  });
   films = remoteService(filmsDeclaration, client);
 });
 afterAll(() => {
@@ -35,8 +47,14 @@ afterAll(() => {
 
 describe('a service in another process', () => {
   it('returns its replies and its own errors', async () => {
-    expect(await firstValueFrom(films.lookup({ films: ['a', 'b'] }, context()))).toMatchObject({ found: [null, null], achieved: { level: 'ONE' } });
-    await expect(firstValueFrom(films.topRated({ limit: 1 }, context()))).rejects.toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE', details: { needed: 2, alive: 1 } });
+    expect(await firstValueFrom(films.lookup({ films: ['a', 'b'] }, context()))).toMatchObject({
+      found: [null, null],
+      achieved: { level: 'ONE' },
+    });
+    await expect(firstValueFrom(films.topRated({ limit: 1 }, context()))).rejects.toMatchObject({
+      code: 'STORE_QUORUM_UNAVAILABLE',
+      details: { needed: 2, alive: 1 },
+    });
   });
 
   it('cancels calls whose caller has left', async () => {
@@ -54,6 +72,9 @@ describe('a service in another process', () => {
     child.kill('SIGKILL');
     await vi.waitUntil(() => codes.length === 1, soon);
     expect(codes).toEqual(['WIRE_CONNECTION_LOST']);
-    await expect(firstValueFrom(films.lookup({ films: ['a'] }, context()))).rejects.toMatchObject({ code: 'WIRE_UNREACHABLE', applied: 'no' });
+    await expect(firstValueFrom(films.lookup({ films: ['a'] }, context()))).rejects.toMatchObject({
+      code: 'WIRE_UNREACHABLE',
+      applied: 'no',
+    });
   });
 });

@@ -73,9 +73,14 @@ describe('a remote service', () => {
     }
   });
 
-  it('receives the caller\'s context, with a deadline shortened by the time to reply', () => {
+  it("receives the caller's context, with a deadline shortened by the time to reply", () => {
     serve = () => NEVER;
-    const context: CallContext = { ...wire.context(500), traceId: 'trace-9', priority: 'write', principal: { kind: 'device', name: 'ada' } };
+    const context: CallContext = {
+      ...wire.context(500),
+      traceId: 'trace-9',
+      priority: 'write',
+      principal: { kind: 'device', name: 'ada' },
+    };
     remote.ask({}, context).subscribe();
     remote.listen({}, context).subscribe();
     remote.ask({}, { ...context, deadlineMs: wire.clock.monotonicMs() + 10 }).subscribe({ error: () => {} });
@@ -87,9 +92,15 @@ describe('a remote service', () => {
 
   it('does not answer processes that only make backups', () => {
     const handlers: WireHandler[] = [];
-    serveService(declaration, { ask: EMPTY_CALL, change: EMPTY_CALL, listen: EMPTY_CALL }, { handle: (_, handler) => handlers.push(handler) }, wire.clock);
+    serveService(
+      declaration,
+      { ask: EMPTY_CALL, change: EMPTY_CALL, listen: EMPTY_CALL },
+      { handle: (_, handler) => handlers.push(handler) },
+      wire.clock,
+    );
     const demand = { credit: 1, whenCredit: () => {} };
-    const answers = (role: string) => handlers.map((handler) => () => handler({}, wire.context(), { name: 'x', role, remote: '' }, demand));
+    const answers = (role: string) =>
+      handlers.map((handler) => () => handler({}, wire.context(), { name: 'x', role, remote: '' }, demand));
     for (const answer of answers('backup')) expect(answer).toThrow(expect.objectContaining({ code: 'ACCESS_DENIED' }));
     for (const answer of answers('gateway')) expect(answer).not.toThrow();
   });
@@ -101,7 +112,9 @@ describe('a remote service', () => {
         alive++;
         return () => alive--;
       });
-    const callers = [remote.ask({}, wire.context()), remote.change({}, wire.context()), remote.listen({}, wire.context())].map((call$) => call$.subscribe());
+    const callers = [remote.ask({}, wire.context()), remote.change({}, wire.context()), remote.listen({}, wire.context())].map(
+      (call$) => call$.subscribe(),
+    );
     wire.settle();
     expect([alive, wire.server.callsInFlight, wire.client.callsInFlight]).toEqual([3, 3, 3]);
     for (const caller of callers) caller.unsubscribe();
@@ -146,15 +159,24 @@ describe('a remote service', () => {
 
 describe('a failure of a remote service', () => {
   it('has its code, message and details', () => {
-    serve = () => throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1, zones: ['a', 'b'] }));
+    serve = () =>
+      throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few', { needed: 2, alive: 1, zones: ['a', 'b'] }));
     const { error } = run(remote.ask({}, wire.context()));
     expect(error).toBeInstanceOf(TriptychError);
-    expect(error).toMatchObject({ code: 'STORE_QUORUM_UNAVAILABLE', message: 'too few', details: { needed: 2, alive: 1, zones: ['a', 'b'] }, applied: 'no' });
+    expect(error).toMatchObject({
+      code: 'STORE_QUORUM_UNAVAILABLE',
+      message: 'too few',
+      details: { needed: 2, alive: 1, zones: ['a', 'b'] },
+      applied: 'no',
+    });
   });
 
   it('caused by a bug is INTERNAL for the caller, and reported in full on the server', () => {
     serve = () => throwError(() => new Error('the password is hunter2'));
-    expect(run(remote.ask({}, wire.context())).error).toMatchObject({ code: 'INTERNAL', message: expect.not.stringContaining('hunter2') });
+    expect(run(remote.ask({}, wire.context())).error).toMatchObject({
+      code: 'INTERNAL',
+      message: expect.not.stringContaining('hunter2'),
+    });
     serve = () => {
       throw new RangeError('thrown, not sent');
     };
@@ -171,7 +193,10 @@ describe('a failure of a remote service', () => {
       delta: bytes(9, 8, 7),
       result: { item: 'heat-1995', position: 'm5', value: bytes(1, 2, 3), writtenAtMs: 1_700_000_000_123 },
     };
-    for (const [code, seen] of [['STORE_WRITE_UNCERTAIN', bytes(4, 5)], ['DEADLINE_EXCEEDED', undefined]] as const) {
+    for (const [code, seen] of [
+      ['STORE_WRITE_UNCERTAIN', bytes(4, 5)],
+      ['DEADLINE_EXCEEDED', undefined],
+    ] as const) {
       serve = () => throwError(() => new UncertainWrite(code, 'nobody knows', { attempts: 3 }, pending, seen));
       const error = run(remote.change({}, wire.context())).error as UncertainWrite;
       expect(error).toBeInstanceOf(UncertainWrite);
@@ -190,7 +215,9 @@ describe('a failure of a remote service', () => {
   it('at the deadline arrives before the caller gives up, so the pending write is not lost', () => {
     serve = (_, { deadlineMs }) =>
       new Observable((subscriber) =>
-        wire.clock.after(deadlineMs - wire.clock.monotonicMs(), () => subscriber.error(new UncertainWrite('DEADLINE_EXCEEDED', 'late', {}, { table: 't' } as PendingWrite, undefined))),
+        wire.clock.after(deadlineMs - wire.clock.monotonicMs(), () =>
+          subscriber.error(new UncertainWrite('DEADLINE_EXCEEDED', 'late', {}, { table: 't' } as PendingWrite, undefined)),
+        ),
       );
     const beganMs = wire.clock.monotonicMs();
     const seen = run(remote.change({}, wire.context(300)), 400);
@@ -199,7 +226,10 @@ describe('a failure of a remote service', () => {
   });
 
   it('with an unknown code of a newer peer remains a write of unknown outcome', () => {
-    const newer = Object.assign(new TriptychError('INTERNAL', 'new', { n: 1 }), { code: 'STORE_WRITE_POSTPONED', pending: { table: 't' } });
+    const newer = Object.assign(new TriptychError('INTERNAL', 'new', { n: 1 }), {
+      code: 'STORE_WRITE_POSTPONED',
+      pending: { table: 't' },
+    });
     serve = () => throwError(() => newer);
     expect(run(remote.change({}, wire.context())).error).toMatchObject({
       code: 'STORE_WRITE_UNCERTAIN',

@@ -27,7 +27,8 @@ function notHosted(error: unknown): never {
 export function remoteService<S>({ name, methods }: ServiceDeclaration<S>, client: Pick<WireClient, 'call'>): S {
   const called = Object.keys(methods).map((method) => {
     const pattern = `${name}.${method}`;
-    const call = (request: unknown, context: CallContext): Observable<unknown> => client.call(pattern, request, context).pipe(catchError(notHosted), map(openEnvelope));
+    const call = (request: unknown, context: CallContext): Observable<unknown> =>
+      client.call(pattern, request, context).pipe(catchError(notHosted), map(openEnvelope));
     return [method, call] as const;
   });
   return Object.fromEntries(called) as S;

@@ -41,6 +41,7 @@ export function openEnvelope(received: unknown): unknown {
 /** A code that only a newer peer knows becomes STORE_WRITE_UNCERTAIN. */
 function failureOf({ code, message, details, pending, seen }: WireFailure): UncertainWrite {
   const isKnown = Object.hasOwn(ERRORS, code) && ERRORS[code as ErrorCode].applied === 'unknown';
-  const known = (isKnown ? code : 'STORE_WRITE_UNCERTAIN') as UncertainWrite['code'] & ('STORE_WRITE_UNCERTAIN' | 'DEADLINE_EXCEEDED');
+  const known = (isKnown ? code : 'STORE_WRITE_UNCERTAIN') as UncertainWrite['code'] &
+    ('STORE_WRITE_UNCERTAIN' | 'DEADLINE_EXCEEDED');
   return new UncertainWrite(known, message, isKnown ? details : { ...details, peerCode: code }, pending, seen ?? undefined);
 }

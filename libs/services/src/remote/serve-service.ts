@@ -35,8 +35,11 @@ export function serveService<S>({ name, methods }: ServiceDeclaration<S>, servic
     const call = (service[method] as ServiceCall<unknown, unknown>).bind(service);
     const isStream = methods[method] === 'stream';
     server.handle(`${name}.${method}`, (request, context, peer) => {
-      if (peer.role === BACKUP_ROLE) throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
-      return inEnvelopes(isStream ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), `${name}.${method}`));
+      if (peer.role === BACKUP_ROLE)
+        throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
+      return inEnvelopes(
+        isStream ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), `${name}.${method}`),
+      );
     });
   }
 }
@@ -48,7 +51,10 @@ function withTimeToReply(context: CallContext, clock: Clock): CallContext {
 
 /** Callers rely on exactly one: a cached answer may be followed by a fresh one, an error be turned into nothing, or a subject stay open. */
 const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unknown> =>
-  answer$.pipe(take(1), throwIfEmpty(() => new Error(`${method} completed without a reply`)));
+  answer$.pipe(
+    take(1),
+    throwIfEmpty(() => new Error(`${method} completed without a reply`)),
+  );
 
 function inEnvelopes(answer$: Observable<unknown>): Observable<ReplyEnvelope> {
   return answer$.pipe(

@@ -12,7 +12,9 @@ describe('the stored value of a favorite', () => {
     const bytes = encodeAddedFrom({ zone: 'zone-a', device: 'TV "é"' });
     expect(Buffer.from(bytes).toString('hex')).toBe(readFileSync(GOLDEN, 'utf8').trim());
     expect(Buffer.from(encodeAddedFrom({ zone: 'b', device: null })).toString()).toBe('\u0001{"zone":"b","device":null}');
-    expect(Buffer.from(encodeAddedFrom({ zone: 'b', device: 'tv' }, 'horror')).toString()).toBe('\u0001{"zone":"b","device":"tv","genre":"horror"}');
+    expect(Buffer.from(encodeAddedFrom({ zone: 'b', device: 'tv' }, 'horror')).toString()).toBe(
+      '\u0001{"zone":"b","device":"tv","genre":"horror"}',
+    );
   });
 
   it('decodes to what was encoded', () => {
@@ -22,7 +24,13 @@ describe('the stored value of a favorite', () => {
   });
 
   it('hides only the origin if it is damaged or of a later version', () => {
-    const unreadable = [new Uint8Array(0), Uint8Array.of(1), Uint8Array.of(2, 0x7b, 0x7d), Buffer.from('\u0001null'), Buffer.from('\u0001{"zone":')];
+    const unreadable = [
+      new Uint8Array(0),
+      Uint8Array.of(1),
+      Uint8Array.of(2, 0x7b, 0x7d),
+      Buffer.from('\u0001null'),
+      Buffer.from('\u0001{"zone":'),
+    ];
     for (const value of unreadable) {
       expect(favoriteOf({ ...item, value })).toMatchObject({ film: 'alien-1979', addedFrom: { zone: null, device: null } });
     }
@@ -30,8 +38,9 @@ describe('the stored value of a favorite', () => {
 });
 
 describe('the view of a favorite', () => {
-  it('has the store\'s date as ISO 8601 in UTC, even from a wrong clock', () => {
-    const at = (writtenAtMs: number): string => favoriteOf({ ...item, writtenAtMs, value: encodeAddedFrom({ zone: 'a', device: null }) }).addedAt;
+  it("has the store's date as ISO 8601 in UTC, even from a wrong clock", () => {
+    const at = (writtenAtMs: number): string =>
+      favoriteOf({ ...item, writtenAtMs, value: encodeAddedFrom({ zone: 'a', device: null }) }).addedAt;
     expect(at(1_700_000_000_123)).toBe('2023-11-14T22:13:20.123Z');
     expect(at(-1)).toBe('1970-01-01T00:00:00.000Z');
     expect(at(Number.MAX_VALUE)).toBe('9999-12-31T23:59:59.999Z');

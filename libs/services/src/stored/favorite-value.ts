@@ -40,7 +40,9 @@ let lastFrom = UNREADABLE;
 function decode(value: Uint8Array): AddedFrom {
   if (value[0] !== VERSION) return UNREADABLE;
   try {
-    const { zone = null, device = null } = JSON.parse(Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1).toString());
+    const { zone = null, device = null } = JSON.parse(
+      Buffer.from(value.buffer, value.byteOffset + 1, value.byteLength - 1).toString(),
+    );
     return { zone, device };
   } catch {
     return UNREADABLE;

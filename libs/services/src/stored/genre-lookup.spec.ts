@@ -18,7 +18,7 @@ const ask = (film: string, timeMs = 2_000) => {
 const asked = () => fakes.calls('films').made;
 
 describe('the genre of a film', () => {
-  it('is the catalog\'s, as a slug, looked up once at one replica', () => {
+  it("is the catalog's, as a slug, looked up once at one replica", () => {
     fakes.catalog(aFilm('emma-1996', { genre: 'Romantic Comedy' }));
     for (let time = 0; time < 3; time++) expect(ask('emma-1996').value).toBe('romantic-comedy');
     expect(fakes.calls('films').requests).toEqual([{ films: ['emma-1996'], level: 'ONE' }]);
@@ -57,7 +57,10 @@ describe('the genres of the whole catalog', () => {
     learning();
     fakes.hanging('films');
     expect(ask('heat-1995')).toEqual({ value: 'action', tookMs: 0 });
-    expect(fakes.calls('films.page').requests).toMatchObject([{ limit: 500, level: 'ONE' }, { limit: 500, level: 'ONE' }]);
+    expect(fakes.calls('films.page').requests).toMatchObject([
+      { limit: 500, level: 'ONE' },
+      { limit: 500, level: 'ONE' },
+    ]);
   });
 
   it('are loaded again after a failure and while the catalog is empty or growing', () => {

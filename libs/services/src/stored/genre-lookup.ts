@@ -54,19 +54,28 @@ export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock:
   /** Emits the number of films found. */
   const read$ = defer(() =>
     readInPages(FILMS_MAX, (page) =>
-      films.page({ ...page, level: 'ONE' }, { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + PAGE_TIMEOUT_MS }).pipe(
-        map((reply) => ({ ...reply, items: reply.items.map((film) => remember(film.id, film)) })),
-      ),
+      films
+        .page({ ...page, level: 'ONE' }, { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + PAGE_TIMEOUT_MS })
+        .pipe(map((reply) => ({ ...reply, items: reply.items.map((film) => remember(film.id, film)) }))),
     ),
   ).pipe(
     map(({ length }) => length),
     catchError(() => of(0)),
   );
   const learning$ = read$.pipe(
-    expand((before) => pause(clock, REREAD_INTERVAL_MS).pipe(concatMap(() => read$), filter((now) => now === 0 || now > before))),
+    expand((before) =>
+      pause(clock, REREAD_INTERVAL_MS).pipe(
+        concatMap(() => read$),
+        filter((now) => now === 0 || now > before),
+      ),
+    ),
     ignoreElements(),
   );
   return { genreOf, learning$ };
 }
 
-const BACKGROUND_CALL = { traceId: 'genres', priority: 'background', principal: { kind: 'service', name: 'genre-lookup' } } as const;
+const BACKGROUND_CALL = {
+  traceId: 'genres',
+  priority: 'background',
+  principal: { kind: 'service', name: 'genre-lookup' },
+} as const;

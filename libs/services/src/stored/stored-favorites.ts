@@ -3,11 +3,29 @@
  * reading the list.
  */
 import { deferMap, deferThen } from '@app/circuit';
-import { assert, type CallContext, type Item, type ItemChange, type ListRequest, type Operation, type Placement, type RowKey, TriptychError } from '@app/contracts';
+import {
+  assert,
+  type CallContext,
+  type Item,
+  type ItemChange,
+  type ListRequest,
+  type Operation,
+  type Placement,
+  type RowKey,
+  TriptychError,
+} from '@app/contracts';
 import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
 import { genreSlug } from '@app/films';
 import { defer, isObservable, map, type Observable } from 'rxjs';
-import type { FavoriteChange, FavoriteReply, FavoritesEvent, FavoritesPageRequest, FavoritesService, FavoriteWrite, PlacedFavorite } from '../favorites-service.js';
+import type {
+  FavoriteChange,
+  FavoriteReply,
+  FavoritesEvent,
+  FavoritesPageRequest,
+  FavoritesService,
+  FavoriteWrite,
+  PlacedFavorite,
+} from '../favorites-service.js';
 import { decodeAddedFrom, encodeAddedFrom, favoriteOf } from './favorite-value.js';
 import type { GenreOf } from './genre-lookup.js';
 import { metadataOf, storedLookup, storedPage } from './stored-page.js';
@@ -23,14 +41,21 @@ const TABLE = 'favorites';
 export const favoritesRow = (user: string): RowKey => ({ table: TABLE, row: user });
 
 /** Errors besides those of the store: REQUEST_INVALID if a film is placed next to itself, or if the text cannot be a genre. */
-export function storedFavorites(listStore: Pick<ListStore, 'write' | 'list' | 'get' | 'count' | 'watch'>, { zone, genreOf }: StoredFavoritesOptions): FavoritesService {
+export function storedFavorites(
+  listStore: Pick<ListStore, 'write' | 'list' | 'get' | 'count' | 'watch'>,
+  { zone, genreOf }: StoredFavoritesOptions,
+): FavoritesService {
   const write = (request: FavoriteWrite, asked: Operation, context: CallContext): Observable<WriteReply> => {
     const { user, film, pending, level, fallback, seen } = request;
     const first = { table: TABLE, row: user, level, fallback, seen, item: film, operation: asked };
-    return listStore.write(pending === undefined ? first : { ...first, operation: operationToSend(asked, pending.operation), pending }, context);
+    return listStore.write(
+      pending === undefined ? first : { ...first, operation: operationToSend(asked, pending.operation), pending },
+      context,
+    );
   };
   return {
-    page: (request, context) => storedPage(listStore, favoritesRow(request.user), request, favoriteOf, context, () => whereOf(request)),
+    page: (request, context) =>
+      storedPage(listStore, favoritesRow(request.user), request, favoriteOf, context, () => whereOf(request)),
     lookup: (request, context) => storedLookup(listStore, favoritesRow(request.user), request, favoriteOf, context),
     add: (request, context) =>
       deferMap(() => {
@@ -38,7 +63,11 @@ export function storedFavorites(listStore: Pick<ListStore, 'write' | 'list' | 'g
         refuseOwnNeighbour(film, position);
         const withGenre = (genre: string | null): Observable<WriteReply> => {
           const value = encodeAddedFrom({ zone, device }, genre);
-          return write(request, position === undefined ? { kind: 'add', value } : { kind: 'add', value, placement: position }, context);
+          return write(
+            request,
+            position === undefined ? { kind: 'add', value } : { kind: 'add', value, placement: position },
+            context,
+          );
         };
         const genre = genreOf(film, context);
         return isObservable(genre) ? deferThen(() => genre, withGenre) : withGenre(genre);
@@ -50,7 +79,8 @@ export function storedFavorites(listStore: Pick<ListStore, 'write' | 'list' | 'g
         return write(request, { kind: 'move', placement: request.position }, context);
       }, favoriteReply),
     count: ({ film }, context) => defer(() => listStore.count({ table: TABLE, item: film }, context)),
-    watch: ({ user, seen, atLeast }, context) => defer(() => listStore.watch({ ...favoritesRow(user), seen, atLeast }, context).pipe(map(eventOf))),
+    watch: ({ user, seen, atLeast }, context) =>
+      defer(() => listStore.watch({ ...favoritesRow(user), seen, atLeast }, context).pipe(map(eventOf))),
   };
 }
 
@@ -66,13 +96,17 @@ function favoriteReply(reply: WriteReply): FavoriteReply {
 
 function eventOf(event: RowEvent): FavoritesEvent {
   const { seen } = event;
-  return event.kind === 'full' ? { kind: 'list', favorites: event.items.map(placedFavorite), seen } : { kind: 'changes', changes: event.changes.map(changeOf), seen };
+  return event.kind === 'full'
+    ? { kind: 'list', favorites: event.items.map(placedFavorite), seen }
+    : { kind: 'changes', changes: event.changes.map(changeOf), seen };
 }
 
 const placedFavorite = (item: Item): PlacedFavorite => ({ ...favoriteOf(item), position: item.position });
 
 const changeOf = (change: ItemChange): FavoriteChange =>
-  change.kind === 'removed' ? { kind: 'removed', film: change.item } : { kind: change.kind, favorite: placedFavorite(change.now) };
+  change.kind === 'removed'
+    ? { kind: 'removed', film: change.item }
+    : { kind: change.kind, favorite: placedFavorite(change.now) };
 
 /**
  * The operation to send with a pending write: the pending one itself if the request is the same. Only place and device are compared,

@@ -64,7 +64,10 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
   };
   const write = (request: MarkWrite, operation: Operation, context: CallContext): Observable<WriteReply> => {
     const { user, film, pending } = request;
-    return listStore.write({ ...rowOf(user), ...consistencyOf(request), item: film, operation, ...(pending && { pending }) }, context);
+    return listStore.write(
+      { ...rowOf(user), ...consistencyOf(request), item: film, operation, ...(pending && { pending }) },
+      context,
+    );
   };
   /** Ends a page from the end before the first mark that may have later ones before it. */
   const listInOrder: MarkStore['list'] = (request, context) =>
@@ -76,13 +79,21 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
     );
   return {
     set: (request, context) =>
-      deferMap(() => {
-        checkRange(kind, request.value);
-        return write(request, { kind: 'add', value: encodeMark(kind, request.value), ...(kind.latestLast && { placement: 'last' }) }, context);
-      }, (reply) => ({ ...metadataOf(reply), mark: markSet(reply) })),
+      deferMap(
+        () => {
+          checkRange(kind, request.value);
+          return write(
+            request,
+            { kind: 'add', value: encodeMark(kind, request.value), ...(kind.latestLast && { placement: 'last' }) },
+            context,
+          );
+        },
+        (reply) => ({ ...metadataOf(reply), mark: markSet(reply) }),
+      ),
     remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
     lookup: (request, context) => storedLookup(listStore, rowOf(request.user), request, shown, context),
-    page: (request, context) => storedPage(kind.latestLast ? { list: listInOrder } : listStore, rowOf(request.user), request, shown, context),
+    page: (request, context) =>
+      storedPage(kind.latestLast ? { list: listInOrder } : listStore, rowOf(request.user), request, shown, context),
   };
 }
 

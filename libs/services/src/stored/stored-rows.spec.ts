@@ -56,7 +56,9 @@ describe('rows', () => {
     const long = Array.from({ length: FAVORITES_LOOKED_AT + 5 }, (_, at) => `film-${at}`);
     fakes.catalog(...long.map((id) => aFilm(id))).favorite('bob', ...long);
     fakes.clock.advance(1_000);
-    fakes.outcome(fakes.services.favorites.add({ user: 'bob', film: 'heat-1995', position: { after: 'film-50' } }, fakes.context()));
+    fakes.outcome(
+      fakes.services.favorites.add({ user: 'bob', film: 'heat-1995', position: { after: 'film-50' } }, fakes.context()),
+    );
     const because = idsOf(rowsOf('bob')).filter((id) => id.startsWith('because'));
     expect(because).toHaveLength(BECAUSE_ROWS_MAX);
     expect(because[0]).toBe('because.heat-1995');
@@ -89,7 +91,8 @@ describe('rows', () => {
 
   it('take their films from lists cached for a minute', () => {
     const filmsOf = (row: string) => fakes.outcome(rows.films({ user: 'ada', row, limit: 5 }, fakes.context()));
-    for (let page = 0; page < 10; page++) for (const row of ['top-rated', 'genre.drama', 'because.heat-1995', 'because.ran-1985']) filmsOf(row);
+    for (let page = 0; page < 10; page++)
+      for (const row of ['top-rated', 'genre.drama', 'because.heat-1995', 'because.ran-1985']) filmsOf(row);
     expect([fakes.calls('films.page').made, fakes.calls('films.topRated').made]).toEqual([1, 1]);
     expect(filmsOf('because.heat-1995').value?.films).toEqual(['ran-1985']);
     fakes.catalog(aFilm('emma-1996'));
@@ -100,13 +103,21 @@ describe('rows', () => {
 
   it('include genres longer than a page', () => {
     const byMann = { director: 'Michael Mann' };
-    fakes.catalog(aFilm('ali-2001', byMann), ...Array.from({ length: 600 }, (_, at) => aFilm(`film-${at}`)), aFilm('thief-1981', byMann));
-    expect(fakes.outcome(rows.films({ user: 'ada', row: 'because.ali-2001', limit: 2 }, fakes.context())).value?.films).toEqual(['thief-1981', 'heat-1995']);
+    fakes.catalog(
+      aFilm('ali-2001', byMann),
+      ...Array.from({ length: 600 }, (_, at) => aFilm(`film-${at}`)),
+      aFilm('thief-1981', byMann),
+    );
+    expect(fakes.outcome(rows.films({ user: 'ada', row: 'because.ali-2001', limit: 2 }, fakes.context())).value?.films).toEqual([
+      'thief-1981',
+      'heat-1995',
+    ]);
   });
 
   it('do not cache a failed or empty catalog', () => {
     const topRated = () => fakes.outcome(rows.films({ user: 'ada', row: 'top-rated', limit: 5 }, fakes.context()));
-    const comedies = () => fakes.outcome(rows.films({ user: 'ada', row: 'genre.comedy', limit: 5 }, fakes.context())).value?.films;
+    const comedies = () =>
+      fakes.outcome(rows.films({ user: 'ada', row: 'genre.comedy', limit: 5 }, fakes.context())).value?.films;
     expect(comedies()).toEqual([]);
     fakes.catalog(aFilm('annie-hall-1977', { genre: 'Comedy', imdbVotes: 10 }));
     expect(comedies()).toEqual(['annie-hall-1977']);

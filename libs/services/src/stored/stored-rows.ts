@@ -47,9 +47,9 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
     favorites.page({ user, limit: FAVORITES_LOOKED_AT }, context).pipe(
       concatMap(({ items: first, next }) => {
         if (next === null) return of(first);
-        return favorites.page({ user, limit: FAVORITES_LOOKED_AT, fromEnd: true }, context).pipe(
-          map(({ items: last }) => [...first, ...last.filter(({ film }) => !first.some((other) => other.film === film))]),
-        );
+        return favorites
+          .page({ user, limit: FAVORITES_LOOKED_AT, fromEnd: true }, context)
+          .pipe(map(({ items: last }) => [...first, ...last.filter(({ film }) => !first.some((other) => other.film === film))]));
       }),
     );
 
@@ -61,7 +61,10 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
       const brief = { ...context, deadlineMs };
       return endsOfList(user, brief).pipe(
         concatMap((items) => {
-          const last = items.toSorted(latestFirst).slice(0, BECAUSE_ROWS_MAX).map(({ film }) => film);
+          const last = items
+            .toSorted(latestFirst)
+            .slice(0, BECAUSE_ROWS_MAX)
+            .map(({ film }) => film);
           if (last.length === 0) return of({ rows: [], missing: [] });
           return films.lookup({ films: last }, brief).pipe(
             map(({ found }) => ({ rows: found.filter(hasGenre).map(becauseRow), missing: [] })),
@@ -125,10 +128,11 @@ function latestFirst(a: { addedAt: string; film: string }, b: { addedAt: string;
 }
 
 /** Applies only if a service is unavailable. Bugs are not hidden. */
-const missingIfUnavailable = (missing: readonly string[]) => catchError<Because, Observable<Because>>((error: unknown) => {
-  if (!isUnavailable(error)) throw error;
-  return of({ rows: [], missing });
-});
+const missingIfUnavailable = (missing: readonly string[]) =>
+  catchError<Because, Observable<Because>>((error: unknown) => {
+    if (!isUnavailable(error)) throw error;
+    return of({ rows: [], missing });
+  });
 
 function refuseLimit(limit: number, max: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= max) return;

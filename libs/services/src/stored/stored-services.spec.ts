@@ -14,14 +14,28 @@ const recording = (method: string) => (request: object, context: CallContext) =>
   asked.push([method, request, context]);
   return EMPTY;
 };
-const store = { write: recording('write'), addAll: recording('addAll'), list: recording('list'), get: recording('get'), count: recording('count'), watch: recording('watch') } as ListStore;
+const store = {
+  write: recording('write'),
+  addAll: recording('addAll'),
+  list: recording('list'),
+  get: recording('get'),
+  count: recording('count'),
+  watch: recording('watch'),
+} as ListStore;
 beforeEach(() => (asked = []));
 
 const context: CallContext = { deadlineMs: 1_000, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'ada' } };
 const terms = { level: 'SESSION', fallback: 'ONE', seen: Uint8Array.of(1) } as const;
 const at = { user: 'ada', film: 'heat-1995' };
 const value = encodeAddedFrom({ zone: 'zone-a', device: 'tv' }, 'action');
-const pending: PendingWrite = { table: 'x', row: 'ada', item: 'heat-1995', operation: { kind: 'remove' }, delta: Uint8Array.of(2), result: null };
+const pending: PendingWrite = {
+  table: 'x',
+  row: 'ada',
+  item: 'heat-1995',
+  operation: { kind: 'remove' },
+  delta: Uint8Array.of(2),
+  result: null,
+};
 const after = { position: 'm', item: 'ran-1985' };
 
 const favorites = storedFavorites(store, { zone: 'zone-a', genreOf: () => of('action') });
@@ -34,23 +48,83 @@ describe('stored services pass on exactly what affects the answer', () => {
   const item = { ...row, item: 'heat-1995', ...terms };
   const stars: Operation = { kind: 'add', value: Buffer.from('\u0001{"stars":5}') };
   it.each<[string, Observable<unknown>, [string, object]]>([
-    ['favorites.page', favorites.page({ user: 'ada', limit: 5, after, ...terms }, context), ['list', { ...row, ...terms, limit: 5, after }]],
-    ['favorites.page by', favorites.page({ user: 'ada', limit: 5, device: 'tv', genre: 'Black Comedy' }, context), ['list', { ...row, limit: 5, where: { device: 'tv', genre: 'black-comedy' } }]],
-    ['favorites.lookup', favorites.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context), ['get', { ...row, ...terms, items: ['heat-1995'] }]],
-    ['favorites.add', favorites.add({ ...at, device: 'tv', ...terms }, context), ['write', { ...item, operation: { kind: 'add', value } }]],
-    ['favorites.add at', favorites.add({ ...at, device: 'tv', position: 'first', ...terms }, context), ['write', { ...item, operation: { kind: 'add', value, placement: 'first' } }]],
-    ['favorites.move', favorites.move({ ...at, position: { before: 'ran-1985' }, ...terms }, context), ['write', { ...item, operation: { kind: 'move', placement: { before: 'ran-1985' } } }]],
-    ['favorites.remove', favorites.remove({ ...at, pending, ...terms }, context), ['write', { ...item, operation: { kind: 'remove' }, pending }]],
+    [
+      'favorites.page',
+      favorites.page({ user: 'ada', limit: 5, after, ...terms }, context),
+      ['list', { ...row, ...terms, limit: 5, after }],
+    ],
+    [
+      'favorites.page by',
+      favorites.page({ user: 'ada', limit: 5, device: 'tv', genre: 'Black Comedy' }, context),
+      ['list', { ...row, limit: 5, where: { device: 'tv', genre: 'black-comedy' } }],
+    ],
+    [
+      'favorites.lookup',
+      favorites.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context),
+      ['get', { ...row, ...terms, items: ['heat-1995'] }],
+    ],
+    [
+      'favorites.add',
+      favorites.add({ ...at, device: 'tv', ...terms }, context),
+      ['write', { ...item, operation: { kind: 'add', value } }],
+    ],
+    [
+      'favorites.add at',
+      favorites.add({ ...at, device: 'tv', position: 'first', ...terms }, context),
+      ['write', { ...item, operation: { kind: 'add', value, placement: 'first' } }],
+    ],
+    [
+      'favorites.move',
+      favorites.move({ ...at, position: { before: 'ran-1985' }, ...terms }, context),
+      ['write', { ...item, operation: { kind: 'move', placement: { before: 'ran-1985' } } }],
+    ],
+    [
+      'favorites.remove',
+      favorites.remove({ ...at, pending, ...terms }, context),
+      ['write', { ...item, operation: { kind: 'remove' }, pending }],
+    ],
     ['favorites.count', favorites.count({ film: 'heat-1995' }, context), ['count', { table: 'favorites', item: 'heat-1995' }]],
-    ['favorites.watch', favorites.watch({ user: 'ada', seen: terms.seen, atLeast: Uint8Array.of(2) }, context), ['watch', { ...row, seen: terms.seen, atLeast: Uint8Array.of(2) }]],
-    ['films.lookup', films.lookup({ films: ['heat-1995'], ...terms }, context), ['get', { table: 'catalog', row: 'films', ...terms, items: ['heat-1995'] }]],
+    [
+      'favorites.watch',
+      favorites.watch({ user: 'ada', seen: terms.seen, atLeast: Uint8Array.of(2) }, context),
+      ['watch', { ...row, seen: terms.seen, atLeast: Uint8Array.of(2) }],
+    ],
+    [
+      'films.lookup',
+      films.lookup({ films: ['heat-1995'], ...terms }, context),
+      ['get', { table: 'catalog', row: 'films', ...terms, items: ['heat-1995'] }],
+    ],
     ['films.page', films.page({ limit: 5, ...terms }, context), ['list', { table: 'catalog', row: 'films', ...terms, limit: 5 }]],
-    ['films.page of', films.page({ limit: 5, genre: 'Black Comedy' }, context), ['list', { table: 'catalog', row: 'genre.black-comedy', limit: 5 }]],
-    ['films.topRated', films.topRated({ limit: 5, after, ...terms }, context), ['list', { table: 'catalog', row: 'top-rated', ...terms, limit: 5, after }]],
-    ['ratings.set', ratings.set({ ...at, value: 5, pending, ...terms }, context), ['write', { ...item, table: 'ratings', operation: stars, pending }]],
-    ['ratings.remove', ratings.remove({ ...at, pending, ...terms }, context), ['write', { ...item, table: 'ratings', operation: { kind: 'remove' }, pending }]],
-    ['ratings.lookup', ratings.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context), ['get', { table: 'ratings', row: 'ada', ...terms, items: ['heat-1995'] }]],
-    ['bookmarks.page', bookmarks.page({ user: 'ada', limit: 5, after, ...terms }, context), ['list', { table: 'bookmarks', row: 'ada', ...terms, limit: 5, after }]],
+    [
+      'films.page of',
+      films.page({ limit: 5, genre: 'Black Comedy' }, context),
+      ['list', { table: 'catalog', row: 'genre.black-comedy', limit: 5 }],
+    ],
+    [
+      'films.topRated',
+      films.topRated({ limit: 5, after, ...terms }, context),
+      ['list', { table: 'catalog', row: 'top-rated', ...terms, limit: 5, after }],
+    ],
+    [
+      'ratings.set',
+      ratings.set({ ...at, value: 5, pending, ...terms }, context),
+      ['write', { ...item, table: 'ratings', operation: stars, pending }],
+    ],
+    [
+      'ratings.remove',
+      ratings.remove({ ...at, pending, ...terms }, context),
+      ['write', { ...item, table: 'ratings', operation: { kind: 'remove' }, pending }],
+    ],
+    [
+      'ratings.lookup',
+      ratings.lookup({ user: 'ada', films: ['heat-1995'], ...terms }, context),
+      ['get', { table: 'ratings', row: 'ada', ...terms, items: ['heat-1995'] }],
+    ],
+    [
+      'bookmarks.page',
+      bookmarks.page({ user: 'ada', limit: 5, after, ...terms }, context),
+      ['list', { table: 'bookmarks', row: 'ada', ...terms, limit: 5, after }],
+    ],
   ])('%s', (_, call$, [method, request]) => {
     call$.subscribe();
     expect(asked).toEqual([[method, request, context]]);
@@ -58,17 +132,27 @@ describe('stored services pass on exactly what affects the answer', () => {
 });
 
 describe('a resumed add', () => {
-  const add = (zone: string, device: string | null, placement?: 'first'): Operation => ({ kind: 'add', value: encodeAddedFrom({ zone, device }), ...(placement && { placement }) });
+  const add = (zone: string, device: string | null, placement?: 'first'): Operation => ({
+    kind: 'add',
+    value: encodeAddedFrom({ zone, device }),
+    ...(placement && { placement }),
+  });
   it('is the same operation at another gateway, whose zone does not matter', () => {
     const first = add('zone-a', 'tv');
     expect(operationToSend(add('zone-b', 'tv'), first)).toBe(first);
-    for (const other of [add('zone-a', 'phone'), add('zone-a', 'tv', 'first'), { kind: 'remove' } as const]) expect(operationToSend(other, first)).toBe(other);
+    for (const other of [add('zone-a', 'phone'), add('zone-a', 'tv', 'first'), { kind: 'remove' } as const])
+      expect(operationToSend(other, first)).toBe(other);
   });
 });
 
 describe('a film', () => {
   it('with invalid JSON counts as missing and does not affect others', () => {
-    const items = ['{"id":"heat-1995"}', '{"id":', '', '{"id":"ran-1985"}'].map((text, n) => ({ item: `film-${n}`, position: `${n}`, value: Buffer.from(text), writtenAtMs: 0 }));
+    const items = ['{"id":"heat-1995"}', '{"id":', '', '{"id":"ran-1985"}'].map((text, n) => ({
+      item: `film-${n}`,
+      position: `${n}`,
+      value: Buffer.from(text),
+      writtenAtMs: 0,
+    }));
     const reply = () => of({ achieved: {}, seen: new Uint8Array(0), more: false, items }) as Observable<never>;
     const damaged = storedFilms({ list: reply, get: reply });
     let shown: unknown;
@@ -88,11 +172,32 @@ describe('the stored value of a mark', () => {
   });
 
   it('is ignored if it is damaged, of another kind or of a later version; others are shown', () => {
-    const unreadable = [new Uint8Array(0), Uint8Array.of(1), Buffer.from('\u0002{"stars":4}'), Buffer.from('\u0001{"stars":"4"}'), Buffer.from('\u0001null'), encodeMark(BOOKMARKS, 4)];
+    const unreadable = [
+      new Uint8Array(0),
+      Uint8Array.of(1),
+      Buffer.from('\u0002{"stars":4}'),
+      Buffer.from('\u0001{"stars":"4"}'),
+      Buffer.from('\u0001null'),
+      encodeMark(BOOKMARKS, 4),
+    ];
     for (const bytes of unreadable) expect(decodeMark(RATINGS, bytes)).toBeNull();
-    const reply = { achieved: {}, seen: new Uint8Array(0), more: false, items: [...unreadable, encodeMark(RATINGS, 4)].map((bytes, n) => ({ item: `film-${n}`, position: `${n}`, value: bytes, writtenAtMs: 0 })) };
+    const reply = {
+      achieved: {},
+      seen: new Uint8Array(0),
+      more: false,
+      items: [...unreadable, encodeMark(RATINGS, 4)].map((bytes, n) => ({
+        item: `film-${n}`,
+        position: `${n}`,
+        value: bytes,
+        writtenAtMs: 0,
+      })),
+    };
     let shown: unknown;
-    const damaged = storedRatings({ ...store, list: () => of(reply) as Observable<never>, get: () => of(reply) as Observable<never> });
+    const damaged = storedRatings({
+      ...store,
+      list: () => of(reply) as Observable<never>,
+      get: () => of(reply) as Observable<never>,
+    });
     damaged.page({ user: 'ada', limit: 5 }, context).subscribe(({ items }) => (shown = items));
     expect(shown).toEqual([{ film: 'film-6', stars: 4, at: '1970-01-01T00:00:00.000Z' }]);
     damaged.lookup({ user: 'ada', films: [] }, context).subscribe(({ found }) => (shown = found));

@@ -23,6 +23,8 @@ export function aFilm(id: string, known: Partial<Film> = {}): Film {
 /** To be written in sequence: rows keep the order of writing. */
 export function catalogWrites(films: readonly Film[]): WriteRequest[] {
   return catalogRows(films).flatMap(({ row, films: itsFilms }) =>
-    itsFilms.map((film) => ({ ...row, item: film.id, operation: { kind: 'add', value: Buffer.from(JSON.stringify(film)) } }) as const),
+    itsFilms.map(
+      (film) => ({ ...row, item: film.id, operation: { kind: 'add', value: Buffer.from(JSON.stringify(film)) } }) as const,
+    ),
   );
 }

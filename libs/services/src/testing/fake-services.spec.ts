@@ -11,16 +11,25 @@ beforeEach(() => {
   fakes.catalog(aFilm('heat-1995'), aFilm('alien-1979'));
 });
 
-const titles = (...films: string[]) => fakes.services.films.lookup({ films }, fakes.context()).pipe(map(({ found }) => found.map((film) => film?.title ?? null)));
+const titles = (...films: string[]) =>
+  fakes.services.films.lookup({ films }, fakes.context()).pipe(map(({ found }) => found.map((film) => film?.title ?? null)));
 
 describe('fake services', () => {
   it('answer immediately with the data of the test', () => {
     fakes.favorite('ada', 'heat-1995').bookmark('ada', 'heat-1995', 60).rate('ada', 'heat-1995', 5);
     const { favorites, bookmarks, ratings } = fakes.services;
     const asked = { user: 'ada', films: ['heat-1995', 'alien-1979'] };
-    const all$ = forkJoin([favorites.lookup(asked, fakes.context()), bookmarks.lookup(asked, fakes.context()), ratings.lookup(asked, fakes.context())]);
+    const all$ = forkJoin([
+      favorites.lookup(asked, fakes.context()),
+      bookmarks.lookup(asked, fakes.context()),
+      ratings.lookup(asked, fakes.context()),
+    ]);
     const { value, tookMs } = fakes.outcome(all$);
-    expect(value?.map(({ found }) => found)).toMatchObject([[{ film: 'heat-1995' }, null], [{ secondsWatched: 60 }, null], [{ stars: 5 }, null]]);
+    expect(value?.map(({ found }) => found)).toMatchObject([
+      [{ film: 'heat-1995' }, null],
+      [{ secondsWatched: 60 }, null],
+      [{ stars: 5 }, null],
+    ]);
     expect(tookMs).toBe(0);
     expect(fakes.outcome(titles('heat-1995', 'none')).value).toEqual(['heat-1995', null]);
   });
@@ -69,7 +78,11 @@ describe('fake services', () => {
       const title$ = films.lookup({ films: ['heat-1995'] }, drawn.context()).pipe(map(({ found: [film] }) => film?.title));
       expectObservable(title$).toBe('---(t|)', { t: 'heat-1995' });
       expectObservable(title$, '--!').toBe('');
-      expectObservable(ratings.page({ user: 'ada', limit: 5 }, drawn.context()).pipe(failingByCode())).toBe('--#', {}, 'STORE_QUORUM_UNAVAILABLE');
+      expectObservable(ratings.page({ user: 'ada', limit: 5 }, drawn.context()).pipe(failingByCode())).toBe(
+        '--#',
+        {},
+        'STORE_QUORUM_UNAVAILABLE',
+      );
     });
   });
 });

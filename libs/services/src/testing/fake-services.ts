@@ -81,7 +81,9 @@ export class FakeServices<C extends Clock = SimClock> {
     const { store, ...services } = memoryServices(this.clock);
     this.store = store;
     this.#plain = services;
-    this.services = Object.fromEntries(Object.entries(services).map(([name, service]) => [name, this.#scripted(name as ServiceName, service)])) as unknown as Services;
+    this.services = Object.fromEntries(
+      Object.entries(services).map(([name, service]) => [name, this.#scripted(name as ServiceName, service)]),
+    ) as unknown as Services;
   }
 
   // --- data ---
@@ -114,8 +116,14 @@ export class FakeServices<C extends Clock = SimClock> {
   }
 
   /** Fails, by default immediately with STORE_QUORUM_UNAVAILABLE. */
-  failing(target: Target, { error, afterMs = 0, ...when }: When & { readonly error?: Error; readonly afterMs?: number } = {}): this {
-    const tooFewReplicas = new TriptychError('STORE_QUORUM_UNAVAILABLE', `${target} fails as the test asked`, { needed: 2, alive: 1 });
+  failing(
+    target: Target,
+    { error, afterMs = 0, ...when }: When & { readonly error?: Error; readonly afterMs?: number } = {},
+  ): this {
+    const tooFewReplicas = new TriptychError('STORE_QUORUM_UNAVAILABLE', `${target} fails as the test asked`, {
+      needed: 2,
+      alive: 1,
+    });
     return this.#rule({ ...when, target, afterMs, ends: error ?? tooFewReplicas });
   }
 
@@ -134,7 +142,12 @@ export class FakeServices<C extends Clock = SimClock> {
 
   /** The context of a device's request with this timeout. */
   context(timeoutMs = 300): CallContext {
-    return { deadlineMs: this.clock.monotonicMs() + timeoutMs, traceId: 'test', priority: 'read', principal: { kind: 'device', name: 'test' } };
+    return {
+      deadlineMs: this.clock.monotonicMs() + timeoutMs,
+      traceId: 'test',
+      priority: 'read',
+      principal: { kind: 'device', name: 'test' },
+    };
   }
 
   /** Runs a call to its end in virtual time and returns the last value. */
@@ -148,7 +161,10 @@ export class FakeServices<C extends Clock = SimClock> {
       error: (error: TriptychError) => (end = { error, tookMs: tookMs() }),
       complete: () => (end = { ...(value !== undefined && { value }), tookMs: tookMs() }),
     });
-    assert(this.clock.runUntil(() => end !== undefined, withinMs), `no end within ${withinMs} ms`);
+    assert(
+      this.clock.runUntil(() => end !== undefined, withinMs),
+      `no end within ${withinMs} ms`,
+    );
     return end!;
   }
 
@@ -184,10 +200,18 @@ export class FakeServices<C extends Clock = SimClock> {
     );
   }
 
-  #call(name: ServiceName, method: Target, call: ServiceCall<object, unknown>, request: object, context: CallContext): Observable<unknown> {
+  #call(
+    name: ServiceName,
+    method: Target,
+    call: ServiceCall<object, unknown>,
+    request: object,
+    context: CallContext,
+  ): Observable<unknown> {
     const counters = [this.#counter(name), this.#counter(method)];
     return new Observable((subscriber) => {
-      const rule = this.#rules.findLast(({ target, key }) => (target === name || target === method) && (key === undefined || namedIn(request, key)));
+      const rule = this.#rules.findLast(
+        ({ target, key }) => (target === name || target === method) && (key === undefined || namedIn(request, key)),
+      );
       let end: keyof Ends = 'tornDown';
       for (const counter of counters) counter.begin(request);
       const work = new Subscription();
@@ -245,11 +269,23 @@ class Counter {
   }
 
   read(): CallCount {
-    return { made: this.#requests.length, inFlight: this.#inFlight, inFlightMost: this.#inFlightMost, ...this.#ends, requests: [...this.#requests] };
+    return {
+      made: this.#requests.length,
+      inFlight: this.#inFlight,
+      inFlightMost: this.#inFlightMost,
+      ...this.#ends,
+      requests: [...this.#requests],
+    };
   }
 }
 
 function namedIn(request: object, key: string): boolean {
-  const { user, film, films, row, genre } = request as { user?: string; film?: string; films?: readonly string[]; row?: string; genre?: string };
+  const { user, film, films, row, genre } = request as {
+    user?: string;
+    film?: string;
+    films?: readonly string[];
+    row?: string;
+    genre?: string;
+  };
   return [user, film, row, genre].includes(key) || (films?.includes(key) ?? false);
 }

@@ -32,11 +32,22 @@ export function memoryServices(clock: Clock, films: readonly Film[] = []): Memor
 export function servicesOver(store: ListStore, clock: Clock): Services {
   const films = storedFilms(store);
   const favorites = storedFavorites(store, { zone: zoneId('zone-a'), genreOf: genreLookup(films, clock).genreOf });
-  return { films, favorites, bookmarks: storedBookmarks(store), ratings: storedRatings(store), rows: storedRows({ films, favorites, clock }) };
+  return {
+    films,
+    favorites,
+    bookmarks: storedBookmarks(store),
+    ratings: storedRatings(store),
+    rows: storedRows({ films, favorites, clock }),
+  };
 }
 
 /** Synchronous, for a store with `delayMs` 0. */
 export function loadFilms(store: MemoryListStore, films: readonly Film[]): void {
-  const context: CallContext = { deadlineMs: Infinity, traceId: 'catalog', priority: 'background', principal: { kind: 'service', name: 'test' } };
+  const context: CallContext = {
+    deadlineMs: Infinity,
+    traceId: 'catalog',
+    priority: 'background',
+    principal: { kind: 'service', name: 'test' },
+  };
   for (const write of catalogWrites(films)) store.write(write, context).subscribe();
 }

@@ -14,7 +14,20 @@ import type { ReplyMetadata } from '../service.js';
 const sendToTest = (message: object): boolean => process.send!(message);
 const metadata: ReplyMetadata = {
   seen: new Uint8Array(0),
-  achieved: { level: 'ONE', node: nodeId('n'), zone: zoneId('z'), replicas: [], zones: [], replicationFactor: 1, repaired: false, hedged: false, versions: 1, fallback: false, tokenAhead: false, sloppy: false },
+  achieved: {
+    level: 'ONE',
+    node: nodeId('n'),
+    zone: zoneId('z'),
+    replicas: [],
+    zones: [],
+    replicationFactor: 1,
+    repaired: false,
+    hedged: false,
+    versions: 1,
+    fallback: false,
+    tokenAhead: false,
+    sloppy: false,
+  },
 };
 
 let waiting = 0;

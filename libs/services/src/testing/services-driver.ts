@@ -36,7 +36,12 @@ export class ServicesDriver {
   }
 
   context(timeoutMs = TIMEOUT_MS): CallContext {
-    return { deadlineMs: this.clock.monotonicMs() + timeoutMs, traceId: 'contract', priority: 'read', principal: { kind: 'device', name: 'ada' } };
+    return {
+      deadlineMs: this.clock.monotonicMs() + timeoutMs,
+      traceId: 'contract',
+      priority: 'read',
+      principal: { kind: 'device', name: 'ada' },
+    };
   }
 
   answer<T>(call$: Observable<T>): T {
@@ -74,7 +79,10 @@ export class ServicesDriver {
         end();
       },
     });
-    assert(this.clock.runUntil(() => isOver, 10 * TIMEOUT_MS), `no end within ${10 * TIMEOUT_MS} ms`);
+    assert(
+      this.clock.runUntil(() => isOver, 10 * TIMEOUT_MS),
+      `no end within ${10 * TIMEOUT_MS} ms`,
+    );
     return settled;
   }
 

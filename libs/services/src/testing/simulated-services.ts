@@ -42,7 +42,15 @@ export function servicesOverCluster(films: readonly Film[]): ServicesHarness {
   const { clock } = cluster;
   const transport = new ClusterTransport(cluster);
   const store = clientOf(cluster, transport);
-  for (const write of catalogWrites(films)) cluster.run(store.write(write, { deadlineMs: Infinity, traceId: 'catalog', priority: 'background', principal: { kind: 'service', name: 'test' } }));
+  for (const write of catalogWrites(films))
+    cluster.run(
+      store.write(write, {
+        deadlineMs: Infinity,
+        traceId: 'catalog',
+        priority: 'background',
+        principal: { kind: 'service', name: 'test' },
+      }),
+    );
   const open = new OpenCalls();
   return {
     services: servicesOver(open.watched(store), clock),
@@ -55,9 +63,20 @@ export function servicesOverCluster(films: readonly Film[]): ServicesHarness {
 
 function clientOf(cluster: TestCluster, transport: StoreTransport): ReplicatedListStore {
   const { clock } = cluster;
-  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
+  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+    ownCircuit(name, policy, clock),
+  );
   const seeds = cluster.ring.members;
-  const store = new ReplicatedListStore({ seeds, nodeName: 'gateway', zone: zoneId('zone-a'), transport, circuits, clock, random: new SeededRandom(3), policy: defaultListStorePolicy });
+  const store = new ReplicatedListStore({
+    seeds,
+    nodeName: 'gateway',
+    zone: zoneId('zone-a'),
+    transport,
+    circuits,
+    clock,
+    random: new SeededRandom(3),
+    policy: defaultListStorePolicy,
+  });
   store.start();
   cluster.advance(10);
   store.stop();
@@ -91,14 +110,27 @@ export function remoteServices({ services, clock, ...harness }: ServicesHarness)
   const random = new SeededRandom(9);
   const network = new SimWireNetwork(clock, random);
   const server = new WireServer({ identity: identityOf('services-1', 'services'), network, clock, report: () => {} });
-  for (const name of Object.keys(serviceDeclarations) as (keyof Services)[]) serveService<object>(serviceDeclarations[name], services[name], server, clock);
+  for (const name of Object.keys(serviceDeclarations) as (keyof Services)[])
+    serveService<object>(serviceDeclarations[name], services[name], server, clock);
   let port = 0;
   server.listen({ host: 'sim', port: 0 }).subscribe((listening) => (port = listening));
   clock.advance(0);
-  const client = new WireClient({ address: { host: 'sim', port }, peer: 'services-1', identity: identityOf('gateway-a', 'gateway'), network, clock, random });
+  const client = new WireClient({
+    address: { host: 'sim', port },
+    peer: 'services-1',
+    identity: identityOf('gateway-a', 'gateway'),
+    network,
+    clock,
+    random,
+  });
   client.connect();
-  assert(clock.runUntil(() => client.isConnected, 1_000), 'the client is connected');
-  const remote = Object.fromEntries(Object.entries(serviceDeclarations).map(([name, declaration]) => [name, remoteService<object>(declaration, client)])) as unknown as Services;
+  assert(
+    clock.runUntil(() => client.isConnected, 1_000),
+    'the client is connected',
+  );
+  const remote = Object.fromEntries(
+    Object.entries(serviceDeclarations).map(([name, declaration]) => [name, remoteService<object>(declaration, client)]),
+  ) as unknown as Services;
   return { ...harness, services: remote, clock, client, server };
 }
 
@@ -112,7 +144,9 @@ class OpenCalls {
       (request: Request, context: CallContext): Observable<Reply> =>
         new Observable((subscriber) => {
           this.count++;
-          return call(request, context).pipe(finalize(() => this.count--)).subscribe(subscriber);
+          return call(request, context)
+            .pipe(finalize(() => this.count--))
+            .subscribe(subscriber);
         });
     return {
       write: counted((request: Parameters<ListStore['write']>[0], context) => store.write(request, context)),

@@ -10,7 +10,13 @@ import { PLAIN } from '../testing/scripted-transport.js';
 import { MemoryRows } from '@app/list-store/testing';
 import { connectListStore } from './connect-list-store.js';
 
-const ADD: WriteRequest = { table: 'favorites', row: 'user-7', item: 'film-1', level: 'QUORUM', operation: { kind: 'add', value: Uint8Array.of(1) } };
+const ADD: WriteRequest = {
+  table: 'favorites',
+  row: 'user-7',
+  item: 'film-1',
+  level: 'QUORUM',
+  operation: { kind: 'add', value: Uint8Array.of(1) },
+};
 const PAGE = { table: 'favorites', row: 'user-7', limit: 10, level: 'QUORUM' } as const;
 
 /** Three nodes on the wire that keep their rows together, and tell the ring that they are. */
@@ -20,11 +26,30 @@ class Nodes {
 
   constructor(clock: Clock, network: WireNetwork, host: string, clusterId = 'test') {
     const rows = new MemoryRows({ maxItems: 100, wallMs: () => clock.wallMs() });
-    for (const [name, zone] of [['a1', 'zone-a'], ['b1', 'zone-b'], ['c1', 'zone-c']] as const) {
-      const achieved: Achieved = { level: 'QUORUM', node: nodeId(name), zone: zoneId(zone), replicas: [nodeId(name)], zones: [zoneId(zone)], replicationFactor: 3, ...PLAIN };
-      const server = new WireServer({ identity: { clusterId, name, role: 'store', schemaHash: schemaHash() }, network, clock, report: () => {} })
+    for (const [name, zone] of [
+      ['a1', 'zone-a'],
+      ['b1', 'zone-b'],
+      ['c1', 'zone-c'],
+    ] as const) {
+      const achieved: Achieved = {
+        level: 'QUORUM',
+        node: nodeId(name),
+        zone: zoneId(zone),
+        replicas: [nodeId(name)],
+        zones: [zoneId(zone)],
+        replicationFactor: 3,
+        ...PLAIN,
+      };
+      const server = new WireServer({
+        identity: { clusterId, name, role: 'store', schemaHash: schemaHash() },
+        network,
+        clock,
+        report: () => {},
+      })
         .handle(PATTERNS.ring, () => of({ clusterId, epoch: 1, replicationFactor: 3, members: this.members }))
-        .handle(PATTERNS.prepare, (request) => of(PREPARE.encodeReply({ ...rows.prepare(PREPARE.decodeRequest(request)), achieved })))
+        .handle(PATTERNS.prepare, (request) =>
+          of(PREPARE.encodeReply({ ...rows.prepare(PREPARE.decodeRequest(request)), achieved })),
+        )
         .handle(PATTERNS.list, (bytes) => {
           const request = LIST.decodeRequest(bytes);
           return of(LIST.encodeReply({ ...rows.list(request), seen: rows.seenAfter(request), achieved }));
@@ -35,7 +60,9 @@ class Nodes {
           return of(COMMIT.encodeReply({ achieved, seen: new Uint8Array(0) }));
         });
       this.servers.push(server);
-      server.listen({ host, port: 0 }).subscribe((port) => this.members.push({ node: nodeId(name), zone: zoneId(zone), region: 'r', host, port, weight: 1 }));
+      server
+        .listen({ host, port: 0 })
+        .subscribe((port) => this.members.push({ node: nodeId(name), zone: zoneId(zone), region: 'r', host, port, weight: 1 }));
     }
   }
 
@@ -51,11 +78,25 @@ function simulated() {
   const nodes = new Nodes(clock, network, 'sim');
   clock.advance(1);
   const connect = (over = {}) =>
-    connectListStore({ seeds: nodes.seeds, clusterId: 'test', nodeName: 'gateway-a', zone: zoneId('zone-a'), clock, network, random: new SeededRandom(2), ...over });
+    connectListStore({
+      seeds: nodes.seeds,
+      clusterId: 'test',
+      nodeName: 'gateway-a',
+      zone: zoneId('zone-a'),
+      clock,
+      network,
+      random: new SeededRandom(2),
+      ...over,
+    });
   return { clock, network, nodes, connect };
 }
 
-const contextOf = (clock: Clock): CallContext => ({ deadlineMs: clock.monotonicMs() + 2_000, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'user-7' } });
+const contextOf = (clock: Clock): CallContext => ({
+  deadlineMs: clock.monotonicMs() + 2_000,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'device', name: 'user-7' },
+});
 
 describe('a connected list store', () => {
   it('is ready when it knows the ring, writes and reads over the wire, and leaves nothing when closed', () => {
@@ -138,7 +179,12 @@ describe('a connected list store', () => {
   it('uses real sockets and the system’s clock by default', async () => {
     const nodes = new Nodes(systemClock, tcpNetwork(), '127.0.0.1');
     await expect.poll(() => nodes.members.length).toBe(3);
-    const connection = connectListStore({ seeds: nodes.seeds, clusterId: 'test', nodeName: `gateway-${systemRandom.fraction()}`, zone: zoneId('zone-b') });
+    const connection = connectListStore({
+      seeds: nodes.seeds,
+      clusterId: 'test',
+      nodeName: `gateway-${systemRandom.fraction()}`,
+      zone: zoneId('zone-b'),
+    });
     await expect.poll(() => connection.ready()).toBe(true);
     await lastValueFrom(connection.store.write(ADD, contextOf(systemClock)));
     const { items, achieved } = await lastValueFrom(connection.store.list(PAGE, contextOf(systemClock)));

@@ -5,7 +5,12 @@ import { processIdentity, type TableSchema } from '@app/store';
 import { type Clock, type Random, systemClock, systemRandom } from '@app/time';
 import { type CallAccount, type ConnectionEvent, type LinkFaults, tcpNetwork, type WireNetwork, type WireState } from '@app/wire';
 import type { ListStore, TableScan } from '@app/list-store';
-import { type AttemptStats, defaultListStorePolicy, type ListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
+import {
+  type AttemptStats,
+  defaultListStorePolicy,
+  type ListStorePolicy,
+  ReplicatedListStore,
+} from '../replicated-list-store.js';
 import type { NodeAddress } from '../store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
 
@@ -60,12 +65,20 @@ export interface NodeState {
   readonly late: boolean;
 }
 
-export function connectListStore(options: ListStoreConnectionOptions): ListStoreConnection & { readonly store: Pick<ReplicatedListStore, 'prepare'> } {
+export function connectListStore(
+  options: ListStoreConnectionOptions,
+): ListStoreConnection & { readonly store: Pick<ReplicatedListStore, 'prepare'> } {
   const { seeds, clusterId, nodeName, zone, policy = defaultListStorePolicy } = options;
   const { clock = systemClock, random = systemRandom, network = tcpNetwork(), faults, onConnection } = options;
   const make: CircuitMaker = options.circuitMaker ?? ((name, circuitPolicy) => ownCircuit(name, circuitPolicy, clock));
   const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, make);
-  const identity = processIdentity({ clusterId, name: nodeName, role: 'gateway', tables: options.tables, release: options.release });
+  const identity = processIdentity({
+    clusterId,
+    name: nodeName,
+    role: 'gateway',
+    tables: options.tables,
+    release: options.release,
+  });
   const optional = { ...(faults && { faults }), ...(onConnection && { onConnection }) };
   const transport = new WireStoreTransport({ identity, network, clock, random, ...optional });
   const store = new ReplicatedListStore({

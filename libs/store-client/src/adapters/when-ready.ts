@@ -9,7 +9,11 @@ const POLL_MS = 20;
  * Settles once the store can be used, or `signal` is aborted.
  * @param timeoutMs how long to wait at most, default 10,000   @throws TriptychError with the obstacle that remains after that
  */
-export async function whenReady(connection: Pick<ListStoreConnection, 'obstacle'>, timeoutMs = 10_000, signal?: AbortSignal): Promise<void> {
+export async function whenReady(
+  connection: Pick<ListStoreConnection, 'obstacle'>,
+  timeoutMs = 10_000,
+  signal?: AbortSignal,
+): Promise<void> {
   const endMs = systemClock.monotonicMs() + timeoutMs;
   for (let obstacle = connection.obstacle(); obstacle !== null && !signal?.aborted; obstacle = connection.obstacle()) {
     if (systemClock.monotonicMs() > endMs) throw obstacle;

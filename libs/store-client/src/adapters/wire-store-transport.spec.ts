@@ -15,12 +15,23 @@ class Bench {
   readonly clock = new SimClock();
   readonly random = new SeededRandom(1);
   readonly network = new SimWireNetwork(this.clock, this.random);
-  readonly transport = new WireStoreTransport({ identity: identityOf('gateway-a'), network: this.network, clock: this.clock, random: this.random });
+  readonly transport = new WireStoreTransport({
+    identity: identityOf('gateway-a'),
+    network: this.network,
+    clock: this.clock,
+    random: this.random,
+  });
   /** Handlers torn down by their callers. */
   tornDown = 0;
 
   node(name: string, limits: Partial<WireLimits> = {}): NodeAddress & { server: WireServer } {
-    const server = new WireServer({ identity: identityOf(name), network: this.network, clock: this.clock, report: () => {}, limits });
+    const server = new WireServer({
+      identity: identityOf(name),
+      network: this.network,
+      clock: this.clock,
+      report: () => {},
+      limits,
+    });
     server.handle('echo', (payload) => of({ from: name, payload }));
     server.handle('hang', () => new Observable(() => () => this.tornDown++));
     let port = 0;
@@ -31,15 +42,19 @@ class Bench {
 
   call(to: NodeAddress, pattern = 'echo', payload: unknown = { n: 1 }): { values: unknown[]; code?: string; leave(): void } {
     const seen: { values: unknown[]; code?: string; leave(): void } = { values: [], leave: () => subscription.unsubscribe() };
-    const subscription = this.transport.call(to, pattern, payload, this.context()).subscribe({
-      next: (value) => seen.values.push(value),
-      error: (error: TriptychError) => (seen.code = error.code),
-    });
+    const subscription = this.transport
+      .call(to, pattern, payload, this.context())
+      .subscribe({ next: (value) => seen.values.push(value), error: (error: TriptychError) => (seen.code = error.code) });
     return seen;
   }
 
   context(): CallContext {
-    return { deadlineMs: this.clock.monotonicMs() + 1_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'gateway-a' } };
+    return {
+      deadlineMs: this.clock.monotonicMs() + 1_000,
+      traceId: 't',
+      priority: 'read',
+      principal: { kind: 'service', name: 'gateway-a' },
+    };
   }
 }
 

@@ -2,7 +2,17 @@
 import { TriptychError, type CallContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest } from '@app/store';
 import type { Clock, Random } from '@app/time';
-import { type CallAccount, type CallSink, type ConnectionEvent, type LinkFaults, sumOfAccounts, WireClient, type WireIdentity, type WireNetwork, type WireState } from '@app/wire';
+import {
+  type CallAccount,
+  type CallSink,
+  type ConnectionEvent,
+  type LinkFaults,
+  sumOfAccounts,
+  WireClient,
+  type WireIdentity,
+  type WireNetwork,
+  type WireState,
+} from '@app/wire';
 import { Observable, type Subscriber } from 'rxjs';
 import { addressText, type NodeAddress, type StoreTransport } from '../store-transport.js';
 
@@ -30,7 +40,12 @@ export class WireStoreTransport implements StoreTransport {
   call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
     return new Observable((caller) => {
       const { client } = this.#connectionTo(to);
-      return client.begin(pattern, encodeClientRequest(pattern, payload, client.version), context, new Decoding(pattern, caller, this.options.identity));
+      return client.begin(
+        pattern,
+        encodeClientRequest(pattern, payload, client.version),
+        context,
+        new Decoding(pattern, caller, this.options.identity),
+      );
     });
   }
 
@@ -67,7 +82,12 @@ export class WireStoreTransport implements StoreTransport {
     const known = this.#connections.get(key);
     if (known !== undefined) return known;
     const address = { host: node.host, port: node.port };
-    const client = new WireClient({ ...this.options, address, limits: NO_REST, ...(node.node !== undefined && { peer: node.node }) });
+    const client = new WireClient({
+      ...this.options,
+      address,
+      limits: NO_REST,
+      ...(node.node !== undefined && { peer: node.node }),
+    });
     const connection: Connection = { client, state: 'idle' };
     client.state$.subscribe(({ kind }) => {
       if (kind !== 'connecting') connection.state = kind;
@@ -99,7 +119,11 @@ class Decoding implements CallSink {
   }
 
   error(error: unknown): void {
-    this.caller.error(isMistakenTable(error, this.own) ? new TriptychError('REQUEST_INVALID', `unknown table ${String(error.details['table'])}`, {}, { cause: error }) : error);
+    this.caller.error(
+      isMistakenTable(error, this.own)
+        ? new TriptychError('REQUEST_INVALID', `unknown table ${String(error.details['table'])}`, {}, { cause: error })
+        : error,
+    );
   }
 
   complete(): void {
@@ -109,7 +133,10 @@ class Decoding implements CallSink {
 
 /** A table that neither the node nor this process has: no other node will have it either. */
 const isMistakenTable = (error: unknown, { tables }: WireIdentity): error is TriptychError =>
-  error instanceof TriptychError && error.code === 'STORE_TABLE_UNKNOWN' && tables !== undefined && !Object.hasOwn(tables, String(error.details['table']));
+  error instanceof TriptychError &&
+  error.code === 'STORE_TABLE_UNKNOWN' &&
+  tables !== undefined &&
+  !Object.hasOwn(tables, String(error.details['table']));
 
 /** Includes the name: another node may later have the same address. */
 function keyOf(node: NodeAddress): string {

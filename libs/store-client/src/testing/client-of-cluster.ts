@@ -15,9 +15,20 @@ export interface ClusterClient {
 /** @param transport of other clients, so that they all find the same nodes down */
 export function clientOf(cluster: TestCluster, zone = 'zone-a', transport = new ClusterTransport(cluster)): ClusterClient {
   const { clock } = cluster;
-  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
+  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+    ownCircuit(name, policy, clock),
+  );
   const seeds = cluster.ring.members;
-  const store = new ReplicatedListStore({ seeds, nodeName: 'gateway', zone: zoneId(zone), transport, circuits, clock, random: new SeededRandom(3), policy: defaultListStorePolicy });
+  const store = new ReplicatedListStore({
+    seeds,
+    nodeName: 'gateway',
+    zone: zoneId(zone),
+    transport,
+    circuits,
+    clock,
+    random: new SeededRandom(3),
+    policy: defaultListStorePolicy,
+  });
   store.start();
   cluster.advance(10);
   store.stop();

@@ -20,7 +20,13 @@ export function rowPlaced(order: readonly string[], ring = ringOf([...order].sor
   const placed = new PlacedRing(ring);
   for (let user = 0; user < 10_000; user++) {
     const key = { table: 'favorites', row: `user-${user}` };
-    if (placed.replicasOf(key).map(({ node }) => node).join() === order.join()) return key;
+    if (
+      placed
+        .replicasOf(key)
+        .map(({ node }) => node)
+        .join() === order.join()
+    )
+      return key;
   }
   throw new Error(`no row is placed ${order.join()}`);
 }
@@ -46,7 +52,9 @@ export class ClientScene {
     const { clock } = this;
     this.policy = { ...defaultListStorePolicy, ...options.policy };
     this.transport = new ScriptedTransport(clock, ringOf(options.nodes ?? ['a1', 'b1', 'c1']), options);
-    this.circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
+    this.circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+      ownCircuit(name, policy, clock),
+    );
     this.store = new ReplicatedListStore({
       seeds: this.transport.ring.members.slice(0, 1),
       nodeName: 'gateway-a',

@@ -103,7 +103,8 @@ export class ScriptedTransport implements StoreTransport {
         return true;
       };
       subscriber.add(() => end('cancelled'));
-      const behaviour = member === undefined ? { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens there') } : this.script(call);
+      const behaviour =
+        member === undefined ? { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens there') } : this.script(call);
       const { afterMs = 0, error, hangs, takesEffectAfterMs } = behaviour;
       const settle = (): void => {
         if (call.end !== 'open') return;
@@ -158,7 +159,11 @@ export class ScriptedTransport implements StoreTransport {
           if (takesEffect) this.rows.apply(payload as CommitRequest, (payload as CommitRequest).delta);
           return { achieved, seen: this.rows.seenAfter(payload as CommitRequest) };
         case PATTERNS.prepareAll:
-          return { deltas: this.rows.prepareAll(payload as AddAllRequest), achieved, seen: this.rows.seenAfter(payload as AddAllRequest) };
+          return {
+            deltas: this.rows.prepareAll(payload as AddAllRequest),
+            achieved,
+            seen: this.rows.seenAfter(payload as AddAllRequest),
+          };
         case PATTERNS.commitAll: {
           const { deltas, ...row } = payload as CommitAllRequest;
           if (takesEffect) for (const delta of deltas) this.rows.apply(row, delta);
@@ -197,7 +202,10 @@ export function itemsOf(transport: ScriptedTransport, key: RowKey): string[] {
 /** What is `achieved` by an answer without incidents. */
 export const PLAIN = { repaired: false, hedged: false, versions: 1, fallback: false, tokenAhead: false, sloppy: false };
 
-export const failing = (code: ErrorCode, afterMs = 0, details: ErrorDetails = {}): Behaviour => ({ afterMs, error: new TriptychError(code, code, details) });
+export const failing = (code: ErrorCode, afterMs = 0, details: ErrorDetails = {}): Behaviour => ({
+  afterMs,
+  error: new TriptychError(code, code, details),
+});
 
 /** A script from a table with keys like "a1 list" or "a1". Other calls are answered at once. */
 export const scripted =

@@ -41,13 +41,23 @@ export function troubledWatch(seed: number, counts: TroubleCounts): void {
   const transport = new ClusterTransport(cluster);
   const stores = ZONES.map((zone) => clientIn(zone, cluster, transport, random));
   const everAdded = new Map(USERS.map((user) => [user, new Set<string>()]));
-  const context = (): CallContext => ({ deadlineMs: cluster.clock.monotonicMs() + 2_000, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'any' } });
+  const context = (): CallContext => ({
+    deadlineMs: cluster.clock.monotonicMs() + 2_000,
+    traceId: 't',
+    priority: 'write',
+    principal: { kind: 'device', name: 'any' },
+  });
 
   const write = (user: string, item: string, operation: Operation): void => {
     if (operation.kind === 'add') everAdded.get(user)!.add(item);
-    random.pick(stores).write({ ...favorites(user), item, operation }, context()).subscribe({ complete: () => counts.acknowledged++, error: () => counts.failed++ });
+    random
+      .pick(stores)
+      .write({ ...favorites(user), item, operation }, context())
+      .subscribe({ complete: () => counts.acknowledged++, error: () => counts.failed++ });
   };
-  const listeners = [0, 1, 2, 3, 4].map((number) => new TestListener(`seed ${seed}, listener ${number}`, USERS[number % 2]!, everAdded, counts, cluster.clock));
+  const listeners = [0, 1, 2, 3, 4].map(
+    (number) => new TestListener(`seed ${seed}, listener ${number}`, USERS[number % 2]!, everAdded, counts, cluster.clock),
+  );
   for (const listener of listeners) listener.listen(random.pick(stores));
 
   let mend: (() => void) | null = null;
@@ -62,7 +72,13 @@ export function troubledWatch(seed: number, counts: TroubleCounts): void {
       }
     }
     for (let writes = random.below(4); writes > 0; writes--) {
-      const operation = random.pick<Operation>([ADD, ADD, { ...ADD, placement: 'first' }, { kind: 'remove' }, { kind: 'move', placement: random.pick(['first', 'last'] as const) }]);
+      const operation = random.pick<Operation>([
+        ADD,
+        ADD,
+        { ...ADD, placement: 'first' },
+        { kind: 'remove' },
+        { kind: 'move', placement: random.pick(['first', 'last'] as const) },
+      ]);
       write(random.pick(USERS), `film-${random.below(6)}`, operation);
     }
     if (random.fraction() < 0.15) {
@@ -82,14 +98,25 @@ export function troubledWatch(seed: number, counts: TroubleCounts): void {
   cluster.advance(SOON_MS);
   for (const listener of listeners) listener.check(cluster.page(listener.user).items);
   for (const listener of listeners) listener.leave();
-  for (const node of cluster.nodes) assert(cluster.node(node).stats().watches.watches === 0, `seed ${seed}: ${node} still has watchers`);
+  for (const node of cluster.nodes)
+    assert(cluster.node(node).stats().watches.watches === 0, `seed ${seed}: ${node} still has watchers`);
 }
 
 const ADD: Operation & { readonly kind: 'add' } = { kind: 'add', value: Uint8Array.of(1) };
 
 /** Makes one node fail in some way. Returns a function that repairs it. */
 function trouble(node: string, random: SeededRandom, cluster: TestCluster, transport: ClusterTransport): () => void {
-  const how = random.pick(['crash', 'crash', 'power', 'disk', 'stand still', 'deaf to clients', 'cut off', 'cut off', 'one way'] as const);
+  const how = random.pick([
+    'crash',
+    'crash',
+    'power',
+    'disk',
+    'stand still',
+    'deaf to clients',
+    'cut off',
+    'cut off',
+    'one way',
+  ] as const);
   switch (how) {
     case 'crash':
     case 'power':
@@ -121,8 +148,19 @@ function trouble(node: string, random: SeededRandom, cluster: TestCluster, trans
 
 function clientIn(zone: string, cluster: TestCluster, transport: ClusterTransport, random: SeededRandom): ReplicatedListStore {
   const { clock } = cluster;
-  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
-  const store = new ReplicatedListStore({ seeds: cluster.ring.members, nodeName: `gateway-${zone}`, zone: zoneId(`zone-${zone}`), transport, circuits, clock, random: new SeededRandom(random.uint32()), policy: defaultListStorePolicy });
+  const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+    ownCircuit(name, policy, clock),
+  );
+  const store = new ReplicatedListStore({
+    seeds: cluster.ring.members,
+    nodeName: `gateway-${zone}`,
+    zone: zoneId(`zone-${zone}`),
+    transport,
+    circuits,
+    clock,
+    random: new SeededRandom(random.uint32()),
+    policy: defaultListStorePolicy,
+  });
   store.start();
   cluster.advance(10);
   store.stop();
@@ -151,11 +189,17 @@ class TestListener {
 
   listen(store: ReplicatedListStore): void {
     const request = { ...favorites(this.user), ...(this.#seen && { seen: this.#seen }) };
-    const context: CallContext = { deadlineMs: Infinity, traceId: 't', priority: 'read', principal: { kind: 'device', name: 'any' } };
+    const context: CallContext = {
+      deadlineMs: Infinity,
+      traceId: 't',
+      priority: 'read',
+      principal: { kind: 'device', name: 'any' },
+    };
     this.#subscription = store.watch(request, context).subscribe({
       next: (event) => this.#hear(event),
       error: (error: unknown) => {
-        if (error instanceof TriptychError && error.code === 'STORE_QUORUM_UNAVAILABLE') this.#cancelReturn = this.clock.after(RETURN_MS, () => this.listen(store));
+        if (error instanceof TriptychError && error.code === 'STORE_QUORUM_UNAVAILABLE')
+          this.#cancelReturn = this.clock.after(RETURN_MS, () => this.listen(store));
         else this.#wrong ??= `the stream ended with ${String(error)}`;
       },
     });
@@ -178,7 +222,8 @@ class TestListener {
     this.counts.changes++;
     for (const change of event.changes) {
       // A replica that has forgotten what a removal superseded may repeat it; a move is never repeated.
-      if (change.kind === 'moved' && !this.#list.has(change.item)) this.#wrong ??= `${change.item} was moved, but was not in the list`;
+      if (change.kind === 'moved' && !this.#list.has(change.item))
+        this.#wrong ??= `${change.item} was moved, but was not in the list`;
       if (change.kind === 'removed') this.#list.delete(change.item);
       else this.#take(change.now);
     }
@@ -191,8 +236,11 @@ class TestListener {
 
   check(items: readonly Item[]): void {
     assert(this.#wrong === null, `${this.name}: ${this.#wrong}`);
-    const mine = [...this.#list.values()].sort((a, b) => (a.position === b.position ? (a.item < b.item ? -1 : 1) : a.position < b.position ? -1 : 1));
-    const text = (list: readonly Item[]): string => list.map(({ item, position, writtenAtMs }) => `${item}@${position} of ${writtenAtMs}`).join(', ');
+    const mine = [...this.#list.values()].sort((a, b) =>
+      a.position === b.position ? (a.item < b.item ? -1 : 1) : a.position < b.position ? -1 : 1,
+    );
+    const text = (list: readonly Item[]): string =>
+      list.map(({ item, position, writtenAtMs }) => `${item}@${position} of ${writtenAtMs}`).join(', ');
     assert(text(mine) === text(items), `${this.name} has ${text(mine)}; the list is ${text(items)}`);
   }
 }

@@ -14,8 +14,18 @@ export class ZoneA {
   constructor() {
     const { transport, cluster } = this;
     const { clock } = cluster;
-    const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) => ownCircuit(name, policy, clock));
-    const options = { nodeName: 'gateway', zone: zoneId('zone-a'), transport, circuits, clock, random: new SeededRandom(3), policy: defaultListStorePolicy };
+    const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>
+      ownCircuit(name, policy, clock),
+    );
+    const options = {
+      nodeName: 'gateway',
+      zone: zoneId('zone-a'),
+      transport,
+      circuits,
+      clock,
+      random: new SeededRandom(3),
+      policy: defaultListStorePolicy,
+    };
     this.store = new ReplicatedListStore({ seeds: cluster.ring.members, ...options });
     this.store.start();
     cluster.advance(10);
@@ -34,6 +44,11 @@ export class ZoneA {
   }
 
   contextOf(timeoutMs = 2_000): CallContext {
-    return { deadlineMs: this.cluster.clock.monotonicMs() + timeoutMs, traceId: 't', priority: 'write', principal: { kind: 'device', name: 'ann' } };
+    return {
+      deadlineMs: this.cluster.clock.monotonicMs() + timeoutMs,
+      traceId: 't',
+      priority: 'write',
+      principal: { kind: 'device', name: 'ann' },
+    };
   }
 }

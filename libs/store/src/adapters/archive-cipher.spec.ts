@@ -5,7 +5,11 @@ import { ArchiveCipher } from './archive-cipher.js';
 const MIB = 1024 * 1024;
 const key = Buffer.alloc(32, 7);
 const cipher = new ArchiveCipher(key, 'id');
-const content = (bytes: number): Buffer => Buffer.from(Uint32Array.from({ length: Math.ceil(bytes / 4) }, (_, i) => Math.imul(i, 2_654_435_761)).buffer).subarray(0, bytes);
+const content = (bytes: number): Buffer =>
+  Buffer.from(Uint32Array.from({ length: Math.ceil(bytes / 4) }, (_, i) => Math.imul(i, 2_654_435_761)).buffer).subarray(
+    0,
+    bytes,
+  );
 
 /** The published format, read from beginning to end. */
 function plainly(name: string, bytes: Buffer): Buffer {
@@ -31,14 +35,21 @@ describe('an encrypted file', () => {
     const file = cipher.open('a/log', bytes.length, (offset, length) => bytes.subarray(offset, offset + length));
     expect(file.sizeBytes).toBe(size);
     expect(plain.equals(file.read(0, size + 1))).toBe(true);
-    for (const [offset, length] of [[0, 10], [MIB - 60, 10], [size - 5, 10], [size, 10], [100, MIB]] as const) {
+    for (const [offset, length] of [
+      [0, 10],
+      [MIB - 60, 10],
+      [size - 5, 10],
+      [size, 10],
+      [100, MIB],
+    ] as const) {
       if (offset >= 0) expect(plain.subarray(offset, offset + length).equals(file.read(offset, length))).toBe(true);
     }
   });
 
   it('cannot be read if it was changed, cut off, renamed, or encrypted with another key', () => {
     const bytes = cipher.encryptWhole('a/log', content(2 * MIB));
-    const refused = (name: string, read: Uint8Array, by = cipher): void => expect(() => by.decryptWhole(name, read)).toThrow(`${name} cannot be decrypted`);
+    const refused = (name: string, read: Uint8Array, by = cipher): void =>
+      expect(() => by.decryptWhole(name, read)).toThrow(`${name} cannot be decrypted`);
     for (const at of [0, 5, 35, 100, MIB, bytes.length - 1]) {
       const changed = Buffer.from(bytes);
       changed[at]! ^= 1;

@@ -43,7 +43,8 @@ export class ArchiveCipher {
   /** @param sizeBytes of the encrypted file   @throws TriptychError STORE_RECORD_CORRUPT if it is too short to be one */
   open(name: string, sizeBytes: number, read: ReadPart): DecryptedFile {
     const header = read(0, HEADER_BYTES);
-    if (header.length < HEADER_BYTES || header[0] !== HEADER_BYTES || sizeBytes < HEADER_BYTES + TAG_BYTES) throw undecipherable(name);
+    if (header.length < HEADER_BYTES || header[0] !== HEADER_BYTES || sizeBytes < HEADER_BYTES + TAG_BYTES)
+      throw undecipherable(name);
     const key = this.fileKey(name, header.subarray(1, 1 + SALT_BYTES));
     return new DecryptedFile(name, sizeBytes, read, key, header.subarray(1 + SALT_BYTES));
   }
@@ -134,7 +135,7 @@ export class DecryptedFile {
   read(offset: number, length: number): Uint8Array {
     const end = Math.min(offset + length, this.sizeBytes);
     const parts: Uint8Array[] = [];
-    for (let at = offset; at < end; ) {
+    for (let at = offset; at < end;) {
       const index = Math.floor((at + HEADER_BYTES) / PLAIN_BYTES);
       const start = Math.max(0, index * PLAIN_BYTES - HEADER_BYTES);
       const part = this.#segment(index).subarray(at - start, end - start);
@@ -155,7 +156,9 @@ export class DecryptedFile {
     const start = Math.max(HEADER_BYTES, index * SEGMENT_BYTES);
     const sealed = this.readStored(start, Math.min((index + 1) * SEGMENT_BYTES, this.storedBytes) - start);
     try {
-      const decipher = createDecipheriv('aes-256-gcm', this.key, nonceOf(this.noncePrefix, index, index === this.#lastIndex), { authTagLength: TAG_BYTES });
+      const decipher = createDecipheriv('aes-256-gcm', this.key, nonceOf(this.noncePrefix, index, index === this.#lastIndex), {
+        authTagLength: TAG_BYTES,
+      });
       decipher.setAuthTag(sealed.subarray(-TAG_BYTES));
       return Buffer.concat([decipher.update(sealed.subarray(0, -TAG_BYTES)), decipher.final()]);
     } catch (error) {
@@ -164,7 +167,8 @@ export class DecryptedFile {
   }
 }
 
-const plainBytesIn = (storedBytes: number): number => storedBytes - HEADER_BYTES - TAG_BYTES * Math.ceil(storedBytes / SEGMENT_BYTES);
+const plainBytesIn = (storedBytes: number): number =>
+  storedBytes - HEADER_BYTES - TAG_BYTES * Math.ceil(storedBytes / SEGMENT_BYTES);
 const plainSizeOf = (index: number): number => (index === 0 ? PLAIN_BYTES - HEADER_BYTES : PLAIN_BYTES);
 
 function nonceOf(prefix: Uint8Array, index: number, isLast: boolean): Uint8Array {
@@ -175,4 +179,9 @@ function nonceOf(prefix: Uint8Array, index: number, isLast: boolean): Uint8Array
 }
 
 const undecipherable = (name: string, cause?: unknown): TriptychError =>
-  new TriptychError('STORE_RECORD_CORRUPT', `${name} cannot be decrypted: it is damaged, or is not of this backup`, { file: name }, { cause });
+  new TriptychError(
+    'STORE_RECORD_CORRUPT',
+    `${name} cannot be decrypted: it is damaged, or is not of this backup`,
+    { file: name },
+    { cause },
+  );

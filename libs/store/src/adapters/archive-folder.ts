@@ -32,12 +32,16 @@ export class ArchiveFolder implements Archive {
   }
 
   read(name: string, offset = 0, length = this.sizeBytes(name) - offset): Uint8Array {
-    return this.cipher === null ? this.#readStored(name, offset, length) : this.#decrypted(this.cipher, name).read(offset, length);
+    return this.cipher === null
+      ? this.#readStored(name, offset, length)
+      : this.#decrypted(this.cipher, name).read(offset, length);
   }
 
   #decrypted(cipher: ArchiveCipher, name: string): DecryptedFile {
     if (this.#latest?.name !== name) {
-      const file = cipher.open(this.#nameInBackup(name), this.#storedBytes(name), (offset, length) => this.#readStored(name, offset, length));
+      const file = cipher.open(this.#nameInBackup(name), this.#storedBytes(name), (offset, length) =>
+        this.#readStored(name, offset, length),
+      );
       this.#latest = { name, file };
     }
     return this.#latest.file;

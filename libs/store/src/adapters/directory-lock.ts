@@ -19,7 +19,9 @@ export class DirectoryLock {
     } catch (error) {
       this.#database.close();
       if (!/locked/.test((error as Error).message)) throw error;
-      throw new TriptychError('STORE_FAILED', `data directory refused: another process has ${directory} open`, { reason: 'in-use' });
+      throw new TriptychError('STORE_FAILED', `data directory refused: another process has ${directory} open`, {
+        reason: 'in-use',
+      });
     }
   }
 

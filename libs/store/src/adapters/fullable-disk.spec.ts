@@ -8,7 +8,9 @@ it('refuses writes while it is full, keeps its content, and then works again', (
   const disk = new FullableDisk(new SimDisk(clock, new SeededRandom(1)).mount());
   const settled: string[] = [];
   const append = (text: string): void => {
-    disk.append('log', Buffer.from(text), (error) => settled.push(`${text} ${(error as NodeJS.ErrnoException | undefined)?.code ?? 'ok'}`));
+    disk.append('log', Buffer.from(text), (error) =>
+      settled.push(`${text} ${(error as NodeJS.ErrnoException | undefined)?.code ?? 'ok'}`),
+    );
     const before = settled.length;
     expect(settled).toHaveLength(before);
     clock.advance(1_000);

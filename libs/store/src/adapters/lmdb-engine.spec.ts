@@ -60,7 +60,8 @@ describeStorageEngine('LMDB on a real disk', (): EngineBench => {
       const path = join(directory, 'live.table');
       const bytes = fs.readFileSync(path);
       const file = fs.openSync(path, 'r+');
-      for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1)) fs.writeSync(file, Buffer.from([bytes[at]! ^ 1]), 0, 1, at);
+      for (let at = bytes.indexOf(value); at >= 0; at = bytes.indexOf(value, at + 1))
+        fs.writeSync(file, Buffer.from([bytes[at]! ^ 1]), 0, 1, at);
       fs.closeSync(file);
     },
     list: () => fs.readdirSync(directory).filter((name) => !OWN_FILES.includes(name)),

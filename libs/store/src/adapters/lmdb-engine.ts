@@ -22,11 +22,22 @@ export interface LmdbEngineOptions extends DirectoryOwner {
  * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-node, other-format or not-a-data-directory;
  * STORE_RECORD_CORRUPT if acknowledged writes may be missing; the system's error if the directory cannot be used
  */
-export function openLmdbEngine({ directory, tableBuffer, wrapDisk = (disk) => disk, ...options }: LmdbEngineOptions): OpenedEngine {
+export function openLmdbEngine({
+  directory,
+  tableBuffer,
+  wrapDisk = (disk) => disk,
+  ...options
+}: LmdbEngineOptions): OpenedEngine {
   const disk = new NodeDisk(directory);
   try {
     const tables = bufferedTables(new LmdbTables(directory), tableBuffer);
-    return openLogEngine({ ...options, disk: wrapDisk(disk), tables, compressor: zstdCompressor, atTurnEnd: (task) => void setImmediate(task) });
+    return openLogEngine({
+      ...options,
+      disk: wrapDisk(disk),
+      tables,
+      compressor: zstdCompressor,
+      atTurnEnd: (task) => void setImmediate(task),
+    });
   } catch (error) {
     disk.close();
     throw error;

@@ -50,7 +50,11 @@ describe('the LMDB table', () => {
         expect(value && fingerprint(value)).toBe(model.get(Buffer.from(key).toString('hex')));
       }
       if (lsn % 500 === 0) {
-        expect(contentOf(table)).toEqual([...model].sort(([a], [b]) => Buffer.compare(Buffer.from(a, 'hex'), Buffer.from(b, 'hex'))).map(([key, value]) => `${key}=${value}`));
+        expect(contentOf(table)).toEqual(
+          [...model]
+            .sort(([a], [b]) => Buffer.compare(Buffer.from(a, 'hex'), Buffer.from(b, 'hex')))
+            .map(([key, value]) => `${key}=${value}`),
+        );
         await close(table, lsn);
         table = tables.openLive(lsn);
       }

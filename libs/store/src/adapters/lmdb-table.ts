@@ -82,9 +82,7 @@ class LmdbTable implements OrderedTable {
   scan({ start, end, reverse = false }: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void {
     const first = start.length === 0 ? FIRST_KEY : start;
     if (Buffer.compare(first, end) >= 0) return;
-    const range = reverse
-      ? { start: end, end: first, reverse, exclusiveStart: true, inclusiveEnd: true }
-      : { start: first, end };
+    const range = reverse ? { start: end, end: first, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: first, end };
     for (const { key, value } of this.#database.getRange(range)) {
       if (key.length > MAX_KEY_BYTES) continue; // the LSN's
       if (visit(key, value) === false) return;

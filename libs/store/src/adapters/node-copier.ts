@@ -38,12 +38,21 @@ export class NodeCopier {
    * @param chain what the backup has of this directory; null if nothing   @param folders for a chain that goes on, and for a new one
    * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, STORE_FAILED if a part of the log is gone; the system's error
    */
-  *copy(chain: ChainState | null, { id, segment }: PlacedMark, folders: { readonly old: string; readonly new: string }): Generator<number, CopiedFiles> {
+  *copy(
+    chain: ChainState | null,
+    { id, segment }: PlacedMark,
+    folders: { readonly old: string; readonly new: string },
+  ): Generator<number, CopiedFiles> {
     this.#held.hold((name) => name.startsWith('log-') && name <= segment);
     const plan = planCopy(chain, { checkpoints: this.#checkpoints, segments: listSegments(this.#held) });
     if (plan === null) throw logTrimmed();
     const folder = plan.beginsChain ? folders.new : folders.old;
-    const log = yield* copyFiles({ from: this.#held, to: new ArchiveFolder(folder, this.cipher), compressor: zstdCompressor }, plan.names, id, plan.beginsChain ? null : chain!.throughLsn);
+    const log = yield* copyFiles(
+      { from: this.#held, to: new ArchiveFolder(folder, this.cipher), compressor: zstdCompressor },
+      plan.names,
+      id,
+      plan.beginsChain ? null : chain!.throughLsn,
+    );
     return { folder, files: plan.names.map((name) => ({ name, sizeBytes: this.#held.sizeBytes(name) })), ...log };
   }
 

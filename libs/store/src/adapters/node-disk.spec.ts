@@ -68,7 +68,8 @@ describe('a disk on a real directory', () => {
       disk.append('f', Buffer.from(`${i}`), () => {});
       await ask((settled) => disk.sync('f', settled));
     }
-    const isDurable = ([, flags]: readonly unknown[]): boolean => typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0;
+    const isDurable = ([, flags]: readonly unknown[]): boolean =>
+      typeof flags === 'number' && (flags & fs.constants.O_DSYNC) !== 0;
     expect([flushed.mock.calls.length, opened.mock.calls.filter(isDurable).length]).toEqual([syncs, durableFiles]);
     expect(textOf('f')).toBe('0123');
     vi.restoreAllMocks();

@@ -56,7 +56,8 @@ export class NodeDisk implements Disk {
     const made = fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#lock = new DirectoryLock(directory);
     // A power loss can also take the names of new directories.
-    if (made !== undefined) for (let path = directory; path.length >= made.length; path = join(path, '..')) syncPath(join(path, '..'));
+    if (made !== undefined)
+      for (let path = directory; path.length >= made.length; path = join(path, '..')) syncPath(join(path, '..'));
   }
 
   list(): string[] {
@@ -144,7 +145,14 @@ export class NodeDisk implements Disk {
 
   #enqueue(name: string, request: Request): void {
     if (this.#isClosed) return;
-    const file = this.#files.get(name) ?? { name, descriptor: null, durableDescriptor: null, isNameDurable: false, isSynced: false, queue: [] };
+    const file = this.#files.get(name) ?? {
+      name,
+      descriptor: null,
+      durableDescriptor: null,
+      isNameDurable: false,
+      isSynced: false,
+      queue: [],
+    };
     this.#files.delete(name);
     this.#files.set(name, file);
     file.queue.push(request);
@@ -179,7 +187,8 @@ export class NodeDisk implements Disk {
       });
     };
     if (file.durableDescriptor !== null) write(file.durableDescriptor);
-    else fs.open(this.#path(file.name), APPEND_DURABLY, (error, descriptor) => (error === null ? write(descriptor) : done(error)));
+    else
+      fs.open(this.#path(file.name), APPEND_DURABLY, (error, descriptor) => (error === null ? write(descriptor) : done(error)));
   }
 
   #opened(file: OpenFile, done: Done, use: (descriptor: number) => void): void {
@@ -242,7 +251,8 @@ function writeAll(descriptor: number, bytes: Uint8Array, offset: number, done: D
 export function readFully(descriptor: number, offset: number, length: number): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(length);
   let end = 0;
-  for (let count = -1; end < length && count !== 0; end += count) count = fs.readSync(descriptor, bytes, end, length - end, offset + end);
+  for (let count = -1; end < length && count !== 0; end += count)
+    count = fs.readSync(descriptor, bytes, end, length - end, offset + end);
   return bytes.subarray(0, end);
 }
 

@@ -19,12 +19,14 @@ afterEach(() => {
   rmSync(parent, { recursive: true });
 });
 
-const open = (nodeId = 'a1', wrapDisk?: LmdbEngineOptions['wrapDisk']) => openOrSetAside({ directory, clusterId: 'cluster-1', nodeId, clock: systemClock, wrapDisk });
+const open = (nodeId = 'a1', wrapDisk?: LmdbEngineOptions['wrapDisk']) =>
+  openOrSetAside({ directory, clusterId: 'cluster-1', nodeId, clock: systemClock, wrapDisk });
 const closed = (engine: StorageEngine): Promise<void> => new Promise((resolve) => engine.close(() => resolve()));
 
 async function written(): Promise<void> {
   const { engine } = open();
-  for (const name of ['one', 'two', 'three']) await new Promise<void>((resolve) => engine.write([{ key: Buffer.from(name), value: Buffer.from(name) }], () => resolve()));
+  for (const name of ['one', 'two', 'three'])
+    await new Promise<void>((resolve) => engine.write([{ key: Buffer.from(name), value: Buffer.from(name) }], () => resolve()));
   await closed(engine);
 }
 
@@ -59,7 +61,10 @@ describe('[W10] a data directory', () => {
     await written();
     damage();
     const { engine, recovery, setAside } = open();
-    expect(setAside).toEqual({ directory: `${directory}.set-aside-1`, reason: expect.stringContaining('acknowledged writes may be missing') });
+    expect(setAside).toEqual({
+      directory: `${directory}.set-aside-1`,
+      reason: expect.stringContaining('acknowledged writes may be missing'),
+    });
     expect(recovery.isNew).toBe(true);
     expect(readdirSync(setAside!.directory)).toContain('log-0000000000000001');
     await closed(engine);
@@ -78,7 +83,10 @@ describe('[W10] a data directory', () => {
       damage();
       writeFileSync(path.join(directory, 'checkpoint-0000000000000009'), 'begun and not ended');
       const { engine, recovery, setAside } = open();
-      expect(setAside).toEqual({ directory: path.join(directory, `set-aside-${number}`), reason: expect.stringContaining('acknowledged writes may be missing') });
+      expect(setAside).toEqual({
+        directory: path.join(directory, `set-aside-${number}`),
+        reason: expect.stringContaining('acknowledged writes may be missing'),
+      });
       expect(recovery.isNew).toBe(true);
       expect(readdirSync(setAside!.directory)).toEqual(expect.arrayContaining(['identity.json', 'log-0000000000000001']));
       expect(readdirSync(directory)).toEqual(expect.arrayContaining(['LOCK', 'identity.json', 'lost+found']));
@@ -107,7 +115,9 @@ describe('[W10] a data directory', () => {
   it('is left alone if this process lacks permission, and set aside if the disk cannot read it', async () => {
     await written();
     const openUnreadable = (code: string) => {
-      const read = () => { throw Object.assign(new Error(`${code}: open 'identity.json'`), { code }); };
+      const read = () => {
+        throw Object.assign(new Error(`${code}: open 'identity.json'`), { code });
+      };
       return open('a1', (disk) => Object.assign(new FaultDisk(disk), { read }));
     };
     for (const code of ['EACCES', 'EMFILE']) expect(() => openUnreadable(code)).toThrow(code);

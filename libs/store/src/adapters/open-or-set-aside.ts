@@ -38,7 +38,8 @@ export function openOrSetAside(options: LmdbEngineOptions): OpenedEngine & { rea
 }
 
 function isBeyondRepair(error: unknown): boolean {
-  if (error instanceof TriptychError) return error.code === 'STORE_RECORD_CORRUPT' || error.details['reason'] === 'not-a-data-directory';
+  if (error instanceof TriptychError)
+    return error.code === 'STORE_RECORD_CORRUPT' || error.details['reason'] === 'not-a-data-directory';
   return isUnreadable(error);
 }
 
@@ -71,7 +72,9 @@ function moveAside(directory: string): string {
 function moveFiles(directory: string, aside: string): string {
   const lock = new DirectoryLock(directory);
   try {
-    const files = fs.readdirSync(directory, { withFileTypes: true }).filter((entry) => entry.isFile() && entry.name !== LOCK_FILE);
+    const files = fs
+      .readdirSync(directory, { withFileTypes: true })
+      .filter((entry) => entry.isFile() && entry.name !== LOCK_FILE);
     const names = files.flatMap(({ name }) => (isSystemFile(name) ? [] : [name]));
     names.sort((a, b) => Number(b === IDENTITY_FILE) - Number(a === IDENTITY_FILE));
     fs.mkdirSync(aside, { mode: 0o700 });

@@ -8,7 +8,8 @@ import { codeOf } from '../testing/code-of.js';
 import { unknownFields, withOrWithoutFields } from '../testing/unknown-fields.js';
 
 /** One arbitrary for each field, so that a new field does not compile until it is covered here. */
-const messageOf = <Message>(fields: { [Field in keyof AllFields<Message>]: fc.Arbitrary<Message[Field]> }) => fc.record(fields) as unknown as fc.Arbitrary<Message>;
+const messageOf = <Message>(fields: { [Field in keyof AllFields<Message>]: fc.Arbitrary<Message[Field]> }) =>
+  fc.record(fields) as unknown as fc.Arbitrary<Message>;
 
 const bytes = fc.uint8Array({ maxLength: 300 }).map((values) => Buffer.from(values));
 const text = fc.string({ unit: 'binary', maxLength: 200 });
@@ -19,10 +20,16 @@ const requests = fc.oneof(
 );
 const replies = fc.oneof(
   messageOf<Extract<PeerReply, { kind: 'applied' }>>({ hlc: fc.maxSafeNat(), kind: fc.constant('applied') }),
-  messageOf<Extract<PeerReply, { kind: 'digest' }>>({ hlc: fc.maxSafeNat(), kind: fc.constant('digest'), vote: fc.boolean(), digest: bytes }),
+  messageOf<Extract<PeerReply, { kind: 'digest' }>>({
+    hlc: fc.maxSafeNat(),
+    kind: fc.constant('digest'),
+    vote: fc.boolean(),
+    digest: bytes,
+  }),
 );
 
-const encoded = <Message>(encode: (message: Message) => unknown, messages: fc.Arbitrary<Message>): fc.Arbitrary<Uint8Array> => messages.map((message) => encode(message) as Uint8Array);
+const encoded = <Message>(encode: (message: Message) => unknown, messages: fc.Arbitrary<Message>): fc.Arbitrary<Uint8Array> =>
+  messages.map((message) => encode(message) as Uint8Array);
 
 describe('a frequent message between replicas', () => {
   it('decodes to what was encoded, request and reply', () => {
@@ -64,7 +71,13 @@ describe('a frequent message between replicas', () => {
   it('is refused with a known code, or decoded as another message, whatever the bytes', () => {
     const any = fc.oneof(
       fc.uint8Array({ maxLength: 60 }),
-      fc.tuple(withOrWithoutFields(fc.oneof(encoded(encodePeerRequest, requests), encoded(encodePeerReply, replies))), fc.nat(), fc.nat(255)).map(([whole, at, byte]) => whole.map((old, index) => (index === at % whole.length ? byte : old))),
+      fc
+        .tuple(
+          withOrWithoutFields(fc.oneof(encoded(encodePeerRequest, requests), encoded(encodePeerReply, replies))),
+          fc.nat(),
+          fc.nat(255),
+        )
+        .map(([whole, at, byte]) => whole.map((old, index) => (index === at % whole.length ? byte : old))),
     );
     fc.assert(
       fc.property(any, (hostile) => {
@@ -83,5 +96,10 @@ it.each([undefined, null, 7, 'text'])('%s is not a message', (payload) => {
 it('other messages are sent as objects', () => {
   const ping: PeerRequest = { hlc: 1, epoch: 1, kind: 'ping', from: nodeId('a1') };
   const pong: PeerReply = { hlc: 1, kind: 'pong' };
-  expect([encodePeerRequest(ping), decodePeerRequest(ping), encodePeerReply(pong), decodePeerReply(pong)]).toEqual([ping, ping, pong, pong]);
+  expect([encodePeerRequest(ping), decodePeerRequest(ping), encodePeerReply(pong), decodePeerReply(pong)]).toEqual([
+    ping,
+    ping,
+    pong,
+    pong,
+  ]);
 });

@@ -91,6 +91,8 @@ function readReply(reader: ByteReader): PeerReply {
   return LATER_FIELDS.digestReply.read(reader, { hlc, kind: 'digest', vote: vote === 1, digest: reader.bytes() });
 }
 
-const isObject = (payload: unknown): boolean => typeof payload === 'object' && payload !== null && !(payload instanceof Uint8Array);
+const isObject = (payload: unknown): boolean =>
+  typeof payload === 'object' && payload !== null && !(payload instanceof Uint8Array);
 
-const unknown = (kind: number): TriptychError => new TriptychError('STORE_RECORD_CORRUPT', `unknown kind of peer message: ${kind}`);
+const unknown = (kind: number): TriptychError =>
+  new TriptychError('STORE_RECORD_CORRUPT', `unknown kind of peer message: ${kind}`);

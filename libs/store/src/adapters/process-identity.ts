@@ -13,5 +13,12 @@ export interface ProcessIdentityOptions extends Pick<WireIdentity, 'clusterId' |
 
 /** The `identity` of a WireClient, WireServer or WireTransport. */
 export function processIdentity({ clusterId, name, role, tables = TABLES, release }: ProcessIdentityOptions): WireIdentity {
-  return { clusterId, name, role, schemaHash: schemaHash(tables), tables: tableHashes(tables), ...(release !== undefined && { release }) };
+  return {
+    clusterId,
+    name,
+    role,
+    schemaHash: schemaHash(tables),
+    tables: tableHashes(tables),
+    ...(release !== undefined && { release }),
+  };
 }

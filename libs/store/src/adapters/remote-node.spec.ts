@@ -19,7 +19,12 @@ it('[B7] a node holds the files of a run for as long as others are copied, and h
   fs.writeFileSync(path.join(directory, FILE), 'a checkpoint');
   const clock = new SimClock();
   const served = new ServedBackups({ directory, clock, node: {}, engine: {} } as unknown as ServedBackupsPorts);
-  const server = new WireServer({ identity: identityOf('a1', 'store'), network: tcpNetwork(), clock: systemClock, report: () => {} });
+  const server = new WireServer({
+    identity: identityOf('a1', 'store'),
+    network: tcpNetwork(),
+    clock: systemClock,
+    report: () => {},
+  });
   const requests: string[] = [];
   server.handle(PATTERNS.backup, (payload): Observable<unknown> => {
     const request = payload as BackupRequest;
@@ -28,13 +33,22 @@ it('[B7] a node holds the files of a run for as long as others are copied, and h
   });
   try {
     const port = await firstValueFrom(server.listen({ host: '127.0.0.1', port: 0 }));
-    const node = await RemoteNode.begin({ member: { node: nodeId('a1'), host: '127.0.0.1', port }, identity: identityOf('backup', 'backup'), network: tcpNetwork(), run: 'one', bytesPerSecond: 1e9, clock });
+    const node = await RemoteNode.begin({
+      member: { node: nodeId('a1'), host: '127.0.0.1', port },
+      identity: identityOf('backup', 'backup'),
+      network: tcpNetwork(),
+      run: 'one',
+      bytesPerSecond: 1e9,
+      clock,
+    });
     await node.mark({ id: 'mark', sentAtMs: 1 });
     for (let minute = 1; minute <= 12; minute++) {
       clock.advance(MINUTE_MS);
       await vi.waitUntil(() => requests.length === 2 + minute, { timeout: 10_000 });
     }
-    expect(await firstValueFrom(served.answer({ kind: 'read', run: 'one', name: FILE, offset: 2, length: 5 }))).toEqual(Buffer.from('check'));
+    expect(await firstValueFrom(served.answer({ kind: 'read', run: 'one', name: FILE, offset: 2, length: 5 }))).toEqual(
+      Buffer.from('check'),
+    );
     await node.close();
     clock.advance(3 * MINUTE_MS);
     expect(requests).toEqual(['begin', 'mark', ...Array.from({ length: 12 }, () => 'read'), 'end']);

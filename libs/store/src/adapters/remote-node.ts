@@ -8,7 +8,14 @@ import { PATTERNS, TriptychError, type RingMember } from '@app/contracts';
 import { repeat, systemClock, systemRandom, type Cancel, type Clock } from '@app/time';
 import { WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
 import { firstValueFrom, map } from 'rxjs';
-import { PIECE_MAX_BYTES, type BackupRequest, type BackupStanding, type BegunBackup, type MarkAnswer, type MarkedLog } from '../core/backup/backup-messages.js';
+import {
+  PIECE_MAX_BYTES,
+  type BackupRequest,
+  type BackupStanding,
+  type BegunBackup,
+  type MarkAnswer,
+  type MarkedLog,
+} from '../core/backup/backup-messages.js';
 import { planCopy, type ChainState, type OfferedCheckpoint, type OfferedSegment } from '../core/backup/copy-plan.js';
 import type { Mark } from '../core/backup/mark.js';
 import { backgroundCall } from '../node/ask-peer.js';
@@ -54,7 +61,14 @@ export class RemoteNode {
 
   private constructor(private readonly options: RemoteNodeOptions) {
     const { member, identity, network } = options;
-    this.#client = new WireClient({ address: { host: member.host, port: member.port }, peer: member.node, identity, network, clock: systemClock, random: systemRandom });
+    this.#client = new WireClient({
+      address: { host: member.host, port: member.port },
+      peer: member.node,
+      identity,
+      network,
+      clock: systemClock,
+      random: systemRandom,
+    });
   }
 
   /** To be called before the mark is sent: later checkpoints may have what was written after it. @throws TriptychError, ROUTE_UNKNOWN from an older release */
@@ -87,12 +101,20 @@ export class RemoteNode {
     const { segments, ...answer } = await this.#ask<MarkedLog>({ kind: 'mark', run: this.options.run, mark });
     this.#segments = segments;
     this.#endSigns();
-    this.#endSigns = repeat(this.options.clock ?? systemClock, () => SIGN_OF_LIFE_MS, () => this.#giveSign());
+    this.#endSigns = repeat(
+      this.options.clock ?? systemClock,
+      () => SIGN_OF_LIFE_MS,
+      () => this.#giveSign(),
+    );
     return answer;
   }
 
   /** As NodeCopier.copy. @throws TriptychError, with a code WIRE_... if the node was lost */
-  async *copy(chain: ChainState | null, { id }: PlacedMark, folders: { readonly old: string; readonly new: string }): AsyncGenerator<number, CopiedFiles> {
+  async *copy(
+    chain: ChainState | null,
+    { id }: PlacedMark,
+    folders: { readonly old: string; readonly new: string },
+  ): AsyncGenerator<number, CopiedFiles> {
     const plan = planCopy(chain, { checkpoints: this.#checkpoints, segments: this.#segments });
     if (plan === null) throw logTrimmed();
     const folder = plan.beginsChain ? folders.new : folders.old;
@@ -120,7 +142,8 @@ export class RemoteNode {
   /** Reads nothing of a file. The next read of a piece reports whatever is wrong. */
   #giveSign(): void {
     const [segment] = this.#segments;
-    if (segment !== undefined) this.#ask({ kind: 'read', run: this.options.run, name: segment.name, offset: 0, length: 0 }).catch(() => {});
+    if (segment !== undefined)
+      this.#ask({ kind: 'read', run: this.options.run, name: segment.name, offset: 0, length: 0 }).catch(() => {});
   }
 
   async #copyFile(to: ArchiveFolder, name: string, sizeBytes: number): Promise<void> {
@@ -138,7 +161,9 @@ export class RemoteNode {
     try {
       if (!to.list().includes(name) || to.sizeBytes(name) !== sizeBytes) return false;
       for (let offset = 0; offset < sizeBytes; offset += PIECE_MAX_BYTES) {
-        const known = createHash('sha256').update(to.read(name, offset, PIECE_MAX_BYTES)).digest();
+        const known = createHash('sha256')
+          .update(to.read(name, offset, PIECE_MAX_BYTES))
+          .digest();
         if ((await this.#read({ name, offset, known })) !== null) return false;
       }
       return true;
@@ -162,7 +187,11 @@ export class RemoteNode {
     }
   }
 
-  async #read(piece: { readonly name: string; readonly offset: number; readonly known?: Uint8Array }): Promise<Uint8Array | null> {
+  async #read(piece: {
+    readonly name: string;
+    readonly offset: number;
+    readonly known?: Uint8Array;
+  }): Promise<Uint8Array | null> {
     const nowMs = performance.now();
     const startMs = Math.max(nowMs, this.#nextPieceMs);
     this.#nextPieceMs = startMs + (1_000 * PIECE_MAX_BYTES) / this.options.bytesPerSecond;
@@ -191,10 +220,11 @@ function nullIfUnknown(error: unknown): null {
 const copyOfBytes = (bytes: unknown): Uint8Array | null => (bytes === null ? null : new Uint8Array(bytes as Uint8Array));
 
 /** Whether the node could not be asked, as opposed to refusing. */
-const isLost = (error: unknown): boolean => error instanceof TriptychError && error.code.startsWith('WIRE_') && error.code !== 'WIRE_HANDSHAKE_REFUSED';
+const isLost = (error: unknown): boolean =>
+  error instanceof TriptychError && error.code.startsWith('WIRE_') && error.code !== 'WIRE_HANDSHAKE_REFUSED';
 
 async function byTurns(steps: Generator<unknown, void>): Promise<void> {
-  for (let sinceMs = performance.now(); steps.next().done !== true; ) {
+  for (let sinceMs = performance.now(); steps.next().done !== true;) {
     if (performance.now() - sinceMs < TURN_MS) continue;
     await nextTurn();
     sinceMs = performance.now();

@@ -55,7 +55,8 @@ export class RemovedItems {
 
   #note(key: RowKey, version: LiveDelta): void {
     const { item, dot } = version;
-    if (!this.tables.includes(key.table) || hasSeen(this.before.knowledge(key), dot) || !hasSeen(this.after.knowledge(key), dot)) return;
+    if (!this.tables.includes(key.table) || hasSeen(this.before.knowledge(key), dot) || !hasSeen(this.after.knowledge(key), dot))
+      return;
     if (this.after.versions(key, item).some(isCell)) return;
     const row = this.#rows.get(rowId(key)) ?? { key, versions: new Map<string, LiveDelta[]>() };
     const known = row.versions.get(item) ?? [];

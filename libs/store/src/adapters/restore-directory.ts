@@ -10,7 +10,10 @@ import { DirectoryLock, LOCK_FILE } from './directory-lock.js';
 import { syncPath } from './node-disk.js';
 import { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
 
-export interface RestoreDirectoryOptions extends Pick<RestoreOptions, 'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'> {
+export interface RestoreDirectoryOptions extends Pick<
+  RestoreOptions,
+  'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'
+> {
   /** Empty, or with what an interrupted restore has left. Created if it does not exist. */
   readonly directory: string;
   readonly member: RingMember;
@@ -33,7 +36,12 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
     fs.rmSync(restored, { recursive: true, force: true });
     fs.mkdirSync(work, { recursive: true, mode: 0o700 });
     syncPath(directory);
-    await restoreNodes({ ...options, nodes: [{ member, directory: restored }], chains: chainsIn(path.join(work, 'fetched')), scratch: path.join(work, 'scratch') });
+    await restoreNodes({
+      ...options,
+      nodes: [{ member, directory: restored }],
+      chains: chainsIn(path.join(work, 'fetched')),
+      scratch: path.join(work, 'scratch'),
+    });
     moveUp(restored, directory);
     fs.rmSync(work, { recursive: true });
   } finally {
@@ -45,7 +53,11 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
 function requireEmpty(directory: string): string[] {
   const found = fs.readdirSync(directory).filter((name) => name !== LOCK_FILE && !isSystemFile(name));
   if (found.length === 0 || (found.includes(RESTORING) && !found.includes(IDENTITY_FILE))) return found;
-  throw new TriptychError('STORE_FAILED', `a restore needs an empty data directory, and ${directory} contains ${found[0]}: move its content away first`, { reason: 'not-empty' });
+  throw new TriptychError(
+    'STORE_FAILED',
+    `a restore needs an empty data directory, and ${directory} contains ${found[0]}: move its content away first`,
+    { reason: 'not-empty' },
+  );
 }
 
 /** The identity goes last, durably: with it, the directory is complete. */

@@ -65,7 +65,15 @@ export interface RestoreOptions extends MergeOptions {
 
 /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete; the system's error. The directories are then useless */
 export async function restoreNodes(options: RestoreOptions): Promise<void> {
-  const { clusterId, replicationFactor, tables, restorePoint, nodes, members = nodes.map(({ member }) => member), ...merge } = options;
+  const {
+    clusterId,
+    replicationFactor,
+    tables,
+    restorePoint,
+    nodes,
+    members = nodes.map(({ member }) => member),
+    ...merge
+  } = options;
   const ring = ringOf(members, replicationFactor);
   const engines: StorageEngine[] = [];
   const stores = new Map<string, RowStore>();
@@ -87,11 +95,21 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
 /** Rows that are on disk only once the engine is closed, which is much faster. */
 export function rowsToFill(engine: StorageEngine, clusterId: string, tables: readonly TableSchema[]): RowStore {
   const siblings = new Map(tables.map((table) => [table.name, table.siblings]));
-  return new RowStore(engine, new RowHasher(digestKeyOf(clusterId)), (table) => siblings.get(table) ?? 'latest', () => {}, () => {}, () => 'periodic');
+  return new RowStore(
+    engine,
+    new RowHasher(digestKeyOf(clusterId)),
+    (table) => siblings.get(table) ?? 'latest',
+    () => {},
+    () => {},
+    () => 'periodic',
+  );
 }
 
 /** Merges the rows of all archived nodes. @throws as restoreNodes */
-export async function mergeChains({ chains, scratch, onMerged = () => {}, onDamaged = refuse }: MergeOptions, replicasOf: (key: RowKey) => readonly RowStore[]): Promise<void> {
+export async function mergeChains(
+  { chains, scratch, onMerged = () => {}, onDamaged = refuse }: MergeOptions,
+  replicasOf: (key: RowKey) => readonly RowStore[],
+): Promise<void> {
   try {
     for (const chain of chains) {
       const release = await chain.fetch?.();
@@ -118,10 +136,21 @@ function refuse(_: ArchivedChain, damage: Error): never {
 /** Returns the damage that it meets, if any. */
 async function replay({ folder, cipher, names, mark, cut }: ArchivedChain, table: OrderedTable): Promise<Error | null> {
   try {
-    await runToEnd(replayToMark({ disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor }, names, mark, table, cut && new TimeCut(cut.after, cut.before, cut.atMs)));
+    await runToEnd(
+      replayToMark(
+        { disk: new ArchiveFolder(folder, cipher), compressor: zstdCompressor },
+        names,
+        mark,
+        table,
+        cut && new TimeCut(cut.after, cut.before, cut.atMs),
+      ),
+    );
     return null;
   } catch (error) {
-    const named = error instanceof TriptychError ? new TriptychError(error.code, `${folder}: ${error.message}`, {}, { cause: error }) : (error as Error);
+    const named =
+      error instanceof TriptychError
+        ? new TriptychError(error.code, `${folder}: ${error.message}`, {}, { cause: error })
+        : (error as Error);
     if (isCorruption(error) || isUnreadable(error)) return named;
     throw named;
   }

@@ -26,7 +26,8 @@ afterEach(() => {
 });
 
 const begin = (run: string) => firstValueFrom(backups.answer({ kind: 'begin', run }));
-const read = (more: object = {}) => firstValueFrom(backups.answer({ kind: 'read', run: 'one', name: FILE, offset: 2, length: PIECE_MAX_BYTES, ...more }));
+const read = (more: object = {}) =>
+  firstValueFrom(backups.answer({ kind: 'read', run: 'one', name: FILE, offset: 2, length: PIECE_MAX_BYTES, ...more }));
 
 it('[B7] a file can be read to its end after the node has removed it, unless the backup has the same', async () => {
   await begin('one');
@@ -45,7 +46,9 @@ it('[B7] the files of a run are let go of when it ends, or is silent for five mi
   clock.advance(4 * 60_000);
   await read();
   clock.advance(5 * 60_000);
-  expect(() => backups.answer({ kind: 'read', run: 'one', name: FILE, offset: 0, length: 1 })).toThrow('no longer holds the files of this backup');
+  expect(() => backups.answer({ kind: 'read', run: 'one', name: FILE, offset: 0, length: 1 })).toThrow(
+    'no longer holds the files of this backup',
+  );
   for (const run of ['two', 'three', 'four', 'five']) await begin(run);
   expect(() => backups.answer({ kind: 'begin', run: 'six' })).toThrow('4 other backups of this node are in progress');
   await firstValueFrom(backups.answer({ kind: 'end', run: 'two' }));
@@ -53,10 +56,20 @@ it('[B7] the files of a run are let go of when it ends, or is silent for five mi
 });
 
 it.each([
-  null, 'begin', {}, { kind: 'begin' }, { kind: 'begin', run: '' }, { kind: 'begin', run: '../x' }, { kind: 'erase', run: 'one' },
-  { kind: 'mark', run: 'one' }, { kind: 'mark', run: 'one', mark: { id: 'm', sentAtMs: -1 } }, { kind: 'mark', run: 'one', mark: { id: 'é', sentAtMs: 1 } },
-  { kind: 'read', run: 'one', name: '../secret', offset: 0, length: 1 }, { kind: 'read', run: 'one', name: FILE, offset: -1, length: 1 },
-  { kind: 'read', run: 'one', name: FILE, offset: 0, length: PIECE_MAX_BYTES + 1 }, { kind: 'read', run: 'one', name: FILE, offset: 0, length: 1, known: 'x' },
+  null,
+  'begin',
+  {},
+  { kind: 'begin' },
+  { kind: 'begin', run: '' },
+  { kind: 'begin', run: '../x' },
+  { kind: 'erase', run: 'one' },
+  { kind: 'mark', run: 'one' },
+  { kind: 'mark', run: 'one', mark: { id: 'm', sentAtMs: -1 } },
+  { kind: 'mark', run: 'one', mark: { id: 'é', sentAtMs: 1 } },
+  { kind: 'read', run: 'one', name: '../secret', offset: 0, length: 1 },
+  { kind: 'read', run: 'one', name: FILE, offset: -1, length: 1 },
+  { kind: 'read', run: 'one', name: FILE, offset: 0, length: PIECE_MAX_BYTES + 1 },
+  { kind: 'read', run: 'one', name: FILE, offset: 0, length: 1, known: 'x' },
 ])('refuses %j', async (request) => {
   await begin('one');
   expect(() => backups.answer(request)).toThrow(expect.objectContaining({ code: 'REQUEST_INVALID' }));

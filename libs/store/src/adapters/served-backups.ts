@@ -6,7 +6,13 @@ import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { concat, concatMap, defer, map, Observable, of } from 'rxjs';
-import { PIECE_MAX_BYTES, type BackupRequest, type BackupStanding, type BegunBackup, type MarkedLog } from '../core/backup/backup-messages.js';
+import {
+  PIECE_MAX_BYTES,
+  type BackupRequest,
+  type BackupStanding,
+  type BegunBackup,
+  type MarkedLog,
+} from '../core/backup/backup-messages.js';
 import { backupStanding } from '../node/backup/backup-standing.js';
 import { isCheckpoint, offeredCheckpoints } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
@@ -60,7 +66,8 @@ export class ServedBackups {
 
   #begin(run: string): BegunBackup {
     this.#end(run);
-    if (this.#runs.size >= RUNS_MAX) throw new TriptychError('STORE_FAILED', `${RUNS_MAX} other backups of this node are in progress`);
+    if (this.#runs.size >= RUNS_MAX)
+      throw new TriptychError('STORE_FAILED', `${RUNS_MAX} other backups of this node are in progress`);
     const files = new HeldFiles(this.ports.directory);
     this.#runs.set(run, { files, cancelEnd: this.#endLater(run) });
     files.hold(isCheckpoint);
@@ -69,16 +76,19 @@ export class ServedBackups {
 
   #mark(files: HeldFiles, { mark }: Extract<BackupRequest, { kind: 'mark' }>): Observable<MarkedLog> {
     return answerMark(this.ports, mark).pipe(
-      concatMap((answer) => concat(
-        byTurns(files.holding((name) => name.startsWith('log-') && name <= answer.segment)),
-        defer(() => of({ ...answer, segments: listSegments(files) })),
-      )),
+      concatMap((answer) =>
+        concat(
+          byTurns(files.holding((name) => name.startsWith('log-') && name <= answer.segment)),
+          defer(() => of({ ...answer, segments: listSegments(files) })),
+        ),
+      ),
     );
   }
 
   #runOf(name: string): Run {
     const run = this.#runs.get(name);
-    if (run === undefined) throw new TriptychError('STORE_FAILED', 'this node no longer holds the files of this backup: repeat it', { run: name });
+    if (run === undefined)
+      throw new TriptychError('STORE_FAILED', 'this node no longer holds the files of this backup: repeat it', { run: name });
     run.cancelEnd();
     run.cancelEnd = this.#endLater(name);
     return run;
@@ -111,16 +121,22 @@ function byTurns(steps: Generator<void>): Observable<never> {
   });
 }
 
-function readPiece(files: HeldFiles, { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>): Observable<Uint8Array | null> {
+function readPiece(
+  files: HeldFiles,
+  { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>,
+): Observable<Uint8Array | null> {
   // The request is a view of a buffer that is used again.
   const hash = known === undefined ? null : Buffer.from(known);
-  return files.readLater(name, offset, length).pipe(map((bytes) => (hash?.equals(createHash('sha256').update(bytes).digest()) === true ? null : bytes)));
+  return files
+    .readLater(name, offset, length)
+    .pipe(map((bytes) => (hash?.equals(createHash('sha256').update(bytes).digest()) === true ? null : bytes)));
 }
 
 /** @throws TriptychError REQUEST_INVALID */
 function checked(payload: unknown): BackupRequest {
   const request = (payload ?? {}) as BackupRequest;
-  const isCount = (value: unknown, most: number): boolean => Number.isInteger(value) && Number(value) >= 0 && Number(value) <= most;
+  const isCount = (value: unknown, most: number): boolean =>
+    Number.isInteger(value) && Number(value) >= 0 && Number(value) <= most;
   const isName = (value: unknown): boolean => typeof value === 'string' && NAME.test(value);
   const isValid = (): boolean => {
     if (!isName(request.run)) return false;
@@ -133,7 +149,12 @@ function checked(payload: unknown): BackupRequest {
       case 'completed':
         return isName(request.mark?.id) && isCount(request.mark.sentAtMs, Number.MAX_SAFE_INTEGER);
       case 'read':
-        return isName(request.name) && isCount(request.offset, Number.MAX_SAFE_INTEGER) && isCount(request.length, PIECE_MAX_BYTES) && (request.known === undefined || request.known instanceof Uint8Array);
+        return (
+          isName(request.name) &&
+          isCount(request.offset, Number.MAX_SAFE_INTEGER) &&
+          isCount(request.length, PIECE_MAX_BYTES) &&
+          (request.known === undefined || request.known instanceof Uint8Array)
+        );
       default:
         return false;
     }

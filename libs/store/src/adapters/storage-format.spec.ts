@@ -29,12 +29,7 @@ const BATCHES: readonly WriteBatch[] = [
   [put('user:7', 'header again')],
   [put('user:8', 'after the checkpoint'), { key: Buffer.from('nothing'), value: null }],
 ];
-const CONTENT = {
-  'user:7': 'header again',
-  'user:7/film:43': '',
-  'user:8': 'after the checkpoint',
-  '\xff': 'the last key',
-};
+const CONTENT = { 'user:7': 'header again', 'user:7/film:43': '', 'user:8': 'after the checkpoint', '\xff': 'the last key' };
 
 const scratch = fs.mkdtempSync(join(tmpdir(), 'triptych-format-'));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
@@ -45,7 +40,13 @@ async function write({ engine }: OpenedEngine, batch: WriteBatch): Promise<void>
 
 const clock = new SimClock(WALL_MS);
 const open = (directory: string, logBytesToCheckpoint = Infinity) =>
-  openLmdbEngine({ directory, clusterId: 'golden', nodeId: 'a1', clock, settings: { checkpoint: { minLogBytes: logBytesToCheckpoint, sizeShare: 0 } } });
+  openLmdbEngine({
+    directory,
+    clusterId: 'golden',
+    nodeId: 'a1',
+    clock,
+    settings: { checkpoint: { minLogBytes: logBytesToCheckpoint, sizeShare: 0 } },
+  });
 
 async function writeGolden(): Promise<void> {
   const directory = join(scratch, 'golden');
@@ -55,7 +56,8 @@ async function writeGolden(): Promise<void> {
   for (const batch of BATCHES.slice(3)) await write(opened, batch);
   fs.rmSync(NEWEST, { recursive: true, force: true });
   fs.mkdirSync(NEWEST, { recursive: true });
-  for (const name of fs.readdirSync(directory)) if (/^(identity|log|checkpoint)/.test(name)) fs.copyFileSync(join(directory, name), join(NEWEST, name));
+  for (const name of fs.readdirSync(directory))
+    if (/^(identity|log|checkpoint)/.test(name)) fs.copyFileSync(join(directory, name), join(NEWEST, name));
   await new Promise((resolve) => opened.engine.close(resolve));
 }
 if (process.env['TRIPTYCH_WRITE_GOLDEN']) await writeGolden();
@@ -69,20 +71,35 @@ describe('the formats on disk', () => {
     const { engine, recovery } = open(directory);
     // Opening upgrades the directory to format 3, because older programs cannot read what is written from now on.
     expect(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8'))).toMatchObject({ format: 3 });
-    expect(recovery).toEqual({ isNew: false, cleanStop: false, sameDirectory: false, durableLsn: 5, replayedBatches: 2, tornBytes: 0, isCut: false, wasPeriodic: false });
+    expect(recovery).toEqual({
+      isNew: false,
+      cleanStop: false,
+      sameDirectory: false,
+      durableLsn: 5,
+      replayedBatches: 2,
+      tornBytes: 0,
+      isCut: false,
+      wasPeriodic: false,
+    });
     const content: Record<string, string> = {};
     engine.scan({ start: new Uint8Array(0), end: Buffer.alloc(8, 0xff) }, (key, value) => {
       content[Buffer.from(key).toString('latin1')] = Buffer.from(value!).toString();
     });
     await new Promise((resolve) => engine.close(resolve));
-    expect(content).toEqual(Object.fromEntries(Object.entries(CONTENT).map(([key, value]) => [Buffer.from(key).toString('latin1'), value])));
+    expect(content).toEqual(
+      Object.fromEntries(Object.entries(CONTENT).map(([key, value]) => [Buffer.from(key).toString('latin1'), value])),
+    );
   });
 
   it('have not changed: a log of the same batches has the same bytes', () => {
     const groups = BATCHES.map((batch, index) => groupOf(index + 1, batch));
     // A segment ends where a checkpoint begins.
-    const segments = { 'log-0000000000000001': [encodeFileHeader('log', 1), ...groups.slice(0, 3)], 'log-0000000000000004': [encodeFileHeader('log', 4), ...groups.slice(3)] };
-    for (const [name, parts] of Object.entries(segments)) expect(Buffer.concat(parts).toString('hex')).toBe(golden(name).toString('hex'));
+    const segments = {
+      'log-0000000000000001': [encodeFileHeader('log', 1), ...groups.slice(0, 3)],
+      'log-0000000000000004': [encodeFileHeader('log', 4), ...groups.slice(3)],
+    };
+    for (const [name, parts] of Object.entries(segments))
+      expect(Buffer.concat(parts).toString('hex')).toBe(golden(name).toString('hex'));
   });
 
   it('have not changed: a checkpoint of the same batches has the same bytes, apart from compression', () => {
@@ -94,7 +111,22 @@ describe('the formats on disk', () => {
     for (const [index, batch] of BATCHES.slice(0, 3).entries()) table.apply(decodeGroup(groupOf(index + 1, batch), 0)!.mutations);
     let outcome: Error | undefined | null = null;
     const atTurnEnd = (task: () => void) => void clock.after(0, task);
-    new CheckpointWriter({ disk, compressor, table, name: CHECKPOINT, pieceBytes: 64 * 1024, reserveBytes: 0, durableLsn: () => 3, whenSynced: (synced) => synced(), onDamage: () => {}, wallMs: () => WALL_MS, atTurnEnd }, (error) => (outcome = error));
+    new CheckpointWriter(
+      {
+        disk,
+        compressor,
+        table,
+        name: CHECKPOINT,
+        pieceBytes: 64 * 1024,
+        reserveBytes: 0,
+        durableLsn: () => 3,
+        whenSynced: (synced) => synced(),
+        onDamage: () => {},
+        wallMs: () => WALL_MS,
+        atTurnEnd,
+      },
+      (error) => (outcome = error),
+    );
     clock.advance(1000);
     expect(outcome).toBeUndefined();
     const older = fs.readFileSync(join(GOLDEN, 'v1', CHECKPOINT)).toString('hex');

@@ -6,18 +6,38 @@ import type { PeerRequest } from '../ports/transport.js';
 import { WirePeerTransport } from './wire-peer-transport.js';
 
 const identity: WireIdentity = { clusterId: 'c', name: 'a1', role: 'store', schemaHash: 'x' };
-const memberAt = (node: string, port: number): RingMember => ({ node: nodeId(node), zone: zoneId('z'), region: 'r', host: '127.0.0.1', port, weight: 1 });
+const memberAt = (node: string, port: number): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId('z'),
+  region: 'r',
+  host: '127.0.0.1',
+  port,
+  weight: 1,
+});
 
 it('never refuses within the call, whether the peer is down or unknown', async () => {
   // Nobody listens on port 1.
-  const transport = new WirePeerTransport({ self: nodeId('a1'), members: [memberAt('b1', 1)], identity, network: tcpNetwork(), clock: systemClock, random: new SeededRandom(1) });
+  const transport = new WirePeerTransport({
+    self: nodeId('a1'),
+    members: [memberAt('b1', 1)],
+    identity,
+    network: tcpNetwork(),
+    clock: systemClock,
+    random: new SeededRandom(1),
+  });
   try {
-    for (let tries = 0; tries < 200 && !transport.isDown(nodeId('b1')); tries++) await new Promise((resolve) => setTimeout(resolve, 10));
+    for (let tries = 0; tries < 200 && !transport.isDown(nodeId('b1')); tries++)
+      await new Promise((resolve) => setTimeout(resolve, 10));
     for (const node of ['b1', 'gone'].map(nodeId)) {
       expect(transport.isDown(node)).toBe(true);
       let code = 'nothing so far';
       const request: PeerRequest = { hlc: 0, epoch: 1, kind: 'ping', from: nodeId('a1') };
-      const context = { deadlineMs: systemClock.monotonicMs() + 1_000, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'test' } } as const;
+      const context = {
+        deadlineMs: systemClock.monotonicMs() + 1_000,
+        traceId: 't',
+        priority: 'background',
+        principal: { kind: 'service', name: 'test' },
+      } as const;
       const refused = new Promise<void>((resolve) => {
         transport.call(node, request, context).subscribe({
           error: (error: { code: string }) => {

@@ -2,7 +2,16 @@
 import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
-import { sumOfAccounts, WireClient, type CallAccount, type CallSink, type ConnectionEvent, type LinkFaults, type WireIdentity, type WireNetwork } from '@app/wire';
+import {
+  sumOfAccounts,
+  WireClient,
+  type CallAccount,
+  type CallSink,
+  type ConnectionEvent,
+  type LinkFaults,
+  type WireIdentity,
+  type WireNetwork,
+} from '@app/wire';
 import { decodePeerReply, encodePeerRequest } from './peer-messages.js';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
@@ -30,7 +39,9 @@ export class WirePeerTransport implements PeerTransport {
   reach(members: readonly RingMember[]): void {
     const { self, members: _, ...shared } = this.options;
     this.#members = members;
-    const wanted = new Map([...this.#newcomers, ...members].filter(({ node }) => node !== self).map((member) => [member.node, member]));
+    const wanted = new Map(
+      [...this.#newcomers, ...members].filter(({ node }) => node !== self).map((member) => [member.node, member]),
+    );
     for (const [node, { client, address }] of this.#clients) {
       const member = wanted.get(node);
       if (member !== undefined && address === addressOf(member)) continue;
@@ -57,7 +68,8 @@ export class WirePeerTransport implements PeerTransport {
     return new Observable((subscriber) => {
       const client = this.#clients.get(to)?.client;
       const sink = new ReplySink(subscriber, this.options.clock);
-      if (client === undefined) sink.error(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
+      if (client === undefined)
+        sink.error(new TriptychError('WIRE_UNREACHABLE', `${to} is not a peer of this node`, { peer: to }));
       const call = client?.begin(PATTERNS.peer, encodePeerRequest(request, client.version), context, sink);
       sink.isStarting = false;
       return call;

@@ -8,9 +8,11 @@ const expand = (bytes: Uint8Array, byteCount: number) => zstdCompressor.expand(b
 
 describe('the compressor', () => {
   it('restores what it compressed, up to the largest group', () => {
-    fc.assert(fc.property(fc.uint8Array({ minLength: 1, maxLength: 5_000 }), (bytes) => {
-      expect(Buffer.from(expand(compress(bytes), bytes.length)!)).toEqual(Buffer.from(bytes));
-    }));
+    fc.assert(
+      fc.property(fc.uint8Array({ minLength: 1, maxLength: 5_000 }), (bytes) => {
+        expect(Buffer.from(expand(compress(bytes), bytes.length)!)).toEqual(Buffer.from(bytes));
+      }),
+    );
     const large = Buffer.alloc(2 * 1024 * 1024, Buffer.from('favorites\0user-7\0film:42'));
     expect(Buffer.compare(expand(compress(large), large.length)!, large)).toBe(0);
   });
@@ -18,10 +20,12 @@ describe('the compressor', () => {
   it('returns null for any other bytes, and never throws', () => {
     const good = compress(Buffer.from('a record and a record and a record'));
     for (let length = 0; length < good.length; length++) expect(expand(good.subarray(0, length), 34)).toBeNull();
-    fc.assert(fc.property(fc.uint8Array({ maxLength: 200 }), fc.integer({ min: 0, max: 1_000 }), (bytes, byteCount) => {
-      const expanded = expand(bytes, byteCount);
-      expect(expanded === null || expanded.length === byteCount).toBe(true);
-    }));
+    fc.assert(
+      fc.property(fc.uint8Array({ maxLength: 200 }), fc.integer({ min: 0, max: 1_000 }), (bytes, byteCount) => {
+        const expanded = expand(bytes, byteCount);
+        expect(expanded === null || expanded.length === byteCount).toBe(true);
+      }),
+    );
   });
 
   it('never expands to more than the expected size', () => {

@@ -14,7 +14,10 @@ export const zstdCompressor: Compressor = {
   compress: (bytes) => zstdCompressSync(bytes, COMPRESSION),
   expand: (bytes, byteCount) => {
     try {
-      const expanded = zstdDecompressSync(bytes, { maxOutputLength: byteCount, params: { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX } });
+      const expanded = zstdDecompressSync(bytes, {
+        maxOutputLength: byteCount,
+        params: { [constants.ZSTD_d_windowLogMax]: WINDOW_LOG_MAX },
+      });
       return expanded.length === byteCount ? expanded : null;
     } catch {
       return null; // every error means that we did not write these bytes

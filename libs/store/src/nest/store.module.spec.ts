@@ -21,7 +21,13 @@ it('gives a Nest microservice the node, and answers clients there', async () => 
   const running = await startNode({ zone: 'zone-a', directory, tables });
   const ports = { network: tcpNetwork(), clock: systemClock, random: systemRandom };
   const identityOf = (name: string) => processIdentity({ clusterId: 'store', name, role: 'store', tables });
-  const strategy = new WireTransport({ ...ports, identity: identityOf('hosted'), address: { host: HOST, port: 0 }, drainGraceMs: 0, report: () => {} });
+  const strategy = new WireTransport({
+    ...ports,
+    identity: identityOf('hosted'),
+    address: { host: HOST, port: 0 },
+    drainGraceMs: 0,
+    report: () => {},
+  });
   const app = await NestFactory.createMicroservice(StoreModule.forNode(running.node), { strategy, logger: false });
   app.useGlobalFilters(new WireExceptionFilter());
   await app.listen();
@@ -29,7 +35,9 @@ it('gives a Nest microservice the node, and answers clients there', async () => 
   const ask = (pattern: string, payload: object) => firstValueFrom(client.call(pattern, payload, running.context()));
   try {
     expect(app.get(StoreNode)).toBe(running.node);
-    const { deltas } = (await ask(PATTERNS.prepareAll, { ...ROW, items: [{ item: 'milk', value: new Uint8Array(1) }] })) as { deltas: Uint8Array[] };
+    const { deltas } = (await ask(PATTERNS.prepareAll, { ...ROW, items: [{ item: 'milk', value: new Uint8Array(1) }] })) as {
+      deltas: Uint8Array[];
+    };
     await ask(PATTERNS.commitAll, { ...ROW, deltas });
     expect(await ask(PATTERNS.count, ROW)).toMatchObject({ sets: expect.any(Array) as unknown });
     expect(await ask(PATTERNS.ring, {})).toMatchObject({ members: [{ node: 'zone-a' }] });

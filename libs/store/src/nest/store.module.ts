@@ -29,6 +29,11 @@ class StoreController {
 @Module({})
 export class StoreModule {
   static forNode(node: StoreNode): DynamicModule {
-    return { module: StoreModule, controllers: [StoreController], providers: [{ provide: StoreNode, useValue: node }], exports: [StoreNode] };
+    return {
+      module: StoreModule,
+      controllers: [StoreController],
+      providers: [{ provide: StoreNode, useValue: node }],
+      exports: [StoreNode],
+    };
   }
 }

@@ -9,7 +9,12 @@ export type SettleReply = (reply: PeerReply | null, error?: TriptychError) => vo
 
 export type AskPeer = (to: NodeId, key: RowKey, body: RowRequestBody, context: CallContext, settle: SettleReply) => Subscription;
 
-export type SendToPeer<Message extends PeerMessage = PeerMessage> = (to: NodeId, message: Message, context: CallContext, settle: SettleReply) => Subscription;
+export type SendToPeer<Message extends PeerMessage = PeerMessage> = (
+  to: NodeId,
+  message: Message,
+  context: CallContext,
+  settle: SettleReply,
+) => Subscription;
 
 /** For work on rows that a node shares with its peers. */
 export interface RowPeerPorts {

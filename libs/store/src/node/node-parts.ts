@@ -4,9 +4,7 @@
  */
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
-import type {
-  CallContext, ListReply, ListRequest, NodeId, RingMember, RowKey,
-} from '@app/contracts';
+import type { CallContext, ListReply, ListRequest, NodeId, RingMember, RowKey } from '@app/contracts';
 import { type Clock, type Random, TokenBucket, type TokenBucketPolicy } from '@app/time';
 import { HybridLogicalClock } from '../core/causality/hybrid-logical-clock.js';
 import { featuresKnown, isTableInUse } from '../core/membership/features.js';
@@ -27,7 +25,12 @@ import { Coordinator } from './replication/coordinator.js';
 import { DynamicSnitch } from './replication/dynamic-snitch.js';
 import { DotMinter } from './rows/dot-minter.js';
 import { EpochOperations } from './membership/epoch-operations.js';
-import { FailureDetector, type FailureDetectorSettings, type FailureDetectorStats, type PeerStanding } from './membership/failure-detector.js';
+import {
+  FailureDetector,
+  type FailureDetectorSettings,
+  type FailureDetectorStats,
+  type PeerStanding,
+} from './membership/failure-detector.js';
 import { HINT_SETTINGS, HintedHandoff, type HintSettings, type HintStats } from './replication/hinted-handoff.js';
 import { ItemCounts } from './rows/item-counts.js';
 import { LatencyTracker, type PeerLatency } from './replication/latency-tracker.js';
@@ -125,7 +128,8 @@ export class NodeParts {
     const tables = (this.#tables = new Map((options.tables ?? TABLES).map((table) => [table.name, table])));
     const waitingTables = new Set(tables.keys());
     const useTables = (): void => {
-      for (const table of tables.values()) if (isTableInUse(table, view.membership?.features ?? [])) waitingTables.delete(table.name);
+      for (const table of tables.values())
+        if (isTableInUse(table, view.membership?.features ?? [])) waitingTables.delete(table.name);
     };
     this.#latencies = new LatencyTracker(clock);
     this.#calls = new PeerCalls({
@@ -177,13 +181,21 @@ export class NodeParts {
     };
     const minter = new DotMinter(random);
     const hasher = new RowHasher(options.digestKey);
-    this.rows = new RowStore(engine, hasher, siblingRuleOf, onDamage, (key, before, after, gains) => {
-      const { leaf } = namesOf(key);
-      minter.rowDurable(key, after.context);
-      this.#tree.changed(key, before, after, leaf);
-      this.counts.rowChanged(key, leaf, gains);
-      this.watches.rowChanged(key);
-    }, (table) => tables.get(table)?.durability ?? 'commit', options.inlineRowBytes);
+    this.rows = new RowStore(
+      engine,
+      hasher,
+      siblingRuleOf,
+      onDamage,
+      (key, before, after, gains) => {
+        const { leaf } = namesOf(key);
+        minter.rowDurable(key, after.context);
+        this.#tree.changed(key, before, after, leaf);
+        this.counts.rowChanged(key, leaf, gains);
+        this.watches.rowChanged(key);
+      },
+      (table) => tables.get(table)?.durability ?? 'commit',
+      options.inlineRowBytes,
+    );
     this.#tree = new RowTree(this.rows, hasher, options.digestKey, clock, () => this.slotSync.waitingSlots > 0);
     const shared = { view, rows: this.rows, clock, ask, hasTable: this.hasTable };
     this.detector = new FailureDetector(
@@ -199,7 +211,13 @@ export class NodeParts {
       options.failureDetector,
     );
     const isDown = (node: NodeId): boolean => this.detector.isDown(node);
-    const snitch = new DynamicSnitch({ clock, ask: shared.ask, latencies: this.#latencies, isDown, isSuspect: (node) => this.detector.isSuspect(node) });
+    const snitch = new DynamicSnitch({
+      clock,
+      ask: shared.ask,
+      latencies: this.#latencies,
+      isDown,
+      isSuspect: (node) => this.detector.isSuspect(node),
+    });
     const hasPeriodic = [...tables.values()].some(({ durability }) => durability === 'periodic');
     this.slotSync = new SlotSync(
       {
@@ -217,9 +235,16 @@ export class NodeParts {
       },
       options.slotSync,
     );
-    const { isNew, cleanStop, sameDirectory, isCut, wasPeriodic } = options.recovery ?? { isNew: true, cleanStop: false, sameDirectory: true, isCut: false, wasPeriodic: false };
+    const { isNew, cleanStop, sameDirectory, isCut, wasPeriodic } = options.recovery ?? {
+      isNew: true,
+      cleanStop: false,
+      sameDirectory: true,
+      isCut: false,
+      wasPeriodic: false,
+    };
     if (isCut) this.slotSync.markUnsynced(allSlots(), 'cut-log');
-    else if ((hasPeriodic || wasPeriodic) && !isNew && !cleanStop) this.slotSync.markUnsynced(allSlots(), 'unclean-stop', { scope: PERIODIC_UNSYNCED });
+    else if ((hasPeriodic || wasPeriodic) && !isNew && !cleanStop)
+      this.slotSync.markUnsynced(allSlots(), 'unclean-stop', { scope: PERIODIC_UNSYNCED });
     this.witness = new Witness({
       self: view.self,
       engine,
@@ -274,8 +299,21 @@ export class NodeParts {
       {
         rows: this.rows,
         clock,
-        refusal: (key) => watchRefusal(key, { view, rows: this.rows, engine, tables, waitingTables, isDown, hasVote: (row) => this.slotSync.hasVote(row) }),
-        readAtQuorum: (key, seen) => list({ table: key.table, row: key.row, limit: 1, level: 'QUORUM', seen }, backgroundCall(clock, view.self, OWN_READ_TIMEOUT_MS)),
+        refusal: (key) =>
+          watchRefusal(key, {
+            view,
+            rows: this.rows,
+            engine,
+            tables,
+            waitingTables,
+            isDown,
+            hasVote: (row) => this.slotSync.hasVote(row),
+          }),
+        readAtQuorum: (key, seen) =>
+          list(
+            { table: key.table, row: key.row, limit: 1, level: 'QUORUM', seen },
+            backgroundCall(clock, view.self, OWN_READ_TIMEOUT_MS),
+          ),
       },
       options.watches,
     );
@@ -301,7 +339,16 @@ export class NodeParts {
       },
       options.scrub ?? SCRUB_SETTINGS,
     );
-    const replica = new Replica(this.rows, this.#antiEntropy, this.#hlc, clock, this.slotSync, this.witness, (...hint) => this.#handoff.storeAsStandIn(...hint), this.hasTable);
+    const replica = new Replica(
+      this.rows,
+      this.#antiEntropy,
+      this.#hlc,
+      clock,
+      this.slotSync,
+      this.witness,
+      (...hint) => this.#handoff.storeAsStandIn(...hint),
+      this.hasTable,
+    );
     this.answers = new PeerAnswers(replica, this.members, this.#hlc, clock);
     this.coordinator = new Coordinator({
       ...shared,
@@ -347,7 +394,10 @@ export class NodeParts {
 
   #peerStats(): Pick<StoreNodeStats, 'peers' | 'stalls' | 'stalledMs'> {
     const { peers, ...stalls } = this.detector.stats();
-    const health = Object.entries(peers).map(([node, standing]) => [node, { ...standing, ...this.#latencies.latency(node as NodeId) }]);
+    const health = Object.entries(peers).map(([node, standing]) => [
+      node,
+      { ...standing, ...this.#latencies.latency(node as NodeId) },
+    ]);
     return { peers: Object.fromEntries(health), ...stalls };
   }
 
@@ -368,4 +418,5 @@ export class NodeParts {
   }
 }
 
-const readOnly = (node: NodeId): TriptychError => new TriptychError('STORE_READ_ONLY', `the disk of ${node} has failed, so it accepts no writes`, { node });
+const readOnly = (node: NodeId): TriptychError =>
+  new TriptychError('STORE_READ_ONLY', `the disk of ${node} has failed, so it accepts no writes`, { node });

@@ -5,9 +5,29 @@
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import type {
-  AddAllRequest, CallContext, CommitAllReply, CommitAllRequest, CommitReply, CommitRequest, CountReply, CountRequest, GetReply,
-  GetRequest, HeldRow, ListReply, ListRequest, NodeId, PrepareAllReply, PrepareReply, PrepareRequest, RingReply, RowKey, ScanReply,
-  ScanRequest, WatchEvent, WatchRequest,
+  AddAllRequest,
+  CallContext,
+  CommitAllReply,
+  CommitAllRequest,
+  CommitReply,
+  CommitRequest,
+  CountReply,
+  CountRequest,
+  GetReply,
+  GetRequest,
+  HeldRow,
+  ListReply,
+  ListRequest,
+  NodeId,
+  PrepareAllReply,
+  PrepareReply,
+  PrepareRequest,
+  RingReply,
+  RowKey,
+  ScanReply,
+  ScanRequest,
+  WatchEvent,
+  WatchRequest,
 } from '@app/contracts';
 import type { Cancel } from '@app/time';
 import { SLOT_COUNT } from '../core/ring/token-allocator.js';
@@ -44,18 +64,25 @@ export class StoreNode {
     return this.options.view.self;
   }
 
-  list = (request: ListRequest, context: CallContext): Observable<ListReply> => this.#coordinate((call) => this.#parts.coordinator.list(request, context, call));
-  get = (request: GetRequest, context: CallContext): Observable<GetReply> => this.#coordinate((call) => this.#parts.coordinator.get(request, context, call));
-  prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> => this.#coordinate((call) => this.#parts.coordinator.prepare(request, context, call));
-  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> => this.#coordinate((call) => this.#parts.coordinator.prepareAll(request, context, call));
-  commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> => this.#coordinate((call) => this.#parts.coordinator.commitAll(request, context, call), true);
-  commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> => this.#coordinate((call) => this.#parts.coordinator.commit(request, context, call), true);
+  list = (request: ListRequest, context: CallContext): Observable<ListReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.list(request, context, call));
+  get = (request: GetRequest, context: CallContext): Observable<GetReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.get(request, context, call));
+  prepare = (request: PrepareRequest, context: CallContext): Observable<PrepareReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.prepare(request, context, call));
+  prepareAll = (request: AddAllRequest, context: CallContext): Observable<PrepareAllReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.prepareAll(request, context, call));
+  commitAll = (request: CommitAllRequest, context: CallContext): Observable<CommitAllReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.commitAll(request, context, call), true);
+  commit = (request: CommitRequest, context: CallContext): Observable<CommitReply> =>
+    this.#coordinate((call) => this.#parts.coordinator.commit(request, context, call), true);
 
   /**
    * Streams changes to this replica's copy of a row (row-watch.ts). Never completes. Errors: WATCH_LIMIT, REQUEST_INVALID; and if another
    * replica may serve the stream: STORE_NOT_REPLICA, STORE_QUORUM_UNAVAILABLE, STORE_DRAINING, and the errors of a read.
    */
-  watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> => this.#whenKnown(() => this.#parts.watches.watch(request, demand));
+  watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> =>
+    this.#whenKnown(() => this.#parts.watches.watch(request, demand));
 
   /** Before a clean stop: subscribers continue at other replicas. */
   endWatches(): void {
@@ -74,7 +101,8 @@ export class StoreNode {
   /** Errors: STORE_NOT_SYNCED while rows may be missing here; see scanRows. */
   scan = (request: ScanRequest): ScanReply => {
     const slots = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
-    if (!this.#parts.slotSync.hasVoteForAll(slots)) throw new TriptychError('STORE_NOT_SYNCED', 'this node does not have all rows yet', { node: this.id });
+    if (!this.#parts.slotSync.hasVoteForAll(slots))
+      throw new TriptychError('STORE_NOT_SYNCED', 'this node does not have all rows yet', { node: this.id });
     return scanRows(this.#parts.rows, request);
   };
 
@@ -121,7 +149,11 @@ export class StoreNode {
    * Withholds this node's vote for some slots of the ring until they are synced from other replicas. For slots that the node gains, or
    * regains with old rows still on disk. It must not serve them before `settled`, when this is durable.
    */
-  syncSlots(slots: Iterable<number>, reason: Extract<UnsyncedReason, 'joining' | 'regained'>, settled: (error?: Error) => void = () => {}): void {
+  syncSlots(
+    slots: Iterable<number>,
+    reason: Extract<UnsyncedReason, 'joining' | 'regained'>,
+    settled: (error?: Error) => void = () => {},
+  ): void {
     this.#parts.slotSync.markUnsynced(slots, reason, { settled });
   }
 
@@ -140,7 +172,10 @@ export class StoreNode {
 
   #coordinate<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
     const { operations, witness } = this.#parts;
-    return operations.run<T>((call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)), isCommit);
+    return operations.run<T>(
+      (call) => (witness.isHoldingRequests ? call.onCancel(witness.whenKnown(() => call.attempt(begin))) : begin(call)),
+      isCommit,
+    );
   }
 
   /** Just after a start, requests wait until the peers have said whether they know this node's disk. */

@@ -13,8 +13,22 @@ export interface Stamped {
 
 /** `epoch` is the sender's (KnownEpoch.mark). Requests about rows are answered only in the same epoch (STORE_EPOCH_OLD). */
 export type PeerRequest = Stamped & { readonly epoch: number } & PeerMessage;
-export type PeerMessage = (RowKey & RowRequestBody) | HintsRequestBody | TreeRequestBody | SlotsRequestBody | WitnessRequestBody | PingRequestBody | MemberRequestBody;
-export type PeerRequestBody = RowRequestBody | HintsRequestBody | TreeRequestBody | SlotsRequestBody | WitnessRequestBody | PingRequestBody | MemberRequestBody;
+export type PeerMessage =
+  | (RowKey & RowRequestBody)
+  | HintsRequestBody
+  | TreeRequestBody
+  | SlotsRequestBody
+  | WitnessRequestBody
+  | PingRequestBody
+  | MemberRequestBody;
+export type PeerRequestBody =
+  | RowRequestBody
+  | HintsRequestBody
+  | TreeRequestBody
+  | SlotsRequestBody
+  | WitnessRequestBody
+  | PingRequestBody
+  | MemberRequestBody;
 export type RowRequestBody =
   /** Apply one operation. Answered when it is durable. */
   | { readonly kind: 'apply'; readonly delta: Uint8Array }
@@ -37,9 +51,19 @@ export type TreeRequestBody =
  * List the rows of some slots with their digests, paged like `leaves`, for a node that must fetch all of them. `hash` is what the sender's
  * Merkle tree has for these slots. If the receiver's has the same, it lists none. Older releases ignore it.
  */
-export type SlotsRequestBody = { readonly kind: 'slots'; readonly slots: Uint8Array; readonly after: RowKey | null; readonly hash?: Uint8Array };
+export type SlotsRequestBody = {
+  readonly kind: 'slots';
+  readonly slots: Uint8Array;
+  readonly after: RowKey | null;
+  readonly hash?: Uint8Array;
+};
 /** The sender's data directory and how far its log has come (witness.ts). Answered when the receiver has it on disk. */
-export type WitnessRequestBody = { readonly kind: 'witness'; readonly from: NodeId; readonly isAsking: boolean; readonly claim: DirectoryClaim };
+export type WitnessRequestBody = {
+  readonly kind: 'witness';
+  readonly from: NodeId;
+  readonly isAsking: boolean;
+  readonly claim: DirectoryClaim;
+};
 
 /** Ask for a sign of life. The reply shows that messages get through both ways. */
 export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId };
@@ -64,7 +88,13 @@ export type PeerReplyBody =
   /** `vote` is false if the row may lack acknowledged writes: then the reply does not count. */
   | { readonly kind: 'digest'; readonly vote: boolean; readonly digest: Uint8Array }
   /** `isKept` is false if the row is damaged, comes from a lost or old disk, or is still being transferred to this node. */
-  | { readonly kind: 'pulled'; readonly vote: boolean; readonly isKept: boolean; readonly knowledge: Uint8Array; readonly difference: Uint8Array | null }
+  | {
+      readonly kind: 'pulled';
+      readonly vote: boolean;
+      readonly isKept: boolean;
+      readonly knowledge: Uint8Array;
+      readonly difference: Uint8Array | null;
+    }
   | { readonly kind: 'pushed'; readonly vote: boolean; readonly knowledge: Uint8Array }
   /** The answer of merkle-diff.ts; null while the tree is being built after a start. */
   | { readonly kind: 'tree'; readonly answer: Uint8Array | null }
@@ -74,7 +104,13 @@ export type PeerReplyBody =
    * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. In that case, `isKept` is true if
    * the cause is not a lost, old or damaged disk. Older releases omit `isKept`.
    */
-  | { readonly kind: 'slots'; readonly vote: boolean; readonly isKept?: boolean; readonly rows: Uint8Array; readonly more: boolean }
+  | {
+      readonly kind: 'slots';
+      readonly vote: boolean;
+      readonly isKept?: boolean;
+      readonly rows: Uint8Array;
+      readonly more: boolean;
+    }
   /** What was known of the sender before. `isAmnesic` if the receiver may have forgotten some of it. */
   | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean }
   | MemberReply;

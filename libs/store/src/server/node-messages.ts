@@ -4,7 +4,18 @@
  * them, and the node checks what they carry.
  */
 import { of, type Observable } from 'rxjs';
-import { BACKUP_ROLE, PATTERNS, TriptychError, type AddAllRequest, type CallContext, type CommitAllRequest, type CountRequest, type GetRequest, type ScanRequest, type WatchRequest } from '@app/contracts';
+import {
+  BACKUP_ROLE,
+  PATTERNS,
+  TriptychError,
+  type AddAllRequest,
+  type CallContext,
+  type CommitAllRequest,
+  type CountRequest,
+  type GetRequest,
+  type ScanRequest,
+  type WatchRequest,
+} from '@app/contracts';
 import type { Peer, WireHandler, WireServer } from '@app/wire';
 import { decodePeerRequest, encodePeerReply } from '../adapters/peer-messages.js';
 import type { ServedBackups } from '../adapters/served-backups.js';
@@ -15,13 +26,30 @@ import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
 /** The hot messages, in codecs of their own. */
-export function handlePackedMessages(server: Pick<WireServer, 'handle'>, node: Pick<StoreNode, 'list' | 'prepare' | 'commit' | 'peer' | 'hasTable'>, counts: PeerMessageCounts): void {
-  server.handle(PATTERNS.list, (payload, context) => node.list(ofKnownTable(node, LIST.decodeRequest(payload)), context), LIST.encodeReply);
-  server.handle(PATTERNS.prepare, (payload, context) => node.prepare(ofKnownTable(node, PREPARE.decodeRequest(payload)), context), PREPARE.encodeReply);
-  server.handle(PATTERNS.commit, (payload, context) => node.commit(ofKnownTable(node, COMMIT.decodeRequest(payload)), context), COMMIT.encodeReply);
+export function handlePackedMessages(
+  server: Pick<WireServer, 'handle'>,
+  node: Pick<StoreNode, 'list' | 'prepare' | 'commit' | 'peer' | 'hasTable'>,
+  counts: PeerMessageCounts,
+): void {
+  server.handle(
+    PATTERNS.list,
+    (payload, context) => node.list(ofKnownTable(node, LIST.decodeRequest(payload)), context),
+    LIST.encodeReply,
+  );
+  server.handle(
+    PATTERNS.prepare,
+    (payload, context) => node.prepare(ofKnownTable(node, PREPARE.decodeRequest(payload)), context),
+    PREPARE.encodeReply,
+  );
+  server.handle(
+    PATTERNS.commit,
+    (payload, context) => node.commit(ofKnownTable(node, COMMIT.decodeRequest(payload)), context),
+    COMMIT.encodeReply,
+  );
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
     // With TLS its certificate says so too.
-    if (peer.role !== 'store') throw new TriptychError('ACCESS_DENIED', 'Only store nodes may send this message.', { role: peer.role });
+    if (peer.role !== 'store')
+      throw new TriptychError('ACCESS_DENIED', 'Only store nodes may send this message.', { role: peer.role });
     const request = decodePeerRequest(payload);
     counts.count(peer.name, request.kind);
     return node.peer(request, context);
@@ -33,7 +61,8 @@ export function handlePackedMessages(server: Pick<WireServer, 'handle'>, node: P
 export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups: Pick<ServedBackups, 'answer'>): void {
   server.handle(PATTERNS.backup, (payload, _context, peer) => {
     // With TLS its certificate says so too.
-    if (peer.role !== BACKUP_ROLE) throw new TriptychError('ACCESS_DENIED', 'Only processes that make backups may send this message.', { role: peer.role });
+    if (peer.role !== BACKUP_ROLE)
+      throw new TriptychError('ACCESS_DENIED', 'Only processes that make backups may send this message.', { role: peer.role });
     return backups.answer(payload);
   });
 }
@@ -44,7 +73,8 @@ export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireSe
     handle(pattern, handler, encode) {
       if (pattern === PATTERNS.ring) return server.handle(pattern, handler, encode);
       const answer: typeof handler = (payload, context, peer, demand) => {
-        if (peer.role === BACKUP_ROLE) throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
+        if (peer.role === BACKUP_ROLE)
+          throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
         return handler(payload, context, peer, demand);
       };
       return server.handle(pattern, answer, encode);
@@ -58,10 +88,16 @@ type PlainNode = Pick<StoreNode, 'get' | 'prepareAll' | 'commitAll' | 'count' | 
 /** The others, in msgpack. */
 export function handlePlainMessages(server: { handle(pattern: string, handler: WireHandler): unknown }, node: PlainNode): void {
   server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
-  server.handle(PATTERNS.prepareAll, (request, context) => node.prepareAll(ofKnownTable(node, request as AddAllRequest), context));
-  server.handle(PATTERNS.commitAll, (request, context) => node.commitAll(ofKnownTable(node, request as CommitAllRequest), context));
+  server.handle(PATTERNS.prepareAll, (request, context) =>
+    node.prepareAll(ofKnownTable(node, request as AddAllRequest), context),
+  );
+  server.handle(PATTERNS.commitAll, (request, context) =>
+    node.commitAll(ofKnownTable(node, request as CommitAllRequest), context),
+  );
   server.handle(PATTERNS.count, (request) => of(node.count(ofKnownTable(node, request as CountRequest))));
   server.handle(PATTERNS.scan, (request) => of(node.scan(ofKnownTable(node, request as ScanRequest))));
-  server.handle(PATTERNS.watch, (request, context, _peer, demand) => node.watch(ofKnownTable(node, request as WatchRequest), context, demand));
+  server.handle(PATTERNS.watch, (request, context, _peer, demand) =>
+    node.watch(ofKnownTable(node, request as WatchRequest), context, demand),
+  );
   server.handle(PATTERNS.ring, () => of(node.ring()));
 }

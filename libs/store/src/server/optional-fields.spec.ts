@@ -1,5 +1,14 @@
 /** Optional fields of hot messages, through the real codecs, handlers and transports, between processes of both versions of the wire. */
-import { nodeId, PATTERNS, zoneId, type Achieved, type CallContext, type ListReply, type ListRequest, type RingMember } from '@app/contracts';
+import {
+  nodeId,
+  PATTERNS,
+  zoneId,
+  type Achieved,
+  type CallContext,
+  type ListReply,
+  type ListRequest,
+  type RingMember,
+} from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, WireServer } from '@app/wire';
 import { firstValueFrom, of } from 'rxjs';
@@ -20,10 +29,28 @@ afterAll(() => removeNotes());
 
 const HOST = '127.0.0.1';
 const [a1, b1] = [nodeId('a1'), nodeId('b1')];
-const achieved: Achieved = { level: 'ONE', node: b1, zone: zoneId('b'), replicas: [b1], zones: [zoneId('b')], replicationFactor: 1, repaired: false, hedged: false, versions: 1, fallback: false, tokenAhead: false, sloppy: false };
+const achieved: Achieved = {
+  level: 'ONE',
+  node: b1,
+  zone: zoneId('b'),
+  replicas: [b1],
+  zones: [zoneId('b')],
+  replicationFactor: 1,
+  repaired: false,
+  hedged: false,
+  versions: 1,
+  fallback: false,
+  tokenAhead: false,
+  sloppy: false,
+};
 const ports = { network: tcpNetwork(), clock: systemClock, random: systemRandom };
 const identityOf = (name: string) => processIdentity({ clusterId: 'test', name, role: 'store' });
-const contextOf = (): CallContext => ({ deadlineMs: systemClock.monotonicMs() + 5_000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'test' } });
+const contextOf = (): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + 5_000,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'test' },
+});
 
 const cleanups: (() => void)[] = [];
 afterEach(() => {
@@ -44,7 +71,11 @@ async function served(maxVersion: number): Promise<{ heard: (string | undefined)
     list: (request: ListRequest) => answer<ListReply>(request, { achieved, seen, items: [], more: false }),
     prepare: (request: object) => answer(request, { achieved, seen, delta: null, item: null }),
     commit: (request: object) => answer(request, { achieved, seen }),
-    peer: (request: PeerRequest) => answer<PeerReply>(request, request.kind === 'apply' ? { hlc: 1, kind: 'applied' } : { hlc: 1, kind: 'digest', vote: true, digest: seen }),
+    peer: (request: PeerRequest) =>
+      answer<PeerReply>(
+        request,
+        request.kind === 'apply' ? { hlc: 1, kind: 'applied' } : { hlc: 1, kind: 'digest', vote: true, digest: seen },
+      ),
   } as unknown as Parameters<typeof handlePackedMessages>[1];
   handlePackedMessages(server, node, new PeerMessageCounts());
   const port = await firstValueFrom(server.listen({ host: HOST, port: 0 }));
@@ -83,7 +114,12 @@ it.each([
   const { heard, member } = await served(version);
   const transport = new WirePeerTransport({ ...ports, identity: identityOf('a1'), self: a1, members: [member] });
   cleanups.push(() => transport.close());
-  const ask = async (request: object) => (await firstValueFrom(transport.call(b1, { hlc: 1, epoch: 1, ...ROW, ...request, ...NOTE } as unknown as PeerRequest, contextOf())) as Noted).note;
+  const ask = async (request: object) =>
+    (
+      (await firstValueFrom(
+        transport.call(b1, { hlc: 1, epoch: 1, ...ROW, ...request, ...NOTE } as unknown as PeerRequest, contextOf()),
+      )) as Noted
+    ).note;
   await ask({ kind: 'ping' });
   heard.length = 0;
   expect(await ask({ kind: 'apply', delta })).toBe(toPeer);

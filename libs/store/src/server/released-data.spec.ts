@@ -15,7 +15,12 @@ interface ReleasedRow {
   readonly table: string;
   readonly row: string;
   readonly digest: string;
-  readonly items: readonly { readonly item: string; readonly position: string; readonly value: string; readonly writtenAtMs: number }[];
+  readonly items: readonly {
+    readonly item: string;
+    readonly position: string;
+    readonly value: string;
+    readonly writtenAtMs: number;
+  }[];
 }
 
 const RELEASES = fileURLToPath(new URL('../../../../test/releases/', import.meta.url));
@@ -40,14 +45,23 @@ function copyOf(source: string): string {
   writeFileSync(path.join(directory, 'LOCK'), '');
   const { ino, birthtimeMs } = statSync(path.join(directory, 'LOCK'));
   const identity = path.join(directory, 'identity.json');
-  writeFileSync(identity, JSON.stringify({ ...JSON.parse(readFileSync(identity, 'utf8')), fingerprint: `${ino}-${Math.floor(birthtimeMs)}` }));
+  writeFileSync(
+    identity,
+    JSON.stringify({ ...JSON.parse(readFileSync(identity, 'utf8')), fingerprint: `${ino}-${Math.floor(birthtimeMs)}` }),
+  );
   return directory;
 }
 
-const readable = ({ item, position, value, writtenAtMs }: Item) => ({ item, position, value: Buffer.from(value).toString('hex'), writtenAtMs });
+const readable = ({ item, position, value, writtenAtMs }: Item) => ({
+  item,
+  position,
+  value: Buffer.from(value).toString('hex'),
+  writtenAtMs,
+});
 
 describe('a data directory of a release', () => {
-  it('is there for each', () => expect(directories.map(({ run }) => run).sort()).toEqual(expect.arrayContaining(['killed', 'stopped'])));
+  it('is there for each', () =>
+    expect(directories.map(({ run }) => run).sort()).toEqual(expect.arrayContaining(['killed', 'stopped'])));
 
   it.each(directories)('opens whole: $release, $run', async ({ release, run }) => {
     const folder = path.join(RELEASES, release, 'data', run);

@@ -37,7 +37,9 @@ async function started(options: Partial<StartNodeOptions> = {}): Promise<Running
 }
 
 async function write({ node, context }: RunningNode, item: string): Promise<void> {
-  const { delta } = await firstValueFrom(node.prepare({ ...ROW, item, operation: { kind: 'add', value: new Uint8Array(0) } }, context()));
+  const { delta } = await firstValueFrom(
+    node.prepare({ ...ROW, item, operation: { kind: 'add', value: new Uint8Array(0) } }, context()),
+  );
   await firstValueFrom(node.commit({ ...ROW, delta: delta! }, context()));
 }
 
@@ -81,7 +83,14 @@ it('a client finds it by its address, and has to agree about the tables that bot
   const running = await started({ report: (report) => reports.push(report) });
   const connect = (tables: StartNodeOptions['tables']) => {
     const { address, clusterId } = running;
-    const connection = connectListStore({ seeds: [address], clusterId, zone: zoneId('zone-a'), nodeName: `client-${cleanups.length}`, tables, release: '1.4.0' });
+    const connection = connectListStore({
+      seeds: [address],
+      clusterId,
+      zone: zoneId('zone-a'),
+      nodeName: `client-${cleanups.length}`,
+      tables,
+      release: '1.4.0',
+    });
     cleanups.push(() => connection.close());
     return connection;
   };
@@ -91,10 +100,16 @@ it('a client finds it by its address, and has to agree about the tables that bot
   await firstValueFrom(client.store.write(add, running.context()));
   expect(await listed(running)).toEqual(['milk']);
 
-  const newer = connect([{ ...TABLES[0], maxItemsPerRow: 7 }, { name: 'more', siblings: 'latest', maxItemsPerRow: 1 }]);
+  const newer = connect([
+    { ...TABLES[0], maxItemsPerRow: 7 },
+    { name: 'more', siblings: 'latest', maxItemsPerRow: 1 },
+  ]);
   await vi.waitFor(() => expect(newer.ready()).toBe(true), 10_000);
   // Another node may have the table, if this one is yet to be upgraded. But nobody has one that the client itself does not know.
-  const requests = [{ table: 'more', code: 'STORE_TABLE_UNKNOWN' }, { table: 'typo', code: 'REQUEST_INVALID' }];
+  const requests = [
+    { table: 'more', code: 'STORE_TABLE_UNKNOWN' },
+    { table: 'typo', code: 'REQUEST_INVALID' },
+  ];
   for (const { table, code } of requests) {
     const key = { table, row: 'ann' };
     await expect(firstValueFrom(newer.store.list({ ...key, limit: 1 }, running.context()))).rejects.toMatchObject({ code });
@@ -105,7 +120,9 @@ it('a client finds it by its address, and has to agree about the tables that bot
 
   const other = connect([{ ...TABLES[0], siblings: 'earliest' }]);
   await vi.waitFor(() => expect(other.state().ringFailure).toContain('schema of table notes'), 10_000);
-  expect(reports).toContainEqual(expect.objectContaining({ kind: 'peer-refused', peer: expect.objectContaining({ role: 'gateway', release: '1.4.0' }) }));
+  expect(reports).toContainEqual(
+    expect.objectContaining({ kind: 'peer-refused', peer: expect.objectContaining({ role: 'gateway', release: '1.4.0' }) }),
+  );
 });
 
 it('three zones with the same members are one cluster, which serves without one of them', async () => {
@@ -121,13 +138,24 @@ it('three zones with the same members are one cluster, which serves without one 
 
 it('with TLS, store nodes and clients show certificates, and no client can speak as a store node', async () => {
   const certificates = path.join(directory, 'certificates');
-  const processes = ['store/zone-a', 'store/zone-b', 'gateway/app'].map((text) => ({ role: text.split('/')[0]!, name: text.split('/')[1]! }));
+  const processes = ['store/zone-a', 'store/zone-b', 'gateway/app'].map((text) => ({
+    role: text.split('/')[0]!,
+    name: text.split('/')[1]!,
+  }));
   makeCertificates({ directory: certificates, clusterId: 'store', processes, nowMs: Date.now() });
-  const networkOf = (i: number) => tlsNetwork({ mode: 'required', directory: certificateDirectory(certificates, processes[i]!), clock: systemClock });
+  const networkOf = (i: number) =>
+    tlsNetwork({ mode: 'required', directory: certificateDirectory(certificates, processes[i]!), clock: systemClock });
   const ports = await freePorts(2);
   const members = ports.map((port, i): ClusterMember => ({ zone: `zone-${'ab'[i]}`, host: HOST, port }));
   const [a, b] = await Promise.all(members.map(({ zone }, i) => started({ zone, members, network: networkOf(i) })));
-  const connection = connectListStore({ seeds: [a!.address], clusterId: 'store', zone: zoneId('zone-a'), nodeName: 'app', tables: TABLES, network: networkOf(2) });
+  const connection = connectListStore({
+    seeds: [a!.address],
+    clusterId: 'store',
+    zone: zoneId('zone-a'),
+    nodeName: 'app',
+    tables: TABLES,
+    network: networkOf(2),
+  });
   cleanups.push(() => connection.close());
   await vi.waitFor(() => expect(connection.ready()).toBe(true), 10_000);
   const add = { ...ROW, item: 'milk', operation: { kind: 'add', value: new Uint8Array(0) } } as const;
@@ -136,7 +164,13 @@ it('with TLS, store nodes and clients show certificates, and no client can speak
 
   const speaking = (role: string) => {
     const identity = processIdentity({ clusterId: 'store', name: 'app', role, tables: TABLES });
-    const client = new WireClient({ address: a!.address, identity, network: networkOf(2), clock: systemClock, random: systemRandom });
+    const client = new WireClient({
+      address: a!.address,
+      identity,
+      network: networkOf(2),
+      clock: systemClock,
+      random: systemRandom,
+    });
     cleanups.push(() => client.close());
     return firstValueFrom(client.call(PATTERNS.peer, new Uint8Array(1), a!.context()));
   };
@@ -157,11 +191,17 @@ it('a node that is not in the list of members joins when a member is told to let
 
 it('refuses a join at another address than the configured one, which all nodes would use', async () => {
   const [port, leavingPort, newPort] = await freePorts(3);
-  const members = [{ zone: 'zone-a', host: HOST, port: port! }, { zone: 'zone-b', host: HOST, port: leavingPort! }];
+  const members = [
+    { zone: 'zone-a', host: HOST, port: port! },
+    { zone: 'zone-b', host: HOST, port: leavingPort! },
+  ];
   const options = { members, replicationFactor: 1 };
   const [staying, leaving] = [await started({ zone: 'zone-a', ...options }), await started({ zone: 'zone-b', ...options })];
   const change = (wanted: MemberChange) => new Promise((resolve) => staying.node.members.change(wanted, 'test', 10_000, resolve));
-  await vi.waitFor(async () => expect(await change({ kind: 'leave', node: nodeId('zone-b') })).toMatchObject({ ok: true }), 10_000);
+  await vi.waitFor(
+    async () => expect(await change({ kind: 'leave', node: nodeId('zone-b') })).toMatchObject({ ok: true }),
+    10_000,
+  );
   await vi.waitFor(() => expect(staying.node.members.status().epoch).toBe(3), 10_000);
   await leaving.stop();
   const member = { node: nodeId('zone-b'), zone: zoneId('zone-b'), region: 'local', host: HOST, port: newPort!, weight: 1 };

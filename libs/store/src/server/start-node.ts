@@ -16,9 +16,27 @@
  *     await startNode({ zone: 'zone-a', directory: 'data', tables, members });
  */
 import { firstValueFrom, lastValueFrom } from 'rxjs';
-import { ID_PATTERN, InvariantViolation, nodeId, TriptychError, zoneId, type CallContext, type RingMember, type Tracing } from '@app/contracts';
+import {
+  ID_PATTERN,
+  InvariantViolation,
+  nodeId,
+  TriptychError,
+  zoneId,
+  type CallContext,
+  type RingMember,
+  type Tracing,
+} from '@app/contracts';
 import { systemClock, systemRandom, type Clock } from '@app/time';
-import { tcpNetwork, WireServer, type CallAccount, type ConnectionEvent, type LinkFaults, type WireAddress, type WireNetwork, type WireReport } from '@app/wire';
+import {
+  tcpNetwork,
+  WireServer,
+  type CallAccount,
+  type ConnectionEvent,
+  type LinkFaults,
+  type WireAddress,
+  type WireNetwork,
+  type WireReport,
+} from '@app/wire';
 import { openLmdbEngine } from '../adapters/lmdb-engine.js';
 import { processIdentity } from '../adapters/process-identity.js';
 import { readRestorePoint } from '../adapters/restore-point-file.js';
@@ -116,7 +134,15 @@ export interface RunningNode {
  * STORE_FAILED when the data uses tables that `tables` lacks; the system's error when the node cannot listen. The data is closed again.
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
-  const { tables, directory, clusterId = 'store', clock = systemClock, network = tcpNetwork(), faults, report = throwInvariantViolation } = options;
+  const {
+    tables,
+    directory,
+    clusterId = 'store',
+    clock = systemClock,
+    network = tcpNetwork(),
+    faults,
+    report = throwInvariantViolation,
+  } = options;
   const self = ringMemberOf(options);
   const members = options.members?.map(ringMemberOf) ?? [self];
   const own = members.find(({ node }) => node === self.node);
@@ -127,14 +153,22 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
   const restorePoint = readRestorePoint(directory);
   const settings = { cutsTail: tables.some(({ durability }) => durability === 'periodic') };
   const { engine, recovery } = options.opened ?? openLmdbEngine({ directory, clusterId, nodeId: self.node, clock, settings });
-  const identity = { ...processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release }), restorePoint };
+  const identity = {
+    ...processIdentity({ clusterId, name: self.node, role: 'store', tables, release: options.release }),
+    restorePoint,
+  };
   const shared = { identity, network, clock, random: systemRandom, ...(faults && { faults }) };
   const host = options.host ?? own?.host ?? self.host;
   const port = options.port ?? own?.port ?? self.port;
   const server = new WireServer({ ...shared, report, ...(options.tracing && { tracing: options.tracing }) });
   // The node is made before it listens, and only then is a free port known.
   const address = { node: self.node, host, port };
-  const transport = new WirePeerTransport({ ...shared, self: self.node, members, ...(options.onConnection && { onConnection: options.onConnection }) });
+  const transport = new WirePeerTransport({
+    ...shared,
+    self: self.node,
+    members,
+    ...(options.onConnection && { onConnection: options.onConnection }),
+  });
   const nodeOptions: StoreNodeOptions = {
     view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [address] : members),
     founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
@@ -211,7 +245,8 @@ function ringMemberOf(member: Pick<StartNodeOptions, keyof ClusterMember>): Ring
 
 function checkNames(names: readonly string[], tables: readonly TableSchema[]): void {
   const name = names.find((text) => !ID_PATTERN.test(text));
-  if (name !== undefined) throw invalid(`malformed name "${name}": clusters, nodes and zones have 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+  if (name !== undefined)
+    throw invalid(`malformed name "${name}": clusters, nodes and zones have 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
   const table = tables.find(({ name: text }) => !TABLE_NAME.test(text));
   if (table !== undefined) throw invalid(`malformed table name "${table.name}": expected 1 to 32 characters of a-z and -`);
 }

@@ -88,7 +88,11 @@ export function describeStorageEngine(name: string, makeBench: () => EngineBench
       use.engine.scan({ start: START, end: END }, (key) => seen.push(textOf(key)!) < 2);
       expect(seen).toEqual(['a', 'b']);
       const mistake = new Error('a mistake in the visitor');
-      expect(() => use.engine.scan({ start: START, end: END }, () => { throw mistake; })).toThrow(mistake);
+      expect(() =>
+        use.engine.scan({ start: START, end: END }, () => {
+          throw mistake;
+        }),
+      ).toThrow(mistake);
       expect(use.scan()).toHaveLength(3);
       expect(use.engine.stats().corruptRecords).toBe(0);
     });
@@ -99,19 +103,27 @@ export function describeStorageEngine(name: string, makeBench: () => EngineBench
       const mutation = fc.record({ key, value: fc.option(fc.uint8Array({ maxLength: 40 }), { freq: 3 }) });
       const model = new Map<string, string>();
       await fc.assert(
-        fc.asyncProperty(fc.array(fc.array(mutation, { maxLength: 30 }), { maxLength: 4 }), bound, bound, async (batches, a, b) => {
-          const writes = batches.map((batch: WriteBatch) => use.begin(...batch));
-          await use.bench.until(() => writes.every(({ settled }) => settled));
-          for (const { key: name, value } of batches.flat()) {
-            if (value === null) model.delete(textOf(name)!);
-            else model.set(textOf(name)!, textOf(value)!);
-          }
-          const [start, end] = [textOf(a)!, textOf(b)!];
-          const expected = [...model].filter(([name]) => start <= name && name < end).sort(([x], [y]) => (x < y ? -1 : 1)).map(([name, value]) => `${name}=${value}`);
-          expect(use.scan(a, b)).toEqual(expected);
-          expect(use.scan(a, b, true)).toEqual(expected.toReversed());
-          for (const { key: name } of batches.flat()) expect(textOf(use.engine.get(name))).toBe(model.get(textOf(name)!));
-        }),
+        fc.asyncProperty(
+          fc.array(fc.array(mutation, { maxLength: 30 }), { maxLength: 4 }),
+          bound,
+          bound,
+          async (batches, a, b) => {
+            const writes = batches.map((batch: WriteBatch) => use.begin(...batch));
+            await use.bench.until(() => writes.every(({ settled }) => settled));
+            for (const { key: name, value } of batches.flat()) {
+              if (value === null) model.delete(textOf(name)!);
+              else model.set(textOf(name)!, textOf(value)!);
+            }
+            const [start, end] = [textOf(a)!, textOf(b)!];
+            const expected = [...model]
+              .filter(([name]) => start <= name && name < end)
+              .sort(([x], [y]) => (x < y ? -1 : 1))
+              .map(([name, value]) => `${name}=${value}`);
+            expect(use.scan(a, b)).toEqual(expected);
+            expect(use.scan(a, b, true)).toEqual(expected.toReversed());
+            for (const { key: name } of batches.flat()) expect(textOf(use.engine.get(name))).toBe(model.get(textOf(name)!));
+          },
+        ),
         { numRuns: 50 },
       );
     });

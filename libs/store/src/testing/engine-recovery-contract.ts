@@ -21,7 +21,16 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       const last = use.begin(put('c', '3'));
       await use.close();
       expect(last).toEqual({ settled: true, error: undefined });
-      expect(use.reopen()).toEqual({ isNew: false, cleanStop: true, sameDirectory: true, durableLsn: 3, replayedBatches: 0, tornBytes: 0, isCut: false, wasPeriodic: false });
+      expect(use.reopen()).toEqual({
+        isNew: false,
+        cleanStop: true,
+        sameDirectory: true,
+        durableLsn: 3,
+        replayedBatches: 0,
+        tornBytes: 0,
+        isCut: false,
+        wasPeriodic: false,
+      });
       expect(use.scan()).toEqual(['b=2', 'c=3']);
       use.bench.kill();
       expect(use.reopen()).toMatchObject({ cleanStop: false, durableLsn: 3 });
@@ -30,11 +39,18 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
 
     it('[S7] after a clean stop, the log brings back what has rotted of the records that the node needs to start', async () => {
       await use.write(put('\0membership', 'of three nodes'), put('\0n\0directory', 'the first'), put('row', 'a film'));
-      for (const [key, value] of [['\0membership', 'of three nodes'], ['\0n\0directory', 'the first']] as const) {
+      for (const [key, value] of [
+        ['\0membership', 'of three nodes'],
+        ['\0n\0directory', 'the first'],
+      ] as const) {
         use.bench.rot(bytesOf(key), bytesOf(value));
         await use.close();
         expect(use.reopen()).toMatchObject({ cleanStop: false, sameDirectory: true, durableLsn: 1 });
-        expect([use.read('\0membership'), use.read('\0n\0directory'), use.read('row')]).toEqual(['of three nodes', 'the first', 'a film']);
+        expect([use.read('\0membership'), use.read('\0n\0directory'), use.read('row')]).toEqual([
+          'of three nodes',
+          'the first',
+          'a film',
+        ]);
         await use.close();
         expect(use.reopen()).toMatchObject({ cleanStop: true });
       }
@@ -75,7 +91,12 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
           expected.push(`${stop}-${i + 100}=${'v'.repeat(100)}`);
         }
         use.bench.kill();
-        expect(use.reopen(NO_CHECKPOINTS)).toMatchObject({ cleanStop: false, tornBytes: 0, durableLsn: (stop + 1) * 40, replayedBatches: (stop + 1) * 40 });
+        expect(use.reopen(NO_CHECKPOINTS)).toMatchObject({
+          cleanStop: false,
+          tornBytes: 0,
+          durableLsn: (stop + 1) * 40,
+          replayedBatches: (stop + 1) * 40,
+        });
         expect(use.scan()).toEqual(expected);
       }
       expect(use.logFiles().length).toBeGreaterThan(5);
@@ -104,7 +125,11 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
         for (const file of use.logFiles()) use.bench.overwrite(file, file === segment ? bytes.subarray(0, cut) : null);
         const durableLsn = cut >= firstEnd ? 1 : 0;
         const wholeBytes = cut >= firstEnd ? firstEnd : 0;
-        expect(use.reopen(), `cut at ${cut}`).toMatchObject({ durableLsn, replayedBatches: durableLsn, tornBytes: cut - wholeBytes });
+        expect(use.reopen(), `cut at ${cut}`).toMatchObject({
+          durableLsn,
+          replayedBatches: durableLsn,
+          tornBytes: cut - wholeBytes,
+        });
         expect(use.scan()).toEqual(['a=1'].slice(0, durableLsn));
         await use.write(put('c', `${cut}`));
         use.bench.kill();
@@ -122,7 +147,9 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       const second = bytes.indexOf('b', 24, 'latin1');
       bytes[second]! ^= 1;
       use.bench.overwrite(segment!, bytes);
-      expect(() => use.reopen()).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT', message: expect.stringContaining(segment!) }));
+      expect(() => use.reopen()).toThrow(
+        expect.objectContaining({ code: 'STORE_RECORD_CORRUPT', message: expect.stringContaining(segment!) }),
+      );
       expect(() => use.reopen(), 'and again').toThrow(/damaged/);
     });
 
@@ -222,11 +249,19 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       await use.write(put('a', '1'));
       await use.close();
       use.bench.kill();
-      const refusal = (reason: string) => expect.objectContaining({ code: 'STORE_FAILED', details: { reason }, message: expect.not.stringContaining('\n') });
+      const refusal = (reason: string) =>
+        expect.objectContaining({ code: 'STORE_FAILED', details: { reason }, message: expect.not.stringContaining('\n') });
       expect(() => use.bench.open({}, { clusterId: 'elsewhere' })).toThrow(refusal('other-cluster'));
       expect(() => use.bench.open({}, { nodeId: 'someone-else' })).toThrow(refusal('other-node'));
       const identity = use.bench.read('identity.json');
-      use.bench.overwrite('identity.json', Buffer.from(Buffer.from(identity).toString().replace(/"format":\d+/, '"format":99')));
+      use.bench.overwrite(
+        'identity.json',
+        Buffer.from(
+          Buffer.from(identity)
+            .toString()
+            .replace(/"format":\d+/, '"format":99'),
+        ),
+      );
       expect(() => use.bench.open()).toThrow(refusal('other-format'));
       use.bench.overwrite('identity.json', Buffer.from('{'));
       expect(() => use.bench.open()).toThrow(refusal('not-a-data-directory'));

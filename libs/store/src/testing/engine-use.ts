@@ -67,9 +67,12 @@ export class EngineUse {
 
   scan(start: string | Buffer = START, end: string | Buffer = END, reverse = false): string[] {
     const found: string[] = [];
-    this.engine.scan({ start: Buffer.from(start as string, 'latin1'), end: Buffer.from(end as string, 'latin1'), reverse }, (key, value) => {
-      found.push(`${textOf(key)}=${value === null ? 'DAMAGED' : textOf(value)}`);
-    });
+    this.engine.scan(
+      { start: Buffer.from(start as string, 'latin1'), end: Buffer.from(end as string, 'latin1'), reverse },
+      (key, value) => {
+        found.push(`${textOf(key)}=${value === null ? 'DAMAGED' : textOf(value)}`);
+      },
+    );
     return found;
   }
 
@@ -89,11 +92,17 @@ export class EngineUse {
   }
 
   logFiles(): string[] {
-    return this.bench.list().filter((file) => file.startsWith('log-')).sort();
+    return this.bench
+      .list()
+      .filter((file) => file.startsWith('log-'))
+      .sort();
   }
 
   checkpointFiles(): string[] {
-    return this.bench.list().filter((file) => file.startsWith('checkpoint-')).sort();
+    return this.bench
+      .list()
+      .filter((file) => file.startsWith('checkpoint-'))
+      .sort();
   }
 
   /** Writes new keys until the engine has taken `count` checkpoints. Returns the expected content. */

@@ -21,7 +21,19 @@ export function openMemoryEngine({ disk, clusterId, nodeId, settings }: MemoryEn
   const tables = new MemoryTables(mount);
   try {
     const atTurnEnd = (task: () => void) => void disk.clock.after(0, task);
-    return { ...openLogEngine({ disk: mount, tables, compressor: zstdCompressor, clock: disk.clock, clusterId, nodeId, atTurnEnd, settings }), tables };
+    return {
+      ...openLogEngine({
+        disk: mount,
+        tables,
+        compressor: zstdCompressor,
+        clock: disk.clock,
+        clusterId,
+        nodeId,
+        atTurnEnd,
+        settings,
+      }),
+      tables,
+    };
   } catch (error) {
     mount.close();
     throw error;

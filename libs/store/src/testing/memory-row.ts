@@ -1,7 +1,15 @@
 /** A row in memory on top of causal-map.ts, for tests of its rules without storage. */
 import { CausalContext } from '../core/causality/causal-context.js';
 import { dotText, type ActorId, type Dot } from '../core/causality/dot.js';
-import { applyDelta, hasSeen, mergeKnowledge, mergeVersions, NOTHING_KNOWN, type RowKnowledge, type RowSnapshot } from '../core/row/causal-map.js';
+import {
+  applyDelta,
+  hasSeen,
+  mergeKnowledge,
+  mergeVersions,
+  NOTHING_KNOWN,
+  type RowKnowledge,
+  type RowSnapshot,
+} from '../core/row/causal-map.js';
 import type { Delta, LiveDelta } from '../core/row/delta.js';
 
 export class MemoryRow {
@@ -47,7 +55,13 @@ export class MemoryRow {
 
   /** An add as a coordinator makes it: supersedes the versions held here. */
   add(item: string, position = item): Delta {
-    return this.#done({ item, dot: this.mint(), hlc: 0, supersedes: this.versions(item).map((held) => held.dot), version: { facet: 'cell', position, value: new Uint8Array(0) } });
+    return this.#done({
+      item,
+      dot: this.mint(),
+      hlc: 0,
+      supersedes: this.versions(item).map((held) => held.dot),
+      version: { facet: 'cell', position, value: new Uint8Array(0) },
+    });
   }
 
   remove(item: string): Delta {
@@ -62,7 +76,10 @@ export class MemoryRow {
   }
 
   live(): string[] {
-    return [...this.items.values()].flat().map((version) => dotText(version.dot)).sort();
+    return [...this.items.values()]
+      .flat()
+      .map((version) => dotText(version.dot))
+      .sort();
   }
 
   context(): string[] {

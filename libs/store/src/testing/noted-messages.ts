@@ -11,7 +11,13 @@ export interface Noted {
 export function addNotes(): () => void {
   const restores = [CLIENT_FIELDS, PEER_FIELDS].map((fields) => {
     const usual = { ...fields };
-    const noted = () => new OptionalFields<Noted>().add(9, 'note', (writer, note) => writer.string(note), (reader) => reader.string());
+    const noted = () =>
+      new OptionalFields<Noted>().add(
+        9,
+        'note',
+        (writer, note) => writer.string(note),
+        (reader) => reader.string(),
+      );
     Object.assign(fields, Object.fromEntries(Object.keys(fields).map((message) => [message, noted()])));
     return () => Object.assign(fields, usual);
   });

@@ -24,7 +24,10 @@ export class RowModel {
   /** Dots of the versions that no applied operation supersedes, sorted. */
   live(): string[] {
     const superseded = this.#superseded();
-    return [...this.#applied.values()].filter((delta) => delta.version !== null && !superseded.has(dotText(delta.dot))).map((delta) => dotText(delta.dot)).sort();
+    return [...this.#applied.values()]
+      .filter((delta) => delta.version !== null && !superseded.has(dotText(delta.dot)))
+      .map((delta) => dotText(delta.dot))
+      .sort();
   }
 
   /** Dots that were superseded but never applied, sorted. */

@@ -198,7 +198,13 @@ export class SimDisk {
     const held = this.#files.get(name)?.length ?? 0;
     if (this.#usedBytes() - held + bytes.length > this.#capacityBytes) throw systemError('ENOSPC', 'no space left on device');
     if (this.#syncError !== null) throw this.#syncError;
-    this.#files.set(name, { bytes: new Uint8Array(bytes), length: bytes.length, durableLength: bytes.length, isNameDurable: true, doubtful: [] });
+    this.#files.set(name, {
+      bytes: new Uint8Array(bytes),
+      length: bytes.length,
+      durableLength: bytes.length,
+      isNameDurable: true,
+      doubtful: [],
+    });
     this.#removed.clear();
   }
 

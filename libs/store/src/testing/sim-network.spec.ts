@@ -14,7 +14,14 @@ describe('a stopped process', () => {
     cluster.stop('b1');
     cluster.stop('c1');
     expect(() => cluster.list('ann', { via: 'a1', timeoutMs: TIMEOUT_MS })).toThrow(TriptychError);
-    const { delta } = cluster.run(cluster.node('a1').prepare({ table: 'favorites', row: 'ann', item: 'y', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('a1')
+        .prepare(
+          { table: 'favorites', row: 'ann', item: 'y', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' },
+          cluster.context(),
+        ),
+    );
     const commit = cluster.commit('ann', delta!, { via: 'a1', level: 'ALL', timeoutMs: 20_000 });
     cluster.advance(5_000);
     expect([commit.error, cluster.locally('c1', 'ann')]).toMatchObject([{ code: 'STORE_WRITE_UNCERTAIN' }, ['x']]);

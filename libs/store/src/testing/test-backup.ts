@@ -41,7 +41,11 @@ export class MemoryArchive implements Archive {
 
   begin(name: string): ArchiveFile {
     const pieces: Uint8Array[] = [];
-    return { add: (piece) => void pieces.push(piece), finish: () => void this.files.set(name, Buffer.concat(pieces)), close: () => {} };
+    return {
+      add: (piece) => void pieces.push(piece),
+      finish: () => void this.files.set(name, Buffer.concat(pieces)),
+      close: () => {},
+    };
   }
 
   #file(name: string): Uint8Array {
@@ -90,11 +94,20 @@ export class MemoryCopier {
    * @param chain what the backup has of this directory; null if nothing   @param archiveFor the folder for a chain that goes on, or for a new one
    * @throws TriptychError as NodeCopier.copy
    */
-  copy(chain: ChainState | null, { id, segment }: { id: string; segment: string }, archiveFor: (beginsChain: boolean) => MemoryArchive): CopiedLog & CopyPlan {
+  copy(
+    chain: ChainState | null,
+    { id, segment }: { id: string; segment: string },
+    archiveFor: (beginsChain: boolean) => MemoryArchive,
+  ): CopiedLog & CopyPlan {
     this.#hold((name) => name.startsWith('log-') && name <= segment);
     const plan = planCopy(chain, { checkpoints: this.#checkpoints, segments: listSegments(this.#files) });
     if (plan === null) throw new TriptychError('STORE_FAILED', 'the log has a gap');
-    const copying = copyFiles({ from: this.#files, to: archiveFor(plan.beginsChain), compressor: zstdCompressor }, plan.names, id, plan.beginsChain ? null : chain!.throughLsn);
+    const copying = copyFiles(
+      { from: this.#files, to: archiveFor(plan.beginsChain), compressor: zstdCompressor },
+      plan.names,
+      id,
+      plan.beginsChain ? null : chain!.throughLsn,
+    );
     let step = copying.next();
     while (step.done !== true) step = copying.next();
     return { ...step.value, ...plan };
@@ -149,7 +162,9 @@ export class TestBackup {
     for (const [name, segment] of placed) {
       const old = this.chains.get(name);
       const started: Chain = { archive: new MemoryArchive(), names: [], marks: [], throughLsn: 0, markLsn: 0 };
-      const { beginsChain, names, throughLsn, markLsn } = copiers.get(name)!.copy(old ? { ...old, sizeBytes: 0 } : null, { id, segment }, (isNew) => (isNew ? started : old!).archive);
+      const { beginsChain, names, throughLsn, markLsn } = copiers
+        .get(name)!
+        .copy(old ? { ...old, sizeBytes: 0 } : null, { id, segment }, (isNew) => (isNew ? started : old!).archive);
       const chain = beginsChain ? started : old!;
       Object.assign(chain, { throughLsn, markLsn });
       for (const file of names) chain.names.push(file);
@@ -179,9 +194,24 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): 
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);
   clock.advance(1_000);
-  const engines = new Map(into.nodes.map((name) => [name, openMemoryEngine({ disk: into.disk(name), clusterId: CLUSTER_ID, nodeId: name }).engine]));
-  const stores = new Map([...engines].map(([name, engine]) => [name, new RowStore(engine, new RowHasher(DIGEST_KEY), () => 'latest', () => {}, () => {}, () => 'periodic')]));
-  const replicasOf = ({ table, row }: RowKey): RowStore[] => into.ring.replicas(tokenOf(table, row)).map(({ node }) => stores.get(node)!);
+  const engines = new Map(
+    into.nodes.map((name) => [name, openMemoryEngine({ disk: into.disk(name), clusterId: CLUSTER_ID, nodeId: name }).engine]),
+  );
+  const stores = new Map(
+    [...engines].map(([name, engine]) => [
+      name,
+      new RowStore(
+        engine,
+        new RowHasher(DIGEST_KEY),
+        () => 'latest',
+        () => {},
+        () => {},
+        () => 'periodic',
+      ),
+    ]),
+  );
+  const replicasOf = ({ table, row }: RowKey): RowStore[] =>
+    into.ring.replicas(tokenOf(table, row)).map(({ node }) => stores.get(node)!);
   for (const chain of chains) for (const _ of mergeRows(replayed(chain, into), replicasOf)) clock.advance(1);
   let open = engines.size;
   for (const engine of engines.values()) engine.close(() => open--);
@@ -191,9 +221,18 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): 
 }
 
 /** The records of one archived node at its mark. @throws TriptychError as replayToMark */
-export function replayed({ archive, names, mark, cut }: MemoryChain, { clock, random }: Pick<TestCluster, 'clock' | 'random'>): OrderedTable {
+export function replayed(
+  { archive, names, mark, cut }: MemoryChain,
+  { clock, random }: Pick<TestCluster, 'clock' | 'random'>,
+): OrderedTable {
   const table = new MemoryTables(new SimDisk(clock, random).mount()).create();
-  for (const _ of replayToMark({ disk: archive, compressor: zstdCompressor }, names, mark, table, cut && new TimeCut(cut.after, cut.before, cut.atMs)));
+  for (const _ of replayToMark(
+    { disk: archive, compressor: zstdCompressor },
+    names,
+    mark,
+    table,
+    cut && new TimeCut(cut.after, cut.before, cut.atMs),
+  ));
   return table;
 }
 

@@ -81,13 +81,19 @@ export class TestCluster extends TestMachines {
     this.clock.runUntil(() => answer() !== null, withinMs);
     const begun = answer();
     if (begun?.ok !== true) throw new Error(begun === null ? 'nobody answered' : begun.reason);
-    assert(this.clock.runUntil(() => this.isSettled && this.membership.epoch > begun.membership.epoch, withinMs), 'the change did not end');
+    assert(
+      this.clock.runUntil(() => this.isSettled && this.membership.epoch > begun.membership.epoch, withinMs),
+      'the change did not end',
+    );
   }
 
   // ---- step by step
 
   /** The answer to a change asked for, once it is there. It is begun then, not over. */
-  beginChange(change: MemberChange, { via = this.#anyMember(), timeoutMs = 20_000 }: { via?: string; timeoutMs?: number } = {}): () => ChangeAnswer | null {
+  beginChange(
+    change: MemberChange,
+    { via = this.#anyMember(), timeoutMs = 20_000 }: { via?: string; timeoutMs?: number } = {},
+  ): () => ChangeAnswer | null {
     let answer: ChangeAnswer | null = null;
     this.node(via).members.change(change, 'test', timeoutMs, (given) => (answer = given));
     return () => answer;
@@ -120,7 +126,9 @@ export class TestCluster extends TestMachines {
 
   page(user: string, options: OperationOptions & { limit?: number; after?: { position: string; item: string } } = {}): ListReply {
     const { limit = 500, level = 'QUORUM', after, via = this.#anyReplica(user) } = options;
-    return this.run(this.node(via).list({ ...favorites(user), limit, level, ...(after && { after }) }, this.context(options.timeoutMs)));
+    return this.run(
+      this.node(via).list({ ...favorites(user), limit, level, ...(after && { after }) }, this.context(options.timeoutMs)),
+    );
   }
 
   get(user: string, item: string, options: OperationOptions = {}): Item | null {
@@ -130,7 +138,9 @@ export class TestCluster extends TestMachines {
 
   /** What one node holds by itself, in order: its durable state, no questions asked. */
   locally(name: string, user: string): string[] {
-    return this.node(name).rows.page(favorites(user), 500).items.map((item) => item.item);
+    return this.node(name)
+      .rows.page(favorites(user), 500)
+      .items.map((item) => item.item);
   }
 
   /** Reads all that a node holds of a row, so that damage is found. */
@@ -151,9 +161,19 @@ export class TestCluster extends TestMachines {
 
   // ---- operations, step by step
 
-  prepare(user: string, item: string, operation: Operation, options: OperationOptions & { pending?: Uint8Array } = {}): Pending<PrepareReply> {
+  prepare(
+    user: string,
+    item: string,
+    operation: Operation,
+    options: OperationOptions & { pending?: Uint8Array } = {},
+  ): Pending<PrepareReply> {
     const { level = 'QUORUM', via = this.#anyReplica(user), pending } = options;
-    return this.begin(this.node(via).prepare({ ...favorites(user), item, operation, level, ...(pending && { pending }) }, this.context(options.timeoutMs)));
+    return this.begin(
+      this.node(via).prepare(
+        { ...favorites(user), item, operation, level, ...(pending && { pending }) },
+        this.context(options.timeoutMs),
+      ),
+    );
   }
 
   commit(user: string, delta: Uint8Array, options: OperationOptions = {}): Pending<unknown> {
@@ -162,7 +182,12 @@ export class TestCluster extends TestMachines {
   }
 
   context(timeoutMs = 1_000): CallContext {
-    return { deadlineMs: this.clock.monotonicMs() + timeoutMs, traceId: 'test', priority: 'read', principal: { kind: 'service', name: 'test' } };
+    return {
+      deadlineMs: this.clock.monotonicMs() + timeoutMs,
+      traceId: 'test',
+      priority: 'read',
+      principal: { kind: 'service', name: 'test' },
+    };
   }
 
   /** Subscribes, and lets the caller run time. */

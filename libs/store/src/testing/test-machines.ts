@@ -78,7 +78,16 @@ export class TestMachines {
   readonly #engineSettings: Partial<EngineSettings>;
   readonly #witnesses: number | undefined;
 
-  constructor({ seed = 1, zones = ['a', 'b', 'c'], nodesPerZone = 1, replicationFactor = 3, witnesses, settings = {}, tablesOf = () => undefined, engine = {} }: TestClusterOptions = {}) {
+  constructor({
+    seed = 1,
+    zones = ['a', 'b', 'c'],
+    nodesPerZone = 1,
+    replicationFactor = 3,
+    witnesses,
+    settings = {},
+    tablesOf = () => undefined,
+    engine = {},
+  }: TestClusterOptions = {}) {
     this.#settings = settings;
     this.#tablesOf = tablesOf;
     this.#witnesses = witnesses;
@@ -133,7 +142,9 @@ export class TestMachines {
     const tables = this.#tablesOf(name);
     const node = new StoreNode({
       view: new ClusterView(machine.member, CLUSTER_ID, this.founding.replicationFactor, [], this.#witnesses),
-      founding: this.founding.members.some(({ node: founder }) => founder === machine.member.node) ? (this.toldOtherwise.get(machine.member.node) ?? this.founding) : null,
+      founding: this.founding.members.some(({ node: founder }) => founder === machine.member.node)
+        ? (this.toldOtherwise.get(machine.member.node) ?? this.founding)
+        : null,
       seeds: [...new Set([...this.founding.members, ...this.membership.members].map(({ node: seed }) => seed))],
       engine: engine.engine,
       transport: this.network.transportOf(machine.member.node),

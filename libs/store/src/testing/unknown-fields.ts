@@ -16,9 +16,17 @@ const FIRST_UNKNOWN_TAG = 1_000;
 
 /** At least one field, with any content. */
 export const unknownFields: fc.Arbitrary<Uint8Array> = fc
-  .array(fc.tuple(fc.integer({ min: FIRST_UNKNOWN_TAG, max: 2 ** 40 }), fc.uint8Array({ maxLength: 200 })), { minLength: 1, maxLength: 4 })
-  .map((steps) => fieldBytes(steps.map(([, content], index) => [steps.slice(0, index + 1).reduce((tag, [step]) => tag + step, 0), content])));
+  .array(fc.tuple(fc.integer({ min: FIRST_UNKNOWN_TAG, max: 2 ** 40 }), fc.uint8Array({ maxLength: 200 })), {
+    minLength: 1,
+    maxLength: 4,
+  })
+  .map((steps) =>
+    fieldBytes(steps.map(([, content], index) => [steps.slice(0, index + 1).reduce((tag, [step]) => tag + step, 0), content])),
+  );
 
 /** @param messages encoded */
 export const withOrWithoutFields = (messages: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
-  fc.oneof(messages, fc.tuple(messages, unknownFields).map((parts) => Buffer.concat(parts)));
+  fc.oneof(
+    messages,
+    fc.tuple(messages, unknownFields).map((parts) => Buffer.concat(parts)),
+  );

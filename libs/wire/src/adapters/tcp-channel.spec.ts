@@ -12,7 +12,12 @@ import type { WireLimits } from '../wire-limits.js';
 import { WireServer } from '../wire-server.js';
 import { plainSockets, tcpNetwork, type SocketFactory } from './tcp-channel.js';
 
-const context = (timeoutMs = 5000): CallContext => ({ deadlineMs: systemClock.monotonicMs() + timeoutMs, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'x' } });
+const context = (timeoutMs = 5000): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + timeoutMs,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'x' },
+});
 const soon = { timeout: 8000, interval: 5 };
 const endings: (() => void)[] = [];
 afterEach(() => {
@@ -21,11 +26,25 @@ afterEach(() => {
 
 async function pair({ network = tcpNetwork(), limits = {} }: { network?: WireNetwork; limits?: Partial<WireLimits> } = {}) {
   const reports: WireReport[] = [];
-  const server = new WireServer({ identity: identityOf('b1'), network, clock: systemClock, report: (report) => reports.push(report), limits });
+  const server = new WireServer({
+    identity: identityOf('b1'),
+    network,
+    clock: systemClock,
+    report: (report) => reports.push(report),
+    limits,
+  });
   server.handle('echo', (payload) => of(payload)).handle('never', () => NEVER);
   endings.push(() => server.close());
   const port = await firstValueFrom(server.listen({ host: '127.0.0.1', port: 0 }));
-  const client = new WireClient({ address: { host: '127.0.0.1', port }, peer: 'b1', identity: identityOf('a1'), network, clock: systemClock, random: systemRandom, limits });
+  const client = new WireClient({
+    address: { host: '127.0.0.1', port },
+    peer: 'b1',
+    identity: identityOf('a1'),
+    network,
+    clock: systemClock,
+    random: systemRandom,
+    limits,
+  });
   endings.push(() => client.close());
   return { server, client, port, reports };
 }
@@ -38,13 +57,17 @@ describe('over TCP', () => {
     const large = Buffer.alloc(4 * 1024 * 1024 - 200, 7);
     const echoed = (await lastValueFrom(client.call('echo', large, context()))) as Buffer;
     expect(echoed.equals(large)).toBe(true);
-    await expect(lastValueFrom(client.call('echo', Buffer.alloc(4 * 1024 * 1024), context()))).rejects.toMatchObject({ code: 'WIRE_FRAME_TOO_LARGE' });
+    await expect(lastValueFrom(client.call('echo', Buffer.alloc(4 * 1024 * 1024), context()))).rejects.toMatchObject({
+      code: 'WIRE_FRAME_TOO_LARGE',
+    });
     expect(client.isConnected).toBe(true);
   });
 
   it('a thousand calls of one tick get their own answers', async () => {
     const { client } = await pair();
-    const answers = await Promise.all(Array.from({ length: 1000 }, (_, n) => lastValueFrom(client.call('echo', { n }, context()))));
+    const answers = await Promise.all(
+      Array.from({ length: 1000 }, (_, n) => lastValueFrom(client.call('echo', { n }, context()))),
+    );
     expect(answers).toEqual(Array.from({ length: 1000 }, (_, n) => ({ n })));
   });
 
@@ -54,9 +77,17 @@ describe('over TCP', () => {
     server.close();
     await vi.waitUntil(() => client.state.kind === 'down', soon);
     const startMs = systemClock.monotonicMs();
-    await expect(lastValueFrom(client.call('echo', 1, context()))).rejects.toMatchObject({ code: 'WIRE_UNREACHABLE', applied: 'no' });
+    await expect(lastValueFrom(client.call('echo', 1, context()))).rejects.toMatchObject({
+      code: 'WIRE_UNREACHABLE',
+      applied: 'no',
+    });
     expect(systemClock.monotonicMs() - startMs).toBeLessThan(4000);
-    const again = new WireServer({ identity: identityOf('b1'), network: tcpNetwork(), clock: systemClock, report: () => {} }).handle('echo', (payload) => of(payload));
+    const again = new WireServer({
+      identity: identityOf('b1'),
+      network: tcpNetwork(),
+      clock: systemClock,
+      report: () => {},
+    }).handle('echo', (payload) => of(payload));
     endings.push(() => again.close());
     await firstValueFrom(again.listen({ host: '127.0.0.1', port }));
     await vi.waitUntil(() => client.isConnected, soon);
@@ -82,22 +113,38 @@ describe('over TCP', () => {
 
   it('a refused client receives the reason', async () => {
     const { port } = await pair();
-    const client = new WireClient({ address: { host: '127.0.0.1', port }, identity: { ...identityOf('a1'), clusterId: 'other' }, network: tcpNetwork(), clock: systemClock, random: systemRandom });
+    const client = new WireClient({
+      address: { host: '127.0.0.1', port },
+      identity: { ...identityOf('a1'), clusterId: 'other' },
+      network: tcpNetwork(),
+      clock: systemClock,
+      random: systemRandom,
+    });
     endings.push(() => client.close());
-    await expect(lastValueFrom(client.call('echo', 1, context()))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'cluster' } });
+    await expect(lastValueFrom(client.call('echo', 1, context()))).rejects.toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      details: { reason: 'cluster' },
+    });
   });
 
   it('a peer that stops reading cannot keep a closing connection open', async () => {
     const sockets: Socket[] = [];
-    const network = tcpNetwork({ ...plainSockets, listen: (accept) => plainSockets.listen((socket) => (sockets.push(socket), accept(socket))) });
+    const network = tcpNetwork({
+      ...plainSockets,
+      listen: (accept) => plainSockets.listen((socket) => (sockets.push(socket), accept(socket))),
+    });
     let port = 0;
-    const listener = network.listen({ host: '127.0.0.1', port: 0 }, (channel) => {
-      setImmediate(() => {
-        channel.send(Buffer.alloc(32 * 1024 * 1024));
-        channel.end();
-      });
-      return { opened: () => {}, received: () => {}, closed: () => {} };
-    }, (_error, at) => (port = at));
+    const listener = network.listen(
+      { host: '127.0.0.1', port: 0 },
+      (channel) => {
+        setImmediate(() => {
+          channel.send(Buffer.alloc(32 * 1024 * 1024));
+          channel.end();
+        });
+        return { opened: () => {}, received: () => {}, closed: () => {} };
+      },
+      (_error, at) => (port = at),
+    );
     await vi.waitUntil(() => port !== 0, soon);
     const deaf = connectSocket(port, '127.0.0.1').pause();
     await vi.waitUntil(() => sockets[0]?.destroyed, soon);
@@ -111,8 +158,13 @@ describe('over TCP', () => {
     const common = { ciphers: 'PSK-AES128-GCM-SHA256', maxVersion: 'TLSv1.2' } as const;
     const encrypted: boolean[] = [];
     const tlsSockets: SocketFactory = {
-      connect: ({ host, port }, opened) => connectTls({ ...common, host, port, pskCallback: () => ({ psk: key, identity: 'a1' }), checkServerIdentity: () => undefined }, opened),
-      listen: (accept) => createTlsServer({ ...common, pskCallback: () => key }, (socket) => (encrypted.push(socket.encrypted), accept(socket))),
+      connect: ({ host, port }, opened) =>
+        connectTls(
+          { ...common, host, port, pskCallback: () => ({ psk: key, identity: 'a1' }), checkServerIdentity: () => undefined },
+          opened,
+        ),
+      listen: (accept) =>
+        createTlsServer({ ...common, pskCallback: () => key }, (socket) => (encrypted.push(socket.encrypted), accept(socket))),
     };
     const { client, server } = await pair({ network: tcpNetwork(tlsSockets) });
     expect(await lastValueFrom(client.call('echo', 'secret', context()))).toBe('secret');

@@ -24,7 +24,10 @@ export const plainSockets: SocketFactory = {
       socket.emit('data', bytes);
       return true;
     };
-    const socket = connectSocket({ host, port, noDelay: true, onread: { buffer: new Uint8Array(READ_MEMORY), callback } }, opened);
+    const socket = connectSocket(
+      { host, port, noDelay: true, onread: { buffer: new Uint8Array(READ_MEMORY), callback } },
+      opened,
+    );
     return socket;
   },
   listen: (accept) => createServer({ noDelay: true }, accept),
@@ -90,7 +93,11 @@ export class TcpChannel implements ByteChannel {
   }
 }
 
-export function listening(server: Server, address: WireAddress, settled: (error: Error | undefined, port: number) => void): WireListener {
+export function listening(
+  server: Server,
+  address: WireAddress,
+  settled: (error: Error | undefined, port: number) => void,
+): WireListener {
   const failed = (error: Error) => settled(error, 0);
   server.once('error', failed);
   server.listen(address, () => {

@@ -76,7 +76,13 @@ export class TlsFiles {
     return this.#orSay(() => {
       const context = createSecureContext(options);
       const own = new X509Certificate(cert!);
-      return { options, context, uris: urisOf(own), validFromMs: own.validFromDate.getTime(), validUntilMs: own.validToDate.getTime() };
+      return {
+        options,
+        context,
+        uris: urisOf(own),
+        validFromMs: own.validFromDate.getTime(),
+        validUntilMs: own.validToDate.getTime(),
+      };
     });
   }
 

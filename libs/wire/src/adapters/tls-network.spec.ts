@@ -15,7 +15,12 @@ import { WireServer } from '../wire-server.js';
 import { plainSockets, tcpNetwork } from './tcp-channel.js';
 import { tlsNetwork, type TlsNetwork } from './tls-network.js';
 
-const context = (): CallContext => ({ deadlineMs: systemClock.monotonicMs() + 5000, traceId: 't', priority: 'read', principal: { kind: 'service', name: 'x' } });
+const context = (): CallContext => ({
+  deadlineMs: systemClock.monotonicMs() + 5000,
+  traceId: 't',
+  priority: 'read',
+  principal: { kind: 'service', name: 'x' },
+});
 const soon = { timeout: 8000, interval: 5 };
 const endings: (() => void)[] = [];
 afterEach(() => {
@@ -25,19 +30,38 @@ afterEach(() => {
 const ours = new TestCertificates();
 const theirs = new TestCertificates();
 
-const networkOf = (process: TestProcess, { mode = 'required', from = ours, clock = systemClock }: { mode?: 'optional' | 'required'; from?: TestCertificates; clock?: Clock } = {}): TlsNetwork =>
-  tlsNetwork({ mode, directory: from.of(process), clock });
+const networkOf = (
+  process: TestProcess,
+  {
+    mode = 'required',
+    from = ours,
+    clock = systemClock,
+  }: { mode?: 'optional' | 'required'; from?: TestCertificates; clock?: Clock } = {},
+): TlsNetwork => tlsNetwork({ mode, directory: from.of(process), clock });
 
 async function serverOn(network: WireNetwork, { port = 0 } = {}) {
   const reports: WireReport[] = [];
-  const server = new WireServer({ identity: identityOf('b1'), network, clock: systemClock, report: (report) => reports.push(report) });
+  const server = new WireServer({
+    identity: identityOf('b1'),
+    network,
+    clock: systemClock,
+    report: (report) => reports.push(report),
+  });
   server.handle('echo', (payload) => of(payload));
   endings.push(() => server.close());
   return { server, reports, port: await firstValueFrom(server.listen({ host: '127.0.0.1', port })) };
 }
 
 function clientOn(network: WireNetwork, port: number, identity = identityOf('a1'), events: ConnectionEvent[] = []): WireClient {
-  const client = new WireClient({ address: { host: '127.0.0.1', port }, peer: 'b1', identity, network, clock: systemClock, random: systemRandom, onConnection: (event) => events.push(event) });
+  const client = new WireClient({
+    address: { host: '127.0.0.1', port },
+    peer: 'b1',
+    identity,
+    network,
+    clock: systemClock,
+    random: systemRandom,
+    onConnection: (event) => events.push(event),
+  });
   endings.push(() => client.close());
   return client;
 }
@@ -57,7 +81,10 @@ describe('with TLS required', () => {
 
   it('a process without TLS is refused, and told why', async () => {
     const { port, reports } = await serverOn(networkOf(B1));
-    await expect(echo(clientOn(tcpNetwork(), port))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
+    await expect(echo(clientOn(tcpNetwork(), port))).rejects.toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      details: { reason: 'tls' },
+    });
     expect(reports).toMatchObject([{ kind: 'peer-refused', error: { message: 'Connections without TLS are refused.' } }]);
   });
 
@@ -79,7 +106,10 @@ describe('with TLS required', () => {
     ['another cluster', { ...identityOf('a1'), clusterId: 'cluster-2' }],
   ])('a process cannot claim %s than its certificate has', async (_what, identity) => {
     const { port } = await serverOn(networkOf(B1));
-    await expect(echo(clientOn(networkOf(A1), port, identity))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'certificate' } });
+    await expect(echo(clientOn(networkOf(A1), port, identity))).rejects.toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      details: { reason: 'certificate' },
+    });
   });
 
   it('a connection that resumes a session is held to the same certificate', async () => {
@@ -93,15 +123,28 @@ describe('with TLS required', () => {
       client.close();
     }
     expect(reused.mock.results.map(({ value }) => value as boolean)).toContain(true);
-    await expect(echo(clientOn(network, port, identityOf('c1')))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'certificate' } });
-    const other = new WireClient({ address: { host: '127.0.0.1', port }, peer: 'c1', identity: identityOf('a1'), network, clock: systemClock, random: systemRandom });
+    await expect(echo(clientOn(network, port, identityOf('c1')))).rejects.toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      details: { reason: 'certificate' },
+    });
+    const other = new WireClient({
+      address: { host: '127.0.0.1', port },
+      peer: 'c1',
+      identity: identityOf('a1'),
+      network,
+      clock: systemClock,
+      random: systemRandom,
+    });
     endings.push(() => other.close());
     await expect(echo(other)).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'name' } });
   });
 
   it('a gateway that listens in place of a store node is not believed', async () => {
     const { port } = await serverOn(networkOf(GATEWAY));
-    await expect(echo(clientOn(networkOf(A1), port))).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'certificate' } });
+    await expect(echo(clientOn(networkOf(A1), port))).rejects.toMatchObject({
+      code: 'WIRE_HANDSHAKE_REFUSED',
+      details: { reason: 'certificate' },
+    });
   });
 });
 
@@ -116,8 +159,20 @@ describe('a failed handshake is reported at both ends', () => {
 
   it.each([
     ['the server does not trust the caller', untrusted, () => networkOf(B1), /unknown authority/, /unknown authority/],
-    ['the caller does not trust the server', () => networkOf(A1, { from: theirs }), () => networkOf(B1), /certificate/, /during the TLS handshake/],
-    ['the server has the certificate of another process', () => networkOf(A1), () => networkOf(GATEWAY), /certificate/, /certificate/],
+    [
+      'the caller does not trust the server',
+      () => networkOf(A1, { from: theirs }),
+      () => networkOf(B1),
+      /certificate/,
+      /during the TLS handshake/,
+    ],
+    [
+      'the server has the certificate of another process',
+      () => networkOf(A1),
+      () => networkOf(GATEWAY),
+      /certificate/,
+      /certificate/,
+    ],
     ['only the server uses TLS', () => tcpNetwork(), () => networkOf(B1), /without TLS/, /without TLS/],
     ['only the caller uses TLS', () => networkOf(A1), () => tcpNetwork(), /SSL/, /TLS/],
   ])('if %s', async (_why, caller, called, atCaller, atServer) => {
@@ -137,7 +192,11 @@ describe('a failed handshake is reported at both ends', () => {
     let session: Buffer | undefined;
     const anonymous = tcpNetwork({
       ...plainSockets,
-      connect: (address, opened) => connectTls({ ...address, rejectUnauthorized: false, session }, opened).on('session', (ticket: Buffer) => (session = ticket)),
+      connect: (address, opened) =>
+        connectTls({ ...address, rejectUnauthorized: false, session }, opened).on(
+          'session',
+          (ticket: Buffer) => (session = ticket),
+        ),
     });
     const events: ConnectionEvent[] = [];
     clientOn(anonymous, port, identityOf('a1'), events).connect();
@@ -160,10 +219,16 @@ describe('a failed handshake is reported at both ends', () => {
 });
 
 it('while an authority is replaced, processes can trust the old and the new one', async () => {
-  const [server, client] = [{ from: ours, process: B1 }, { from: theirs, process: A1 }].map(({ from, process }) => {
+  const [server, client] = [
+    { from: ours, process: B1 },
+    { from: theirs, process: A1 },
+  ].map(({ from, process }) => {
     const both = path.join(from.directory, 'store', 'both');
     cpSync(from.of(process), both, { recursive: true });
-    writeFileSync(path.join(both, 'ca.crt'), [ours, theirs].map((authority) => readFileSync(path.join(authority.directory, 'ca.crt'), 'utf8')).join(''));
+    writeFileSync(
+      path.join(both, 'ca.crt'),
+      [ours, theirs].map((authority) => readFileSync(path.join(authority.directory, 'ca.crt'), 'utf8')).join(''),
+    );
     return tlsNetwork({ mode: 'required', directory: both, clock: systemClock });
   });
   const { port } = await serverOn(server!);
@@ -175,13 +240,21 @@ describe('with TLS optional', () => {
     ['a process without TLS', () => tcpNetwork(), () => networkOf(B1, { mode: 'optional' }), 1],
     ['a process with optional TLS', () => networkOf(A1, { mode: 'optional' }), () => networkOf(B1, { mode: 'optional' }), 0],
     ['a process that requires it', () => networkOf(A1), () => networkOf(B1, { mode: 'optional' }), 0],
-    ['a process with the wrong certificates', () => networkOf(A1, { mode: 'optional', from: theirs }), () => networkOf(B1, { mode: 'optional' }), 1],
-  ])('%s may call, and the state tells whether `required` would refuse it', async (_who, caller, called, unprotectedConnections) => {
-    const network = called();
-    const { port } = await serverOn(network);
-    expect(await echo(clientOn(caller(), port))).toBe(1);
-    expect(network.state().unprotectedConnections).toBe(unprotectedConnections);
-  });
+    [
+      'a process with the wrong certificates',
+      () => networkOf(A1, { mode: 'optional', from: theirs }),
+      () => networkOf(B1, { mode: 'optional' }),
+      1,
+    ],
+  ])(
+    '%s may call, and the state tells whether `required` would refuse it',
+    async (_who, caller, called, unprotectedConnections) => {
+      const network = called();
+      const { port } = await serverOn(network);
+      expect(await echo(clientOn(caller(), port))).toBe(1);
+      expect(network.state().unprotectedConnections).toBe(unprotectedConnections);
+    },
+  );
 
   it.each([
     ['without TLS', () => tcpNetwork(), 1],

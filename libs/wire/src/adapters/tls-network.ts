@@ -74,10 +74,19 @@ class TlsSockets implements TlsNetwork {
 
   connect(address: WireAddress, events: ChannelEvents): ByteChannel {
     if (this.#isRequired) return this.#connectSecurely(address, events);
-    return new EitherChannel(address, events, (...to) => this.#connectSecurely(...to), (...to) => this.#connectPlainly(...to));
+    return new EitherChannel(
+      address,
+      events,
+      (...to) => this.#connectSecurely(...to),
+      (...to) => this.#connectPlainly(...to),
+    );
   }
 
-  listen(address: WireAddress, accept: (channel: ByteChannel, remote: string) => ChannelEvents, settled: (error: Error | undefined, port: number) => void): WireListener {
+  listen(
+    address: WireAddress,
+    accept: (channel: ByteChannel, remote: string) => ChannelEvents,
+    settled: (error: Error | undefined, port: number) => void,
+  ): WireListener {
     const tls = new ArrivedTls(this.#files);
     const arrived = (socket: Socket): void => {
       const channel = new ArrivingChannel(socket);
@@ -144,7 +153,8 @@ class TlsSockets implements TlsNetwork {
       events.opened();
     });
     socket.setNoDelay(true);
-    const shown = (): X509Certificate | undefined => (socket.isSessionReused() ? last?.certificate : socket.getPeerX509Certificate());
+    const shown = (): X509Certificate | undefined =>
+      socket.isSessionReused() ? last?.certificate : socket.getPeerX509Certificate();
     socket.on('session', (ticket: Buffer) => {
       const certificate = shown();
       if (certificate !== undefined) this.#sessions.set(place, { ticket, credentials, certificate });

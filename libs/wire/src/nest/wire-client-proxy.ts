@@ -54,7 +54,8 @@ export class WireClientProxy extends ClientProxy {
   }
 
   #call({ pattern, data }: ReadPacket) {
-    const { payload, context } = data instanceof WireRecord ? data : { payload: data as unknown, context: this.options.defaultContext() };
+    const { payload, context } =
+      data instanceof WireRecord ? data : { payload: data as unknown, context: this.options.defaultContext() };
     return this.client.call(this.normalizePattern(pattern as string), payload, context);
   }
 }

@@ -34,7 +34,10 @@ class TestController {
 
   @MessagePattern('stream')
   stream(@Payload('count') count: number, @Ctx() wire: WireContext): Observable<number> {
-    return drawnBy(wire.demand, Array.from({ length: count }, (_, i) => i));
+    return drawnBy(
+      wire.demand,
+      Array.from({ length: count }, (_, i) => i),
+    );
   }
 
   @MessagePattern('never')
@@ -83,19 +86,41 @@ describe('Nest over the wire', () => {
   let strategy: WireTransport;
   let proxy: WireClientProxy;
   let reports: WireReport[];
-  const context = (timeoutMs = 5000): CallContext => ({ deadlineMs: systemClock.monotonicMs() + timeoutMs, traceId: 't-1', priority: 'write', principal: { kind: 'device', name: 'u7' } });
-  const send = (pattern: unknown, payload: unknown, timeoutMs?: number) => proxy.send<unknown>(pattern, new WireRecord(payload, context(timeoutMs)));
+  const context = (timeoutMs = 5000): CallContext => ({
+    deadlineMs: systemClock.monotonicMs() + timeoutMs,
+    traceId: 't-1',
+    priority: 'write',
+    principal: { kind: 'device', name: 'u7' },
+  });
+  const send = (pattern: unknown, payload: unknown, timeoutMs?: number) =>
+    proxy.send<unknown>(pattern, new WireRecord(payload, context(timeoutMs)));
 
   beforeEach(async () => {
     Object.assign(heard, { subscribed: 0, tornDown: 0, events: [], contexts: [] });
     reports = [];
     const ports = { network: tcpNetwork(), clock: systemClock };
-    strategy = new WireTransport({ ...ports, address: { host: '127.0.0.1', port: 0 }, identity: identityOf('b1'), report: (report) => reports.push(report), drainGraceMs: 2000 });
+    strategy = new WireTransport({
+      ...ports,
+      address: { host: '127.0.0.1', port: 0 },
+      identity: identityOf('b1'),
+      report: (report) => reports.push(report),
+      drainGraceMs: 2000,
+    });
     strategy.handle('raw', (payload, call, peer) => of({ payload, traceId: call.traceId, from: peer.name }));
-    app = await NestFactory.createMicroservice({ module: TestModule, controllers: [TestController] }, { strategy, logger: false });
+    app = await NestFactory.createMicroservice(
+      { module: TestModule, controllers: [TestController] },
+      { strategy, logger: false },
+    );
     app.useGlobalFilters(new WireExceptionFilter());
     await app.listen();
-    proxy = new WireClientProxy({ ...ports, address: { host: '127.0.0.1', port: strategy.port! }, peer: 'b1', identity: identityOf('a1'), random: systemRandom, defaultContext: context });
+    proxy = new WireClientProxy({
+      ...ports,
+      address: { host: '127.0.0.1', port: strategy.port! },
+      peer: 'b1',
+      identity: identityOf('a1'),
+      random: systemRandom,
+      defaultContext: context,
+    });
   });
 
   afterEach(async () => {
@@ -147,7 +172,10 @@ describe('Nest over the wire', () => {
   it('passes a TriptychError on unchanged; reports any other error and turns it into INTERNAL', async () => {
     await expect(lastValueFrom(send('full', {}))).rejects.toMatchObject({ code: 'LIST_FULL', details: { items: 3 } });
     expect(reports).toEqual([]);
-    await expect(lastValueFrom(send('throws', {}))).rejects.toMatchObject({ code: 'INTERNAL', message: expect.not.stringContaining('inside') as string });
+    await expect(lastValueFrom(send('throws', {}))).rejects.toMatchObject({
+      code: 'INTERNAL',
+      message: expect.not.stringContaining('inside') as string,
+    });
     expect(reports).toMatchObject([{ kind: 'handler-failed', pattern: 'throws', error: expect.any(TypeError) as Error }]);
     await expect(lastValueFrom(send('unknown', {}))).rejects.toMatchObject({ code: 'ROUTE_UNKNOWN' });
   });
@@ -162,7 +190,7 @@ describe('Nest over the wire', () => {
     expect(heard.events).toEqual([{ what: 'it' }]);
   });
 
-  it('runs Nest\'s processing hooks around each request, and ends them when the caller leaves', async () => {
+  it("runs Nest's processing hooks around each request, and ends them when the caller leaves", async () => {
     const hooks: string[] = [];
     strategy.setOnProcessingStartHook((_transport, wire, done) => {
       hooks.push(`start ${(wire as WireContext).getPattern()}`);
@@ -191,7 +219,14 @@ describe('Nest over the wire', () => {
   });
 
   it('reports the error of the network if it cannot listen', async () => {
-    const other = new WireTransport({ network: tcpNetwork(), clock: systemClock, address: { host: '127.0.0.1', port: strategy.port! }, identity: identityOf('b2'), report: () => {}, drainGraceMs: 0 });
+    const other = new WireTransport({
+      network: tcpNetwork(),
+      clock: systemClock,
+      address: { host: '127.0.0.1', port: strategy.port! },
+      identity: identityOf('b2'),
+      report: () => {},
+      drainGraceMs: 0,
+    });
     const error = await new Promise((resolve) => other.listen(resolve));
     expect(error).toMatchObject({ code: 'EADDRINUSE' });
   });

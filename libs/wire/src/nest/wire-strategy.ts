@@ -45,11 +45,9 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   }
 
   override listen(callback: (error?: unknown) => void): void {
-    this.server.listen(this.options.address).subscribe({
-      next: (port) => (this.#port = port),
-      error: callback,
-      complete: () => callback(),
-    });
+    this.server
+      .listen(this.options.address)
+      .subscribe({ next: (port) => (this.#port = port), error: callback, complete: () => callback() });
   }
 
   override close(): Promise<void> {

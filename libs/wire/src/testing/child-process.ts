@@ -9,7 +9,9 @@ export class TestProcess {
   /** @param program a TypeScript file beside this one; its messages (process.send) are kept in `heard` */
   constructor(program: URL, argument: unknown) {
     const hooks = fileURLToPath(new URL('./typescript-hooks.mjs', program));
-    this.#child = fork(fileURLToPath(program), [JSON.stringify(argument)], { execArgv: ['--import', hooks, '--enable-source-maps'] });
+    this.#child = fork(fileURLToPath(program), [JSON.stringify(argument)], {
+      execArgv: ['--import', hooks, '--enable-source-maps'],
+    });
     this.#child.on('message', (message) => this.heard.push(message as Record<string, unknown>));
   }
 

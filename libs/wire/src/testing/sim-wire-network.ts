@@ -1,6 +1,6 @@
 /**
-* A network in virtual time, for tests and simulations: bytes arrive in order, with a delay, and split anywhere. Connections can be
-* reset, as if a process had died, and frozen, as in a partition.
+ * A network in virtual time, for tests and simulations: bytes arrive in order, with a delay, and split anywhere. Connections can be
+ * reset, as if a process had died, and frozen, as in a partition.
  */
 import type { Clock, SeededRandom } from '@app/time';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
@@ -113,7 +113,7 @@ class SimEnd implements ByteChannel {
     network.tap(bytes, this.connection.near === this);
     this.unsentBytes += bytes.length;
     const { maxPieceBytes = 64 * 1024 } = network.options;
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const piece = bytes.slice(at, at + 1 + network.random.below(maxPieceBytes));
       at += piece.length;
       this.#arrive(() => {

@@ -24,7 +24,12 @@ export interface SimWireOptions {
   readonly serverFaults?: LinkFaults;
 }
 
-export const identityOf = (name: string, role = 'store'): WireIdentity => ({ clusterId: 'cluster-1', name, role, schemaHash: 'schemas-1' });
+export const identityOf = (name: string, role = 'store'): WireIdentity => ({
+  clusterId: 'cluster-1',
+  name,
+  role,
+  schemaHash: 'schemas-1',
+});
 
 /** A handler that counts its subscriptions. */
 export class Watched {

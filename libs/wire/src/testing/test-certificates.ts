@@ -5,7 +5,11 @@ import path from 'node:path';
 import { certificateDirectory, makeCertificates, type CertificatesWanted } from '@app/certificates';
 import { afterAll, beforeAll } from 'vitest';
 
-export const [A1, B1, GATEWAY] = [{ role: 'store', name: 'a1' }, { role: 'store', name: 'b1' }, { role: 'gateway', name: 'gateway-a' }] as const;
+export const [A1, B1, GATEWAY] = [
+  { role: 'store', name: 'a1' },
+  { role: 'store', name: 'b1' },
+  { role: 'gateway', name: 'gateway-a' },
+] as const;
 export type TestProcess = typeof A1 | typeof B1 | typeof GATEWAY;
 
 export class TestCertificates {
@@ -17,7 +21,13 @@ export class TestCertificates {
   }
 
   make(more: Partial<CertificatesWanted> = {}): void {
-    makeCertificates({ directory: this.directory, clusterId: 'cluster-1', processes: [A1, B1, GATEWAY], nowMs: Date.now(), ...more });
+    makeCertificates({
+      directory: this.directory,
+      clusterId: 'cluster-1',
+      processes: [A1, B1, GATEWAY],
+      nowMs: Date.now(),
+      ...more,
+    });
   }
 
   of(process: TestProcess): string {

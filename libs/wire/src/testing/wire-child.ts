@@ -24,13 +24,22 @@ if (argument.role === 'server') {
     .handle('list', () => of(benchResponses.list))
     .handle('opaque', () => of(benchResponses.opaque))
     .handle('cpu', () => of(process.cpuUsage()))
-    .handle('never', () => new Observable(() => {
-      tell({ running: ++running });
-      return () => tell({ running: --running });
-    }));
+    .handle(
+      'never',
+      () =>
+        new Observable(() => {
+          tell({ running: ++running });
+          return () => tell({ running: --running });
+        }),
+    );
   server.listen({ host: '127.0.0.1', port: 0 }).subscribe((port) => tell({ port }));
 } else {
   const client = new WireClient({ ...ports, address: { host: '127.0.0.1', port: argument.port }, random: systemRandom });
-  const context = { deadlineMs: Infinity, traceId: 'child', priority: 'read', principal: { kind: 'service', name: 'child' } } as const;
+  const context = {
+    deadlineMs: Infinity,
+    traceId: 'child',
+    priority: 'read',
+    principal: { kind: 'service', name: 'child' },
+  } as const;
   for (let i = 0; i < argument.calls; i++) client.call('never', i, context).subscribe({ error: (error) => tell({ error }) });
 }

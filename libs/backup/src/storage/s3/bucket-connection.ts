@@ -79,7 +79,7 @@ export class BucketConnection {
     const { firstDelayMs, maxDelayMs, giveUpAfterMs, giveUpEarlyMs } = this.policy;
     const beganMs = performance.now();
     const tried = new Set<string>();
-    for (let failures = 0, stalls = 0; ; ) {
+    for (let failures = 0, stalls = 0; ;) {
       const settings = this.#settings;
       const silenceMs = this.policy.silenceMs * patience * (this.#hasResponded ? 3 ** stalls : 1);
       tried.add(routeOf(settings));
@@ -118,7 +118,8 @@ export class BucketConnection {
     const addressing = failure.needsVirtualHost && !this.#hasIpEndpoint ? 'virtual' : current.addressing;
     const wanted: BucketSettings = { ...current, region, addressing };
     if (tried.has(routeOf(wanted))) return false;
-    if (region !== current.region) this.warn(`the bucket is in region ${region}, not ${current.region}: set AWS_REGION=${region}`);
+    if (region !== current.region)
+      this.warn(`the bucket is in region ${region}, not ${current.region}: set AWS_REGION=${region}`);
     this.#settings = wanted;
     return true;
   }
@@ -135,7 +136,9 @@ export class BucketConnection {
     }
     const mayNeedVirtualHost = status === 403 && code === 'AccessDenied' && addressing === 'path' && !this.#hasSucceeded;
     if (!mayNeedVirtualHost) return failure;
-    return failure.withAdvice('check the permissions; if the server needs virtual-host addresses, set TRIPTYCH_S3_ADDRESSING=virtual');
+    return failure.withAdvice(
+      'check the permissions; if the server needs virtual-host addresses, set TRIPTYCH_S3_ADDRESSING=virtual',
+    );
   }
 
   get #hasIpEndpoint(): boolean {

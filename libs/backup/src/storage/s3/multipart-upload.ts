@@ -37,7 +37,11 @@ export async function uploadParts(connection: BucketConnection, key: string, par
     const uploaded = await eachAtMost(PARTS_AT_ONCE, parts.count, async (index) => {
       const [Body, PartNumber] = [await parts.read(index), index + 1];
       const command = new UploadPartCommand({ ...object, UploadId, PartNumber, Body, ContentMD5: contentMd5(Body) });
-      const { ETag } = await connection.send(`PUT ${key}, part ${PartNumber}`, (client) => client.send(command), patienceFor(Body));
+      const { ETag } = await connection.send(
+        `PUT ${key}, part ${PartNumber}`,
+        (client) => client.send(command),
+        patienceFor(Body),
+      );
       if (ETag === undefined) throw notS3(`no ETag for a part of ${key}`);
       return { PartNumber, ETag };
     });

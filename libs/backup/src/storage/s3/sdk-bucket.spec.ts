@@ -54,7 +54,8 @@ describe('a file in a bucket', () => {
   });
 
   it('is whole or not there, and unfinished uploads are removed', async () => {
-    server.faultFor = (request) => (request === 'PUT key?part' && server.uploads.values().next().value!.parts.size > 2 ? 'refuse' : null);
+    server.faultFor = (request) =>
+      request === 'PUT key?part' && server.uploads.values().next().value!.parts.size > 2 ? 'refuse' : null;
     await expect(bucket.upload('key', file, {}, 16 * KIB)).rejects.toThrow('AccessDenied');
     expect([server.objects.size, server.uploads.size]).toEqual([0, 0]);
 

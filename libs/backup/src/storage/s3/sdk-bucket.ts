@@ -6,7 +6,13 @@
  */
 import { randomUUID } from 'node:crypto';
 import { open } from 'node:fs/promises';
-import { DeleteObjectCommand, GetObjectCommand, HeadObjectCommand, ListObjectsV2Command, PutObjectCommand } from '@aws-sdk/client-s3';
+import {
+  DeleteObjectCommand,
+  GetObjectCommand,
+  HeadObjectCommand,
+  ListObjectsV2Command,
+  PutObjectCommand,
+} from '@aws-sdk/client-s3';
 import { eachAtMost } from '../each-at-most.js';
 import { BucketConnection, patienceFor, RETRY_POLICY, type RetryPolicy } from './bucket-connection.js';
 import { BucketFailure, notS3, unlessNotFound } from './bucket-failure.js';
@@ -39,7 +45,7 @@ export class SdkBucket {
   /** The sizes in bytes of all objects whose keys begin with a prefix, by key. */
   async list(prefix: string): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
-    for (let token: string | undefined; ; ) {
+    for (let token: string | undefined; ;) {
       const command = new ListObjectsV2Command({ Bucket: this.connection.bucket, Prefix: prefix, ContinuationToken: token });
       const page = await this.connection.send(`list ${prefix}`, (client) => client.send(command));
       if ((page.IsTruncated ?? page.KeyCount ?? page.Name ?? page.Contents) === undefined) throw notS3('no list of objects');
@@ -146,7 +152,11 @@ export class SdkBucket {
     this.connection.close();
   }
 
-  async #put(key: string, bytes: Uint8Array, options: { readonly IfNoneMatch?: '*'; readonly Metadata?: Metadata }): Promise<void> {
+  async #put(
+    key: string,
+    bytes: Uint8Array,
+    options: { readonly IfNoneMatch?: '*'; readonly Metadata?: Metadata },
+  ): Promise<void> {
     const command = new PutObjectCommand({ ...this.#object(key), ...options, Body: bytes, ContentMD5: contentMd5(bytes) });
     const { ETag } = await this.connection.send(`PUT ${key}`, (client) => client.send(command), patienceFor(bytes));
     // Any web server can respond with 200. Without the ETag of S3, only the object itself proves that it was stored.

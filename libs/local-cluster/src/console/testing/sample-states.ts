@@ -12,10 +12,19 @@ export interface GatewayFigures {
   readonly circuits?: Readonly<Record<string, ConsoleCircuit['state']>>;
 }
 
-export function gatewayState({ ok = 0, failed = 0, abandoned = 0, inFlight = 0, latencies = {}, circuits = {} }: GatewayFigures = {}): GatewayState {
+export function gatewayState({
+  ok = 0,
+  failed = 0,
+  abandoned = 0,
+  inFlight = 0,
+  latencies = {},
+  circuits = {},
+}: GatewayFigures = {}): GatewayState {
   return {
     requests: { inFlight, abandoned, answered: { '2xx': ok, '5xx': failed } },
-    latencies: Object.fromEntries(Object.entries(latencies).map(([status, counts]) => [status, { lowestMs: 1, perDoubling: 1, counts }])),
+    latencies: Object.fromEntries(
+      Object.entries(latencies).map(([status, counts]) => [status, { lowestMs: 1, perDoubling: 1, counts }]),
+    ),
     store: { circuits: Object.entries(circuits).map(([circuit, state]) => ({ circuit, state })) },
   };
 }
@@ -29,7 +38,14 @@ export interface StoreFigures {
   readonly members?: readonly RingMember[];
 }
 
-export function storeState({ down = [], hintsWaiting = 0, rowsRepaired = 0, agreedAgoMs = {}, epoch = 1, members = [] }: StoreFigures = {}): StoreState {
+export function storeState({
+  down = [],
+  hintsWaiting = 0,
+  rowsRepaired = 0,
+  agreedAgoMs = {},
+  epoch = 1,
+  members = [],
+}: StoreFigures = {}): StoreState {
   return {
     storage: { state: 'open' },
     store: {

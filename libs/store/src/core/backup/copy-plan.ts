@@ -55,14 +55,18 @@ export function planCopy(chain: ChainState | null, { checkpoints, segments }: Of
     const before = checkpoints.find(({ throughLsn }) => throughLsn < chain.markLsn);
     const { isOld = false, sizeBytes } = chain;
     const shorter = before === undefined || (sizeBytes < SHORT_CHAIN_BYTES && !isOld) ? null : newChain(before, segments);
-    if (shorter !== null && (isOld || sizeBytes > CHAIN_LENGTH_MAX * shorter.sizeBytes)) return { beginsChain: true, names: shorter.names };
+    if (shorter !== null && (isOld || sizeBytes > CHAIN_LENGTH_MAX * shorter.sizeBytes))
+      return { beginsChain: true, names: shorter.names };
     return { beginsChain: false, names: segments.slice(next).map(({ name }) => name) };
   }
   const anew = newChain(checkpoints[0] ?? null, segments);
   return anew === null ? null : { beginsChain: true, names: anew.names };
 }
 
-function newChain(checkpoint: OfferedCheckpoint | null, segments: readonly OfferedSegment[]): { names: string[]; sizeBytes: number } | null {
+function newChain(
+  checkpoint: OfferedCheckpoint | null,
+  segments: readonly OfferedSegment[],
+): { names: string[]; sizeBytes: number } | null {
   const fromLsn = (checkpoint?.lsn ?? 0) + 1;
   const first = segments.findLastIndex(({ firstLsn }) => firstLsn <= fromLsn);
   if (first < 0) return null;

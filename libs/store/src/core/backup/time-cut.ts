@@ -39,7 +39,10 @@ export class TimeCut {
     const driftMs = has(this.before) ? Math.abs(wallMs - this.before.sentAtMs - this.#aheadMs) : this.#latestMs - wallMs;
     if (driftMs > TOLERANCE_MS) {
       const seconds = Math.round(driftMs / 1_000);
-      throw new TriptychError('STORE_FAILED', `the clock of this node was changed by some ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two`);
+      throw new TriptychError(
+        'STORE_FAILED',
+        `the clock of this node was changed by some ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two`,
+      );
     }
     this.#latestMs = Math.max(this.#latestMs, wallMs);
     this.#isPast ||= wallMs - this.#aheadMs > this.atMs;

@@ -6,7 +6,9 @@ import { CausalContext } from './causal-context.js';
 import { actorIdFrom, dotText, type Dot } from './dot.js';
 
 const ACTORS = [1, 2, 3].map((byte) => actorIdFrom(new Uint8Array(8).fill(byte)));
-const dots = fc.array(fc.record({ actor: fc.constantFrom(...ACTORS), counter: fc.integer({ min: 1, max: 30 }) }), { maxLength: 40 });
+const dots = fc.array(fc.record({ actor: fc.constantFrom(...ACTORS), counter: fc.integer({ min: 1, max: 30 }) }), {
+  maxLength: 40,
+});
 const names = (context: CausalContext): string[] => [...context.dots()].map(dotText);
 const sorted = (set: Iterable<Dot>): string[] => [...new Set([...set].map(dotText))].sort();
 
@@ -32,8 +34,10 @@ describe('[C1] a context is a set of dots', () => {
         for (const dot of removed) without = without.without(dot);
         expect(without.equals(less)).toBe(true);
         expect(grown.dotCount).toBe(sorted(first).length);
-        for (const dot of [...first, ...second]) expect(grown.has(dot)).toBe(first.some((each) => dotText(each) === dotText(dot)));
-        for (const actor of ACTORS) expect(grown.highest(actor)).toBe(Math.max(0, ...first.filter((dot) => dot.actor === actor).map((dot) => dot.counter)));
+        for (const dot of [...first, ...second])
+          expect(grown.has(dot)).toBe(first.some((each) => dotText(each) === dotText(dot)));
+        for (const actor of ACTORS)
+          expect(grown.highest(actor)).toBe(Math.max(0, ...first.filter((dot) => dot.actor === actor).map((dot) => dot.counter)));
         expect(grown.covers(CausalContext.of(second))).toBe(sorted(second).every((name) => names(grown).includes(name)));
       }),
     );

@@ -68,8 +68,11 @@ export class CausalContext {
     if (index < 0) return new CausalContext(inserted(actors, ~index, actor), inserted(ranges, ~index, [counter, counter]));
     const intervals = ranges[index]!;
     const last = intervals.length - 1;
-    if (counter === intervals[last]! + 1) return new CausalContext(actors, replaced(ranges, index, replaced(intervals, last, counter)));
-    return contains(intervals, counter) ? this : new CausalContext(actors, replaced(ranges, index, unite(intervals, [counter, counter])));
+    if (counter === intervals[last]! + 1)
+      return new CausalContext(actors, replaced(ranges, index, replaced(intervals, last, counter)));
+    return contains(intervals, counter)
+      ? this
+      : new CausalContext(actors, replaced(ranges, index, unite(intervals, [counter, counter])));
   }
 
   without(dot: Dot): CausalContext {
@@ -80,7 +83,10 @@ export class CausalContext {
     if (other === this || other.isEmpty) return this;
     if (this.isEmpty) return other;
     const actors = [...new Set([...this.actors, ...other.actors])].sort();
-    return new CausalContext(actors, actors.map((actor) => unite(this.intervalsOf(actor), other.intervalsOf(actor))));
+    return new CausalContext(
+      actors,
+      actors.map((actor) => unite(this.intervalsOf(actor), other.intervalsOf(actor))),
+    );
   }
 
   minus(other: CausalContext): CausalContext {
@@ -203,7 +209,8 @@ function indexOf(actors: readonly ActorId[], actor: ActorId): number {
   return ~low;
 }
 
-const inserted = <T>(values: readonly T[], index: number, value: T): readonly T[] => (values.length === 0 ? [value] : values.toSpliced(index, 0, value));
+const inserted = <T>(values: readonly T[], index: number, value: T): readonly T[] =>
+  values.length === 0 ? [value] : values.toSpliced(index, 0, value);
 
 function replaced<T>(values: readonly T[], index: number, value: T): readonly T[] {
   const copy = values.slice();

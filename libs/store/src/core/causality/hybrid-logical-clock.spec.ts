@@ -63,7 +63,8 @@ describe('a hybrid logical clock', () => {
     const peers = ['a2', 'b1', 'b2', 'c1', 'c2'];
     const theirs = (count: number): number => (NOW_MS + 300_000) * 256 + count;
     const mine = clock.next(NOW_MS);
-    for (let round = 0; round < 3; round++) for (const peer of ['c1', 'c2']) expect(clock.observePeer(peer, peers, theirs(round), NOW_MS)).toBe(false);
+    for (let round = 0; round < 3; round++)
+      for (const peer of ['c1', 'c2']) expect(clock.observePeer(peer, peers, theirs(round), NOW_MS)).toBe(false);
     expect(clock.observePeer('b1', peers, mine, NOW_MS)).toBe(true); // one zone has wrong clocks
     expect(clock.next(NOW_MS)).toBe(mine + 1);
     expect(clock.observePeer('b1', peers, theirs(7), NOW_MS)).toBe(true);

@@ -3,16 +3,36 @@ import { describe, expect, it } from 'vitest';
 import type { Delta } from '../row/delta.js';
 import { CausalContext } from './causal-context.js';
 import { actorIdFrom, type Dot } from './dot.js';
-import { decodeSeen, encodeSeen, NOTHING_SEEN, seenAfterPrepare, seenAfterRead, seenAfterWrite, mergeSeen, type SeenRow } from './seen-row.js';
+import {
+  decodeSeen,
+  encodeSeen,
+  NOTHING_SEEN,
+  seenAfterPrepare,
+  seenAfterRead,
+  seenAfterWrite,
+  mergeSeen,
+  type SeenRow,
+} from './seen-row.js';
 
 const actor = (n: number) => actorIdFrom(Buffer.alloc(8, n));
 const dot = (n: number, counter = 1): Dot => ({ actor: actor(n), counter });
-const delta = (item: string, own: Dot, supersedes: readonly Dot[] = []): Delta => ({ item, dot: own, hlc: 900, supersedes, version: null });
-const row = (applied: readonly Dot[], voided: readonly Dot[] = []) => ({ context: CausalContext.of(applied), voided: CausalContext.of(voided) });
+const delta = (item: string, own: Dot, supersedes: readonly Dot[] = []): Delta => ({
+  item,
+  dot: own,
+  hlc: 900,
+  supersedes,
+  version: null,
+});
+const row = (applied: readonly Dot[], voided: readonly Dot[] = []) => ({
+  context: CausalContext.of(applied),
+  voided: CausalContext.of(voided),
+});
 
 describe('what a session has seen of a row', () => {
   it('survives encoding, and equal values have equal bytes', () => {
-    const dots = fc.record({ n: fc.integer({ min: 0, max: 5 }), counter: fc.integer({ min: 1, max: 9 }) }).map(({ n, counter }) => dot(n, counter));
+    const dots = fc
+      .record({ n: fc.integer({ min: 0, max: 5 }), counter: fc.integer({ min: 1, max: 9 }) })
+      .map(({ n, counter }) => dot(n, counter));
     const seenRow: fc.Arbitrary<SeenRow> = fc.record({
       context: fc.array(dots).map((each) => CausalContext.of(each)),
       isOnQuorum: fc.boolean(),
@@ -68,7 +88,10 @@ describe('what a session has seen of a row', () => {
 
   it('combined from two replies has what either has shown, and pending what neither has settled', () => {
     const before = seenAfterPrepare(seenAfterPrepare(NOTHING_SEEN, delta('x', dot(1))), delta('y', dot(2)));
-    const [newer, older] = [seenAfterRead(before, row([dot(1), dot(3)]), true, 7), seenAfterRead(before, row([dot(4)]), false, 5)];
+    const [newer, older] = [
+      seenAfterRead(before, row([dot(1), dot(3)]), true, 7),
+      seenAfterRead(before, row([dot(4)]), false, 5),
+    ];
     for (const both of [mergeSeen(newer, older), mergeSeen(older, newer)]) {
       expect([...both.context.dots()]).toEqual([dot(1), dot(3), dot(4)]);
       expect(both).toMatchObject({ isOnQuorum: false, hlc: 7, pending: [{ item: 'y', dot: dot(2) }], forgotten: 'nothing' });

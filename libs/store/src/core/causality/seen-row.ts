@@ -36,18 +36,31 @@ export interface PendingDot {
   readonly dot: Dot;
 }
 
-export const NOTHING_SEEN: SeenRow = { context: CausalContext.EMPTY, isOnQuorum: true, hlc: 0, pending: [], forgotten: 'nothing' };
+export const NOTHING_SEEN: SeenRow = {
+  context: CausalContext.EMPTY,
+  isOnQuorum: true,
+  hlc: 0,
+  pending: [],
+  forgotten: 'nothing',
+};
 
 /** The row covers what the session had seen, unless no replica does any more. */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
   const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
   // A dot that only one replica has seen stays listed as long as a write that may supersede it does.
   const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
-  return { context: row.context, isOnQuorum: isOnQuorum || (seen.isOnQuorum && row.context.equals(seen.context)), hlc, pending, forgotten: 'nothing' };
+  return {
+    context: row.context,
+    isOnQuorum: isOnQuorum || (seen.isOnQuorum && row.context.equals(seen.context)),
+    hlc,
+    pending,
+    forgotten: 'nothing',
+  };
 }
 
 export function seenAfterWrite(seen: SeenRow, { item, dot, supersedes }: Delta, isOnQuorum: boolean, hlc: number): SeenRow {
-  const isSettled = (other: PendingDot): boolean => other.item === item && (sameDot(dot, other.dot) || supersedes.some((named) => sameDot(named, other.dot)));
+  const isSettled = (other: PendingDot): boolean =>
+    other.item === item && (sameDot(dot, other.dot) || supersedes.some((named) => sameDot(named, other.dot)));
   const pending = seen.pending.filter((other) => !isSettled(other));
   return { context: seen.context.with(dot), isOnQuorum: seen.isOnQuorum && isOnQuorum, hlc, pending, forgotten: seen.forgotten };
 }

@@ -56,7 +56,14 @@ describe('a reader of damaged bytes', () => {
   });
 
   it('reads a name like a string, whatever names are cached', () => {
-    const names = fc.array(fc.oneof(fc.constantFrom('a1', 'b1', 'c1', 'zone-a', 'zone-b', ''), fc.string({ unit: 'binary', maxLength: 3 }), fc.string({ maxLength: 200 })), { maxLength: 40 });
+    const names = fc.array(
+      fc.oneof(
+        fc.constantFrom('a1', 'b1', 'c1', 'zone-a', 'zone-b', ''),
+        fc.string({ unit: 'binary', maxLength: 3 }),
+        fc.string({ maxLength: 200 }),
+      ),
+      { maxLength: 40 },
+    );
     fc.assert(
       fc.property(names, (written) => {
         const writer = new ByteWriter();

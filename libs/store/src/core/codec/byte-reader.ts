@@ -104,7 +104,8 @@ export class ByteReader {
     const id = ids[this.#buffer[start]!]!;
     const high = this.#int32At(start);
     const low = this.#int32At(start + 4);
-    if (id.high !== high || id.low !== low) Object.assign(id, { high, low, hex: bufferViewOf(this.#buffer, start, byteCount).toString('hex') });
+    if (id.high !== high || id.low !== low)
+      Object.assign(id, { high, low, hex: bufferViewOf(this.#buffer, start, byteCount).toString('hex') });
     return id.hex;
   }
 

@@ -10,10 +10,16 @@ describe('crc32', () => {
 
   it("equals zlib's for any bytes, any range of them and any seed", () => {
     fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 600, size: 'max' }), fc.nat(600), fc.nat(600), fc.nat(0xffffffff), (bytes, a, b, seed) => {
-        const [start, end] = [Math.min(a, b, bytes.length), Math.min(Math.max(a, b), bytes.length)];
-        expect(crc32(bytes, seed, start, end)).toBe(zlibCrc32(bytes.subarray(start, end), seed));
-      }),
+      fc.property(
+        fc.uint8Array({ maxLength: 600, size: 'max' }),
+        fc.nat(600),
+        fc.nat(600),
+        fc.nat(0xffffffff),
+        (bytes, a, b, seed) => {
+          const [start, end] = [Math.min(a, b, bytes.length), Math.min(Math.max(a, b), bytes.length)];
+          expect(crc32(bytes, seed, start, end)).toBe(zlibCrc32(bytes.subarray(start, end), seed));
+        },
+      ),
     );
   });
 

@@ -1,6 +1,23 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { CONSISTENCY_LEVELS, nodeId, PATTERNS, zoneId, type Achieved, type CommitReply, type CommitRequest, type Item, type ListReply, type ListRequest, type Operation, type Placement, type PrepareReply, type PrepareRequest, type RowReply, type RowRequest } from '@app/contracts';
+import {
+  CONSISTENCY_LEVELS,
+  nodeId,
+  PATTERNS,
+  zoneId,
+  type Achieved,
+  type CommitReply,
+  type CommitRequest,
+  type Item,
+  type ListReply,
+  type ListRequest,
+  type Operation,
+  type Placement,
+  type PrepareReply,
+  type PrepareRequest,
+  type RowReply,
+  type RowRequest,
+} from '@app/contracts';
 import { COMMIT, decodeClientReply, encodeClientRequest, LIST, PREPARE, type MessageCodec } from './client-messages.js';
 import type { AllFields } from './optional-fields.js';
 import { codeOf } from '../../testing/code-of.js';
@@ -14,7 +31,11 @@ const bytes = fc.uint8Array({ maxLength: 300 }).map((values) => Buffer.from(valu
 const text = fc.string({ unit: 'binary', maxLength: 200 });
 const absent = <T>(arbitrary: fc.Arbitrary<T>) => fc.option(arbitrary, { nil: undefined });
 const place = messageOf<NonNullable<ListRequest['after']>>({ position: text, item: text });
-const placement = fc.oneof(fc.constantFrom<Placement>('first', 'last'), text.map((before) => ({ before })), text.map((after) => ({ after })));
+const placement = fc.oneof(
+  fc.constantFrom<Placement>('first', 'last'),
+  text.map((before) => ({ before })),
+  text.map((after) => ({ after })),
+);
 const operation = fc.oneof(
   messageOf<Extract<Operation, { kind: 'add' }>>({ kind: fc.constant('add'), value: bytes, placement: absent(placement) }),
   fc.constant<Operation>({ kind: 'remove' }),
@@ -23,7 +44,12 @@ const operation = fc.oneof(
 const ascii = fc.string({ unit: fc.integer({ min: 1, max: 127 }).map((code) => String.fromCharCode(code)), maxLength: 40 });
 const item = messageOf<Item>({ item: ascii, position: ascii, value: bytes, writtenAtMs: fc.maxSafeNat() });
 
-const rowRequest: Fields<RowRequest> = { table: text, row: text, level: absent(fc.constantFrom(...CONSISTENCY_LEVELS)), seen: absent(bytes) };
+const rowRequest: Fields<RowRequest> = {
+  table: text,
+  row: text,
+  level: absent(fc.constantFrom(...CONSISTENCY_LEVELS)),
+  seen: absent(bytes),
+};
 const node = text.map(nodeId);
 const zone = text.map(zoneId);
 const achieved = messageOf<Achieved>({
@@ -49,7 +75,13 @@ interface Case<Request, Reply> {
 }
 const prepare: Case<PrepareRequest, PrepareReply> = {
   codec: PREPARE,
-  request: messageOf<PrepareRequest>({ ...rowRequest, item: text, operation, pending: absent(bytes), writtenAtMs: fc.constant(undefined) }),
+  request: messageOf<PrepareRequest>({
+    ...rowRequest,
+    item: text,
+    operation,
+    pending: absent(bytes),
+    writtenAtMs: fc.constant(undefined),
+  }),
   reply: messageOf<PrepareReply>({ ...rowReply, delta: fc.option(bytes), item: fc.option(item) }),
 };
 const commit: Case<CommitRequest, CommitReply> = {
@@ -59,18 +91,32 @@ const commit: Case<CommitRequest, CommitReply> = {
 };
 const list: Case<ListRequest, ListReply> = {
   codec: LIST,
-  request: messageOf<ListRequest>({ ...rowRequest, limit: fc.nat(), after: absent(place), where: absent(fc.dictionary(text, text, { maxKeys: 4 })), fromEnd: fc.constant(undefined) }),
-  reply: messageOf<ListReply>({ ...rowReply, items: fc.array(item, { maxLength: 10 }), more: fc.boolean(), lookedTo: absent(place), fromEnd: fc.constant(undefined) }),
+  request: messageOf<ListRequest>({
+    ...rowRequest,
+    limit: fc.nat(),
+    after: absent(place),
+    where: absent(fc.dictionary(text, text, { maxKeys: 4 })),
+    fromEnd: fc.constant(undefined),
+  }),
+  reply: messageOf<ListReply>({
+    ...rowReply,
+    items: fc.array(item, { maxLength: 10 }),
+    more: fc.boolean(),
+    lookedTo: absent(place),
+    fromEnd: fc.constant(undefined),
+  }),
 };
 const cases = { prepare, commit, list } as unknown as Record<'prepare' | 'commit' | 'list', Case<unknown, unknown>>;
 
 /** A message that was damaged: truncated, extended, or with one byte changed. */
 const harmed = (message: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
-  fc.tuple(message, fc.nat(), fc.integer({ min: 1, max: 255 }), fc.constantFrom('cut', 'longer', 'changed')).map(([whole, at, by, how]) => {
-    if (how === 'cut') return whole.subarray(0, at % whole.length);
-    if (how === 'longer') return Buffer.concat([whole, Uint8Array.of(by)]);
-    return whole.map((byte, index) => (index === at % whole.length ? byte ^ by : byte));
-  });
+  fc
+    .tuple(message, fc.nat(), fc.integer({ min: 1, max: 255 }), fc.constantFrom('cut', 'longer', 'changed'))
+    .map(([whole, at, by, how]) => {
+      if (how === 'cut') return whole.subarray(0, at % whole.length);
+      if (how === 'longer') return Buffer.concat([whole, Uint8Array.of(by)]);
+      return whole.map((byte, index) => (index === at % whole.length ? byte ^ by : byte));
+    });
 
 describe.each(Object.entries(cases))('%s between a client and a coordinator', (name, { codec, request, reply }) => {
   it('decodes to what was encoded, request and reply, with every field', () => {
@@ -145,7 +191,9 @@ it('less frequent requests are passed on unchanged', () => {
 });
 
 it.each([-1, 1.5, NaN, Infinity])('a limit of %s is refused before sending', (limit) => {
-  expect(() => LIST.encodeRequest({ table: 'favorites', row: 'ada', limit })).toThrow(expect.objectContaining({ code: 'REQUEST_INVALID' }));
+  expect(() => LIST.encodeRequest({ table: 'favorites', row: 'ada', limit })).toThrow(
+    expect.objectContaining({ code: 'REQUEST_INVALID' }),
+  );
 });
 
 it('an unknown level arrives under its name, so the coordinator can refuse it', () => {

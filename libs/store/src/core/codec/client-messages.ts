@@ -32,7 +32,12 @@ import { packItems, unpackItems } from './packed-list.js';
 
 /** New fields of these messages go here: optional-fields.ts tells how. */
 export const LATER_FIELDS = {
-  prepareRequest: new OptionalFields<PrepareRequest>().add(1, 'writtenAtMs', (writer, dateMs) => writer.varint(dateMs), (reader) => reader.varint()),
+  prepareRequest: new OptionalFields<PrepareRequest>().add(
+    1,
+    'writtenAtMs',
+    (writer, dateMs) => writer.varint(dateMs),
+    (reader) => reader.varint(),
+  ),
   prepareReply: new OptionalFields<PrepareReply>(),
   commitRequest: new OptionalFields<CommitRequest>(),
   commitReply: new OptionalFields<CommitReply>(),
@@ -106,7 +111,13 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
   },
   decodeRequest: (payload) =>
     readMessage(payload, 'REQUEST_INVALID', (reader) =>
-      LATER_FIELDS.commitRequest.read(reader, { table: reader.name(), row: reader.string(), level: readLevel(reader), seen: readOptionalBytes(reader), delta: reader.bytes() }),
+      LATER_FIELDS.commitRequest.read(reader, {
+        table: reader.name(),
+        row: reader.string(),
+        level: readLevel(reader),
+        seen: readOptionalBytes(reader),
+        delta: reader.bytes(),
+      }),
     ),
   encodeReply: (reply, version = null) => {
     const writer = new ByteWriter();
@@ -115,14 +126,17 @@ export const COMMIT: MessageCodec<CommitRequest, CommitReply> = {
     return writer.finish();
   },
   decodeReply: (payload) =>
-    readMessage(payload, 'WIRE_PROTOCOL', (reader) => LATER_FIELDS.commitReply.read(reader, { achieved: readAchieved(reader), seen: reader.bytes() })),
+    readMessage(payload, 'WIRE_PROTOCOL', (reader) =>
+      LATER_FIELDS.commitReply.read(reader, { achieved: readAchieved(reader), seen: reader.bytes() }),
+    ),
 };
 
 export const LIST: MessageCodec<ListRequest, ListReply> = {
   encodeRequest: (request, version = null) => {
     const writer = new ByteWriter();
     writeRowRequest(writer, request);
-    if (!Number.isSafeInteger(request.limit) || request.limit < 0) throw new TriptychError('REQUEST_INVALID', 'a limit must be a whole number of at least 0');
+    if (!Number.isSafeInteger(request.limit) || request.limit < 0)
+      throw new TriptychError('REQUEST_INVALID', 'a limit must be a whole number of at least 0');
     writer.varint(request.limit);
     writePlace(writer, request.after);
     const wanted = request.where === undefined ? null : Object.entries(request.where);
@@ -170,7 +184,11 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
     ),
 };
 
-const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encodeRequest' | 'decodeReply'>>> = { [PATTERNS.prepare]: PREPARE, [PATTERNS.commit]: COMMIT, [PATTERNS.list]: LIST };
+const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encodeRequest' | 'decodeReply'>>> = {
+  [PATTERNS.prepare]: PREPARE,
+  [PATTERNS.commit]: COMMIT,
+  [PATTERNS.list]: LIST,
+};
 
 /**
  * The payload of a request: bytes for the three patterns above, otherwise the request itself, which travels as msgpack.
@@ -187,7 +205,11 @@ export function decodeClientReply(pattern: string, payload: unknown): unknown {
 }
 
 /** Decodes a whole message. @throws TriptychError with `code` if the payload is malformed */
-export function readMessage<Message>(payload: unknown, code: Extract<ErrorCode, 'REQUEST_INVALID' | 'WIRE_PROTOCOL'>, fields: (reader: ByteReader) => Message): Message {
+export function readMessage<Message>(
+  payload: unknown,
+  code: Extract<ErrorCode, 'REQUEST_INVALID' | 'WIRE_PROTOCOL'>,
+  fields: (reader: ByteReader) => Message,
+): Message {
   if (!(payload instanceof Uint8Array)) throw new TriptychError(code, 'expected a binary message');
   try {
     return ByteReader.decode(payload, fields);
@@ -205,7 +227,8 @@ function writeRowRequest(writer: ByteWriter, { table, row, level, seen }: RowReq
 }
 
 /** Any text: the coordinator checks whether it names a level. */
-const readLevel = (reader: ByteReader): ConsistencyLevel | undefined => (reader.name() || undefined) as ConsistencyLevel | undefined;
+const readLevel = (reader: ByteReader): ConsistencyLevel | undefined =>
+  (reader.name() || undefined) as ConsistencyLevel | undefined;
 
 const REPAIRED = 1;
 const HEDGED = 2;
@@ -214,7 +237,8 @@ const TOKEN_AHEAD = 8;
 const SLOPPY = 16;
 
 function writeRowReply(writer: ByteWriter, { achieved, seen }: RowReply): void {
-  const { level, node, zone, replicas, zones, replicationFactor, repaired, hedged, versions, fallback, tokenAhead, sloppy } = achieved;
+  const { level, node, zone, replicas, zones, replicationFactor, repaired, hedged, versions, fallback, tokenAhead, sloppy } =
+    achieved;
   writer.string(level);
   writer.string(node);
   writer.string(zone);
@@ -222,7 +246,13 @@ function writeRowReply(writer: ByteWriter, { achieved, seen }: RowReply): void {
   writeNames(writer, zones);
   writer.varint(replicationFactor);
   writer.varint(versions);
-  writer.u8((repaired ? REPAIRED : 0) | (hedged ? HEDGED : 0) | (fallback ? FALLBACK : 0) | (tokenAhead ? TOKEN_AHEAD : 0) | (sloppy ? SLOPPY : 0));
+  writer.u8(
+    (repaired ? REPAIRED : 0) |
+      (hedged ? HEDGED : 0) |
+      (fallback ? FALLBACK : 0) |
+      (tokenAhead ? TOKEN_AHEAD : 0) |
+      (sloppy ? SLOPPY : 0),
+  );
   writer.bytes(seen);
 }
 
@@ -284,7 +314,10 @@ function writeOperation(writer: ByteWriter, operation: Operation): void {
 
 function readOperation(reader: ByteReader): Operation {
   const kind = reader.u8();
-  if (kind === ADD) return { kind: 'add', value: reader.bytes(), placement: readPlacement(reader) } satisfies AllFields<Extract<Operation, { kind: 'add' }>>;
+  if (kind === ADD)
+    return { kind: 'add', value: reader.bytes(), placement: readPlacement(reader) } satisfies AllFields<
+      Extract<Operation, { kind: 'add' }>
+    >;
   if (kind === REMOVE) return { kind: 'remove' } satisfies AllFields<Extract<Operation, { kind: 'remove' }>>;
   const placement = readPlacement(reader);
   if (kind !== MOVE || placement === undefined) throw reader.corrupt('unknown operation');
@@ -326,7 +359,12 @@ function writeItem(writer: ByteWriter, item: Item | null): void {
 
 function readItem(reader: ByteReader): Item | null {
   if (!isNext(reader)) return null;
-  return { item: reader.string(), position: reader.string(), value: reader.bytes(), writtenAtMs: reader.varint() } satisfies AllFields<Item>;
+  return {
+    item: reader.string(),
+    position: reader.string(),
+    value: reader.bytes(),
+    writtenAtMs: reader.varint(),
+  } satisfies AllFields<Item>;
 }
 
 type Place = NonNullable<ListRequest['after']>;

@@ -12,7 +12,10 @@ import {
   type WriteBatch,
 } from './log-record.js';
 
-const mutation = fc.record({ key: fc.uint8Array({ minLength: 1, maxLength: 20 }), value: fc.option(fc.uint8Array({ maxLength: 40 })) });
+const mutation = fc.record({
+  key: fc.uint8Array({ minLength: 1, maxLength: 20 }),
+  value: fc.option(fc.uint8Array({ maxLength: 40 })),
+});
 const batches = fc.array(fc.array(mutation, { maxLength: 4 }), { minLength: 1, maxLength: 5 });
 
 function groupOf(written: readonly WriteBatch[], firstLsn = 1): Uint8Array {
@@ -24,7 +27,8 @@ function groupOf(written: readonly WriteBatch[], firstLsn = 1): Uint8Array {
 
 describe('the header of a file', () => {
   it('names its LSN', () => {
-    for (const lsn of [1, 2 ** 32, Number.MAX_SAFE_INTEGER]) expect(decodeFileHeader('log', encodeFileHeader('log', lsn))).toBe(lsn);
+    for (const lsn of [1, 2 ** 32, Number.MAX_SAFE_INTEGER])
+      expect(decodeFileHeader('log', encodeFileHeader('log', lsn))).toBe(lsn);
   });
 
   it('is rejected if any bit is flipped or any part is missing', () => {
@@ -45,15 +49,26 @@ describe('a group', () => {
       fc.property(batches, fc.nat(), (written, firstLsn) => {
         const bytes = groupOf(written, firstLsn);
         const group = decodeGroup(Buffer.concat([Buffer.alloc(3), bytes, Buffer.alloc(3)]), 3);
-        expect(group).toMatchObject({ firstLsn, batchCount: written.length, wallMs: 1_700_000_000_000, byteLength: bytes.length });
-        const read = group!.mutations.map(({ key, value }): Mutation => ({ key, value: value === null ? null : unseal(key, value) }));
+        expect(group).toMatchObject({
+          firstLsn,
+          batchCount: written.length,
+          wallMs: 1_700_000_000_000,
+          byteLength: bytes.length,
+        });
+        const read = group!.mutations.map(({ key, value }): Mutation => ({
+          key,
+          value: value === null ? null : unseal(key, value),
+        }));
         expect(read.map(plain)).toEqual(written.flat().map(plain));
       }),
     );
   });
 
   it('is rejected if any bit is flipped or its end is missing', () => {
-    const bytes = groupOf([[{ key: Buffer.from('key'), value: Buffer.from('value') }], [{ key: Buffer.from('gone'), value: null }]]);
+    const bytes = groupOf([
+      [{ key: Buffer.from('key'), value: Buffer.from('value') }],
+      [{ key: Buffer.from('gone'), value: null }],
+    ]);
     for (let bit = 0; bit < 8 * bytes.length; bit++) {
       const damaged = bytes.slice();
       damaged[bit >> 3]! ^= 1 << (bit & 7);
@@ -76,18 +91,24 @@ describe('a group', () => {
 });
 
 describe('a sealed value', () => {
-  const sealOf = (key: Uint8Array, value: Uint8Array) => new Uint8Array(decodeGroup(groupOf([[{ key, value }]]), 0)!.mutations[0]!.value!);
+  const sealOf = (key: Uint8Array, value: Uint8Array) =>
+    new Uint8Array(decodeGroup(groupOf([[{ key, value }]]), 0)!.mutations[0]!.value!);
 
   it('can be unsealed only with its own key, and not if a bit of key or value is flipped', () => {
     fc.assert(
-      fc.property(fc.uint8Array({ minLength: 1, maxLength: 20 }), fc.uint8Array({ maxLength: 40 }), fc.nat(), (key, value, draw) => {
-        const sealed = sealOf(key, value);
-        expect(unseal(key, sealed)).toEqual(value);
-        const bit = draw % (8 * (key.length + sealed.length));
-        const damaged = Buffer.concat([key, sealed]);
-        damaged[bit >> 3]! ^= 1 << (bit & 7);
-        expect(unseal(damaged.subarray(0, key.length), damaged.subarray(key.length))).toBeNull();
-      }),
+      fc.property(
+        fc.uint8Array({ minLength: 1, maxLength: 20 }),
+        fc.uint8Array({ maxLength: 40 }),
+        fc.nat(),
+        (key, value, draw) => {
+          const sealed = sealOf(key, value);
+          expect(unseal(key, sealed)).toEqual(value);
+          const bit = draw % (8 * (key.length + sealed.length));
+          const damaged = Buffer.concat([key, sealed]);
+          damaged[bit >> 3]! ^= 1 << (bit & 7);
+          expect(unseal(damaged.subarray(0, key.length), damaged.subarray(key.length))).toBeNull();
+        },
+      ),
     );
   });
 

@@ -66,7 +66,11 @@ export function decodeFileHeader(kind: keyof typeof MAGIC, bytes: Uint8Array): n
   if (reader.u32() !== crc32(bytes, 0, 0, FILE_HEADER_BYTES - 4)) return null;
   const { written, oldest } = VERSIONS[kind];
   if (version < oldest || version > written) {
-    throw new TriptychError('STORE_FAILED', `a ${kind} file has version ${version}, but this program reads ${oldest === written ? written : `${oldest} to ${written}`}`, { version });
+    throw new TriptychError(
+      'STORE_FAILED',
+      `a ${kind} file has version ${version}, but this program reads ${oldest === written ? written : `${oldest} to ${written}`}`,
+      { version },
+    );
   }
   return Number(lsn);
 }

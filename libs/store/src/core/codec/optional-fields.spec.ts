@@ -12,10 +12,25 @@ interface Message {
   readonly count?: number | undefined;
 }
 
-const older = new OptionalFields<Message>().add(2, 'note', (writer, note) => writer.string(note), (reader) => reader.string());
+const older = new OptionalFields<Message>().add(
+  2,
+  'note',
+  (writer, note) => writer.string(note),
+  (reader) => reader.string(),
+);
 const newer = new OptionalFields<Message>()
-  .add(2, 'note', (writer, note) => writer.string(note), (reader) => reader.string())
-  .add(5, 'count', (writer, count) => writer.varint(count), (reader) => reader.varint());
+  .add(
+    2,
+    'note',
+    (writer, note) => writer.string(note),
+    (reader) => reader.string(),
+  )
+  .add(
+    5,
+    'count',
+    (writer, count) => writer.varint(count),
+    (reader) => reader.varint(),
+  );
 
 function written(fields: OptionalFields<Message>, message: Message, version: number | null): Uint8Array {
   const writer = new ByteWriter();
@@ -28,7 +43,11 @@ const read = (fields: OptionalFields<Message>, bytes: Uint8Array): Message =>
   ByteReader.decode(bytes, (reader) => fields.read(reader, { row: reader.string(), note: undefined, count: undefined }));
 
 it('a field that both releases know arrives, and a reader skips one that it does not know', () => {
-  const messages = fc.record({ row: fc.string(), note: fc.option(fc.string(), { nil: undefined }), count: fc.option(fc.maxSafeNat(), { nil: undefined }) });
+  const messages = fc.record({
+    row: fc.string(),
+    note: fc.option(fc.string(), { nil: undefined }),
+    count: fc.option(fc.maxSafeNat(), { nil: undefined }),
+  });
   fc.assert(
     fc.property(messages, (message) => {
       expect(read(newer, written(newer, message, 4))).toEqual(message);
@@ -48,8 +67,20 @@ it('no field is sent in version 3, nor while the version is not known', () => {
 const x = Buffer.from('\u0001x', 'latin1');
 it.each<[string, Uint8Array]>([
   ['with the tag 0', fieldBytes([[0, x]])],
-  ['with the same tag twice', fieldBytes([[2, x], [2, x]])],
-  ['with descending tags', fieldBytes([[7, x], [6, x]])],
+  [
+    'with the same tag twice',
+    fieldBytes([
+      [2, x],
+      [2, x],
+    ]),
+  ],
+  [
+    'with descending tags',
+    fieldBytes([
+      [7, x],
+      [6, x],
+    ]),
+  ],
   ['cut off', fieldBytes([[7, x]]).subarray(0, -1)],
   ['without content', Uint8Array.of(7)],
   ['with bytes that do not belong to it', fieldBytes([[2, Buffer.concat([x, x])]])],
@@ -60,7 +91,20 @@ it.each<[string, Uint8Array]>([
 });
 
 it('tags have to ascend where fields are declared', () => {
-  const add = (tag: number) => () => new OptionalFields<Message>().add(3, 'note', () => {}, () => '').add(tag, 'count', () => {}, () => 0);
+  const add = (tag: number) => () =>
+    new OptionalFields<Message>()
+      .add(
+        3,
+        'note',
+        () => {},
+        () => '',
+      )
+      .add(
+        tag,
+        'count',
+        () => {},
+        () => 0,
+      );
   for (const tag of [0, 2, 3]) expect(add(tag)).toThrow('tags ascend');
   expect(add(4)).not.toThrow();
 });

@@ -65,7 +65,7 @@ export class OptionalFields<Message extends object> {
 
   #readAll(reader: ByteReader): Record<string, unknown> {
     const values: Record<string, unknown> = {};
-    for (let last = 0; reader.remaining > 0; ) {
+    for (let last = 0; reader.remaining > 0;) {
       const tag = reader.varint();
       if (tag <= last) throw reader.corrupt('an optional field is out of order');
       last = tag;

@@ -100,7 +100,7 @@ export function unpackItems(bytes: Uint8Array): Item[] {
     if (valuesAt > bytes.length) throw new RangeError('the names are cut short');
     const texts = latin1Of(bytes, namesAt, valuesAt);
     const values: Uint8Array[] = [];
-    for (let at = valuesAt; at < bytes.length; ) {
+    for (let at = valuesAt; at < bytes.length;) {
       const start = at + 4;
       at = start + numbers.getUint32(at, true);
       if (at > bytes.length) throw new RangeError('a value is cut short');
@@ -114,8 +114,16 @@ export function unpackItems(bytes: Uint8Array): Item[] {
       const positionEnd = positionAt + numbers.getUint16(at + 10, true);
       const value = values[numbers.getUint32(at + 12, true)];
       if (value === undefined || nameEnd > positionsAt || positionEnd > valuesAt) throw new RangeError('an item is cut short');
-      const item = nameEnd - nameAt > COPIED_MAX_LENGTH ? latin1Of(bytes, nameAt, nameEnd) : texts.slice(nameAt - namesAt, nameEnd - namesAt);
-      items.push({ item, position: texts.slice(positionAt - namesAt, positionEnd - namesAt), value, writtenAtMs: numbers.getFloat64(at, true) });
+      const item =
+        nameEnd - nameAt > COPIED_MAX_LENGTH
+          ? latin1Of(bytes, nameAt, nameEnd)
+          : texts.slice(nameAt - namesAt, nameEnd - namesAt);
+      items.push({
+        item,
+        position: texts.slice(positionAt - namesAt, positionEnd - namesAt),
+        value,
+        writtenAtMs: numbers.getFloat64(at, true),
+      });
       nameAt = nameEnd;
       positionAt = positionEnd;
     }

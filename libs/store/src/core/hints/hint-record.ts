@@ -32,14 +32,18 @@ export function hintKey(target: NodeId, delta: Delta): Uint8Array {
   return writer.finish();
 }
 
-export const targetOf = (key: Uint8Array): NodeId => Buffer.from(key.subarray(PREFIX_BYTES, key.length - ORDER_BYTES - 1)).toString('latin1') as NodeId;
+export const targetOf = (key: Uint8Array): NodeId =>
+  Buffer.from(key.subarray(PREFIX_BYTES, key.length - ORDER_BYTES - 1)).toString('latin1') as NodeId;
 
 export const hlcOf = (key: Uint8Array): number => Number(Buffer.from(key).readBigUInt64BE(key.length - ORDER_BYTES));
 
 /** @param target null for all targets */
 export function hintRange(target: NodeId | null, after: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
   const prefix = target === null ? 'hint' : `${PREFIX}${target}`;
-  return { start: after === null ? nodeKey(`${prefix}\0`) : Buffer.concat([after, Buffer.from([0])]), end: nodeKey(`${prefix}\x01`) };
+  return {
+    start: after === null ? nodeKey(`${prefix}\0`) : Buffer.concat([after, Buffer.from([0])]),
+    end: nodeKey(`${prefix}\x01`),
+  };
 }
 
 export function encodeHint({ key, delta }: Hint): Uint8Array {

@@ -23,4 +23,5 @@ export function adoptedBits(everyone: readonly NodeId[], adopted: ReadonlySet<No
   return bits;
 }
 
-export const adoptedNodes = (everyone: readonly NodeId[], bits: Uint8Array): NodeId[] => everyone.filter((_, i) => ((bits[i >> 3] ?? 0) & (1 << (i & 7))) !== 0);
+export const adoptedNodes = (everyone: readonly NodeId[], bits: Uint8Array): NodeId[] =>
+  everyone.filter((_, i) => ((bits[i >> 3] ?? 0) & (1 << (i & 7))) !== 0);

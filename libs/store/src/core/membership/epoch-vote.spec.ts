@@ -21,7 +21,12 @@ describe('a vote', () => {
     expect(promise(accepted, ballot(3))).toEqual({ promised: ballot(3), accepted: accepted.accepted });
     expect(accept(NO_VOTE, ballot(4), bytes('y'))?.promised).toEqual(ballot(4));
     for (const each of [NO_VOTE, vote, accepted]) expect(decodeVote(encodeVote(7, each))).toEqual({ follows: 7, vote: each });
-    expect([isAbove(ballot(1), null), isAbove(ballot(1), ballot(1)), isAbove(ballot(1, 'ab'), ballot(1, 'aa')), isAbove(ballot(1, 'ff'), ballot(2, 'aa'))]).toEqual([true, false, true, false]);
+    expect([
+      isAbove(ballot(1), null),
+      isAbove(ballot(1), ballot(1)),
+      isAbove(ballot(1, 'ab'), ballot(1, 'aa')),
+      isAbove(ballot(1, 'ff'), ballot(2, 'aa')),
+    ]).toEqual([true, false, true, false]);
   });
 
   it('[M8] a proposer adopts the value of the highest ballot reported to it', () => {
@@ -67,7 +72,14 @@ function play(seed: number, count: number, isJoint: boolean): Set<string> {
   const flying: (() => void)[] = [];
   const decided = new Set<string>();
   const begin = (value: string): void => {
-    const own: Proposer = { proposal: new Proposal({ round: 1 + random.below(4), attempt: Buffer.from(random.bytes(8)).toString('hex') }, sets, bytes(value)), isAccepting: false };
+    const own: Proposer = {
+      proposal: new Proposal(
+        { round: 1 + random.below(4), attempt: Buffer.from(random.bytes(8)).toString('hex') },
+        sets,
+        bytes(value),
+      ),
+      isAccepting: false,
+    };
     const { proposal } = own;
     for (const voter of proposal.voters) {
       flying.push(() => {

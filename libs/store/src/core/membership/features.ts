@@ -18,7 +18,10 @@ export const tableFeature = (table: string): string => `table ${table}`;
 
 /** The features that a node with these tables knows. Sorted. */
 export function featuresKnown(tables: readonly TableNames[]): readonly string[] {
-  return [...OWN_FEATURES, ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name))].sort();
+  return [
+    ...OWN_FEATURES,
+    ...tables.filter(({ addedLater }) => addedLater === true).map(({ name }) => tableFeature(name)),
+  ].sort();
 }
 
 /** Whether a table may be used where these features are in use. */

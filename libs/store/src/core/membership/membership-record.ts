@@ -12,7 +12,15 @@ const AIMS: readonly Survival[] = ['nothing', 'node', 'zone'];
 const OUTCOMES: readonly ChangeOutcome[] = ['under-way', 'done', 'cancelled'];
 const HASH_KEY = Buffer.from('triptych members', 'latin1');
 
-export function encodeMembership({ epoch, replicationFactor, survive, members, next, history, features = [] }: Membership): Uint8Array {
+export function encodeMembership({
+  epoch,
+  replicationFactor,
+  survive,
+  members,
+  next,
+  history,
+  features = [],
+}: Membership): Uint8Array {
   const writer = new ByteWriter(1024);
   writer.u8(features.length === 0 ? PLAIN : WITH_FEATURES);
   writer.varint(epoch);
@@ -67,7 +75,13 @@ function writeMembers(writer: ByteWriter, members: readonly RingMember[]): void 
 
 function readMembers(reader: ByteReader): RingMember[] {
   return reader.list(() => {
-    const [node, zone, region, host, place] = [reader.string(), reader.string(), reader.string(), reader.string(), reader.string()];
+    const [node, zone, region, host, place] = [
+      reader.string(),
+      reader.string(),
+      reader.string(),
+      reader.string(),
+      reader.string(),
+    ];
     const [port, weight] = [reader.varint(), Number(reader.string())];
     return { node: nodeId(node), zone: zoneId(zone), region, host, port, weight, ...(place !== '' && { place: nodeId(place) }) };
   });

@@ -2,16 +2,37 @@ import { nodeId, zoneId, type RingMember } from '@app/contracts';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { TokenRing } from '../ring/token-ring.js';
-import { beginChange, beginFeatures, endChange, allMembers, initialMembership, HISTORY_MAX, isMajorityOfEach, type MemberChange, type Membership, type ChangeVerdict } from './membership.js';
+import {
+  beginChange,
+  beginFeatures,
+  endChange,
+  allMembers,
+  initialMembership,
+  HISTORY_MAX,
+  isMajorityOfEach,
+  type MemberChange,
+  type Membership,
+  type ChangeVerdict,
+} from './membership.js';
 import { encodeVote, type Vote } from './epoch-vote.js';
 import { decodeMembership, encodeMembership, membershipHash } from './membership-record.js';
 
-const member = (node: string, weight = 1): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'local', host: node, port: 1, weight });
+const member = (node: string, weight = 1): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'local',
+  host: node,
+  port: 1,
+  weight,
+});
 const members = (...nodes: string[]): RingMember[] => nodes.map((node) => member(node));
 const names = (list: readonly RingMember[]): string => list.map(({ node }) => node).join(' ');
 const SIX = initialMembership(members('a1', 'a2', 'b1', 'b2', 'c1', 'c2'), 3, 'zone');
 const GOLDEN = new URL('../../../../../test/golden/store/membership.json', import.meta.url);
-const GOLDEN_VOTE: Vote = { promised: { round: 3, attempt: '00112233445566ff' }, accepted: { ballot: { round: 2, attempt: 'ffeeddccbbaa9988' }, value: new Uint8Array([1, 2, 3]) } };
+const GOLDEN_VOTE: Vote = {
+  promised: { round: 3, attempt: '00112233445566ff' },
+  accepted: { ballot: { round: 2, attempt: 'ffeeddccbbaa9988' }, value: new Uint8Array([1, 2, 3]) },
+};
 const reason = (verdict: ChangeVerdict): string => (verdict.ok ? 'ok' : verdict.reason);
 const ask = (now: Membership, change: MemberChange): ChangeVerdict => beginChange(now, change, 'ann', 5);
 const joined = (verdict: ChangeVerdict): Membership => {
@@ -32,14 +53,20 @@ describe('a membership', () => {
 
   it('[M2] allows one change at a time, and names the one in progress', () => {
     const joint = joined(ask(SIX, { kind: 'leave', node: nodeId('b2') }));
-    expect(reason(ask(joint, { kind: 'leave', node: nodeId('c2') }))).toBe('a change has been under way since epoch 2 (b2 leaves): only one can run at a time');
+    expect(reason(ask(joint, { kind: 'leave', node: nodeId('c2') }))).toBe(
+      'a change has been under way since epoch 2 (b2 leaves): only one can run at a time',
+    );
     expect(reason(ask(endChange(joint, 'done', 9), { kind: 'leave', node: nodeId('c2') }))).toBe('ok');
   });
 
   it('[M3] refuses a change that makes no sense or that the layout could not survive, with the reason', () => {
     const three = initialMembership(members('a1', 'b1', 'c1'), 3, 'zone');
     const refusals: [Membership, MemberChange, string][] = [
-      [three, { kind: 'leave', node: nodeId('c1') }, 'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2'],
+      [
+        three,
+        { kind: 'leave', node: nodeId('c1') },
+        'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2',
+      ],
       [
         initialMembership(members('a1', 'a2', 'b1', 'c1'), 3, 'zone'),
         { kind: 'leave', node: nodeId('c1') },
@@ -49,13 +76,23 @@ describe('a membership', () => {
       [SIX, { kind: 'join', member: member('b2') }, 'b2 is already a member'],
       [SIX, { kind: 'join', member: { ...member('b3'), host: 'b2' } }, 'b2:1 is the address of b2'],
       [SIX, { kind: 'join', member: member('b3', 0) }, 'weight 0 of node b3 is not above 0'],
-      [SIX, { kind: 'replace', node: nodeId('b2'), member: member('c3') }, 'c3 is in zone-c, but b2 is in zone-b: a replacement must be in the same zone'],
+      [
+        SIX,
+        { kind: 'replace', node: nodeId('b2'), member: member('c3') },
+        'c3 is in zone-c, but b2 is in zone-b: a replacement must be in the same zone',
+      ],
       [SIX, { kind: 'weigh', node: nodeId('b2'), weight: -1 }, 'weight -1 is not a number of at least 0'],
       [SIX, { kind: 'weigh', node: nodeId('b2'), weight: 1 }, 'b2 already has weight 1'],
-      [three, { kind: 'weigh', node: nodeId('c1'), weight: 0 }, 'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2'],
+      [
+        three,
+        { kind: 'weigh', node: nodeId('c1'), weight: 0 },
+        'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2',
+      ],
     ];
     for (const [now, change, why] of refusals) expect(reason(ask(now, change))).toBe(why);
-    expect(reason(ask(initialMembership(members('a1', 'b1', 'c1', 'c2'), 3, 'nothing'), { kind: 'leave', node: nodeId('c2') }))).toBe('ok');
+    expect(
+      reason(ask(initialMembership(members('a1', 'b1', 'c1', 'c2'), 3, 'nothing'), { kind: 'leave', node: nodeId('c2') })),
+    ).toBe('ok');
   });
 
   it('[M4] a node that replaces another takes its place on the ring: exactly those rows move', () => {
@@ -69,7 +106,10 @@ describe('a membership', () => {
     const done = endChange(joint, 'done', 9);
     const again = joined(ask(done, { kind: 'join', member: member('b2') }));
     expect(again.next!.find(({ node }) => node === 'b2')?.place).toBe('b2.2');
-    expect(joined(ask(done, { kind: 'replace', node: nodeId('b9'), member: member('b8') })).next!.find(({ node }) => node === 'b8')?.place).toBe('b2');
+    expect(
+      joined(ask(done, { kind: 'replace', node: nodeId('b9'), member: member('b8') })).next!.find(({ node }) => node === 'b8')
+        ?.place,
+    ).toBe('b2');
   });
 
   it('[M5] keeps a history of who did what, when, and how it ended', () => {
@@ -83,7 +123,8 @@ describe('a membership', () => {
       { epoch: 4, what: 'b3 joins zone-b with weight 2', by: 'ann', beganAtMs: 5, outcome: 'cancelled', endedAtMs: 8 },
       { epoch: 6, what: 'b2 is drained', by: 'ann', beganAtMs: 5, outcome: 'under-way', endedAtMs: null },
     ]);
-    for (let i = 0; i < 300; i++) now = joined(ask(endChange(now, 'done', i), { kind: 'weigh', node: nodeId('b2'), weight: 1 + (i % 2) }));
+    for (let i = 0; i < 300; i++)
+      now = joined(ask(endChange(now, 'done', i), { kind: 'weigh', node: nodeId('b2'), weight: 1 + (i % 2) }));
     expect(now.history).toHaveLength(HISTORY_MAX);
     expect(now.history.at(-1)?.epoch).toBe(now.epoch);
   });
@@ -99,8 +140,14 @@ describe('a membership', () => {
     expect(decodeMembership(encodeMembership(withFeature))).toEqual(withFeature);
     expect(withFeature).toMatchObject({ epoch: 2, members: SIX.members, next: null, features: ['table notes'] });
     expect(membershipHash(encodeMembership(SIX))).not.toBe(membershipHash(encodeMembership(joint)));
-    for (let cut = 0; cut < 40; cut++) expect(() => decodeMembership(encodeMembership(SIX).subarray(0, cut))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
-    const written = { membership: Buffer.from(encodeMembership(joint)).toString('hex'), vote: Buffer.from(encodeVote(2, GOLDEN_VOTE)).toString('hex') };
+    for (let cut = 0; cut < 40; cut++)
+      expect(() => decodeMembership(encodeMembership(SIX).subarray(0, cut))).toThrow(
+        expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }),
+      );
+    const written = {
+      membership: Buffer.from(encodeMembership(joint)).toString('hex'),
+      vote: Buffer.from(encodeVote(2, GOLDEN_VOTE)).toString('hex'),
+    };
     if (process.env['TRIPTYCH_WRITE_GOLDEN'] === '1') writeFileSync(GOLDEN, `${JSON.stringify(written, null, 2)}\n`);
     expect(written).toEqual(JSON.parse(readFileSync(GOLDEN, 'utf8')));
     const sets = [
@@ -108,6 +155,12 @@ describe('a membership', () => {
       ['b', 'c', 'd', 'e'],
     ].map((set) => set.map(nodeId));
     const isMajority = (...voters: string[]): boolean => isMajorityOfEach(sets, new Set(voters.map(nodeId)));
-    expect([isMajority('a', 'b', 'c'), isMajority('b', 'c'), isMajority('b', 'c', 'd'), isMajority('c', 'd', 'e'), isMajority('c', 'd', 'e', 'a')]).toEqual([false, false, true, false, true]);
+    expect([
+      isMajority('a', 'b', 'c'),
+      isMajority('b', 'c'),
+      isMajority('b', 'c', 'd'),
+      isMajority('c', 'd', 'e'),
+      isMajority('c', 'd', 'e', 'a'),
+    ]).toEqual([false, false, true, false, true]);
   });
 });

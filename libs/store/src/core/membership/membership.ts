@@ -56,18 +56,31 @@ export interface Membership {
 /** At most some 50 kB, sent only when the epoch changes. */
 export const HISTORY_MAX = 200;
 
-export type ChangeVerdict = { readonly ok: true; readonly membership: Membership } | { readonly ok: false; readonly reason: string };
+export type ChangeVerdict =
+  | { readonly ok: true; readonly membership: Membership }
+  | { readonly ok: false; readonly reason: string };
 
 /** The first epoch. It needs no vote, because all founding members have the same configuration. */
-export function initialMembership(members: readonly RingMember[], replicationFactor: number, survive: Survival, atMs = 0): Membership {
-  const what = `founded with ${members.map(({ node }) => node).sort().join(', ')}`;
+export function initialMembership(
+  members: readonly RingMember[],
+  replicationFactor: number,
+  survive: Survival,
+  atMs = 0,
+): Membership {
+  const what = `founded with ${members
+    .map(({ node }) => node)
+    .sort()
+    .join(', ')}`;
   const entry: HistoryEntry = { epoch: 1, what, by: 'configuration', beganAtMs: atMs, outcome: 'done', endedAtMs: atMs };
   return { epoch: 1, replicationFactor, survive, members: sorted(members), next: null, history: [entry] };
 }
 
 export function beginChange(now: Membership, change: MemberChange, by: string, atMs: number): ChangeVerdict {
   const underWay = now.history.at(-1);
-  if (now.next !== null) return refused(`a change has been under way since epoch ${underWay?.epoch ?? now.epoch} (${underWay?.what}): only one can run at a time`);
+  if (now.next !== null)
+    return refused(
+      `a change has been under way since epoch ${underWay?.epoch ?? now.epoch} (${underWay?.what}): only one can run at a time`,
+    );
   const stranger = change.gone?.find((gone) => !now.members.some(({ node }) => node === gone));
   if (stranger !== undefined) return refused(`${stranger} is not a member`);
   const after = membersAfter(now.members, change);
@@ -75,13 +88,28 @@ export function beginChange(now: Membership, change: MemberChange, by: string, a
   const layout = checkLayout(rowHolders(after), now.replicationFactor, now.survive);
   if (!layout.ok) return refused(`the remaining members could not keep the data: ${layout.reason}`);
   const epoch = now.epoch + 1;
-  const entry: HistoryEntry = { epoch, what: `${describeChange(change)}${change.gone?.length ? `, and ${change.gone.join(', ')} will not come back` : ''}`, by, beganAtMs: atMs, outcome: 'under-way', endedAtMs: null };
+  const entry: HistoryEntry = {
+    epoch,
+    what: `${describeChange(change)}${change.gone?.length ? `, and ${change.gone.join(', ')} will not come back` : ''}`,
+    by,
+    beganAtMs: atMs,
+    outcome: 'under-way',
+    endedAtMs: null,
+  };
   return { ok: true, membership: { ...now, epoch, next: sorted(after), history: [...now.history, entry].slice(-HISTORY_MAX) } };
 }
 
 export function endChange(joint: Membership, outcome: 'done' | 'cancelled', atMs: number): Membership {
-  const history = joint.history.map((entry): HistoryEntry => (entry.outcome === 'under-way' ? { ...entry, outcome, endedAtMs: atMs } : entry));
-  return { ...joint, epoch: joint.epoch + 1, members: outcome === 'done' ? (joint.next ?? joint.members) : joint.members, next: null, history };
+  const history = joint.history.map((entry): HistoryEntry =>
+    entry.outcome === 'under-way' ? { ...entry, outcome, endedAtMs: atMs } : entry,
+  );
+  return {
+    ...joint,
+    epoch: joint.epoch + 1,
+    members: outcome === 'done' ? (joint.next ?? joint.members) : joint.members,
+    next: null,
+    history,
+  };
 }
 
 /** The next epoch: the same members, using these features too. @param by the node that found that all members know them */
@@ -89,7 +117,12 @@ export function beginFeatures(now: Membership, features: readonly string[], by: 
   const epoch = now.epoch + 1;
   const what = `${features.join(', ')} ${features.length === 1 ? 'is' : 'are'} in use`;
   const entry: HistoryEntry = { epoch, what, by, beganAtMs: atMs, outcome: 'done', endedAtMs: atMs };
-  return { ...now, epoch, features: [...(now.features ?? []), ...features].sort(), history: [...now.history, entry].slice(-HISTORY_MAX) };
+  return {
+    ...now,
+    epoch,
+    features: [...(now.features ?? []), ...features].sort(),
+    history: [...now.history, entry].slice(-HISTORY_MAX),
+  };
 }
 
 export const rowHolders = (members: readonly RingMember[]): RingMember[] => members.filter(({ weight }) => weight > 0);
@@ -121,10 +154,12 @@ function membersAfter(members: readonly RingMember[], change: MemberChange): Rin
   if (members.some(({ node }) => node === member.node)) return `${member.node} is already a member`;
   const sameAddress = rest.find(({ host, port }) => host === member.host && port === member.port);
   if (sameAddress !== undefined) return `${member.host}:${member.port} is the address of ${sameAddress.node}`;
-  if (!(member.weight > 0 && Number.isFinite(member.weight))) return `weight ${member.weight} of node ${member.node} is not above 0`;
+  if (!(member.weight > 0 && Number.isFinite(member.weight)))
+    return `weight ${member.weight} of node ${member.node} is not above 0`;
   if (change.kind === 'join') return [...rest, { ...member, ...freePlace(rest, member.node) }];
   const replaced = members.find(({ node }) => node === change.node)!;
-  if (replaced.zone !== member.zone) return `${member.node} is in ${member.zone}, but ${replaced.node} is in ${replaced.zone}: a replacement must be in the same zone`;
+  if (replaced.zone !== member.zone)
+    return `${member.node} is in ${member.zone}, but ${replaced.node} is in ${replaced.zone}: a replacement must be in the same zone`;
   return [...rest, { ...member, weight: replaced.weight, place: placeOf(replaced) }];
 }
 

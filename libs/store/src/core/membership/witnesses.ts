@@ -17,9 +17,19 @@ export const WITNESSES = 6;
  * @param count at least 3: after a membership change one witness may know nothing yet, and the half that answers must include another
  */
 export function witnessesOf(self: NodeId, members: readonly RingMember[], count = WITNESSES): NodeId[] {
-  const peers = Map.groupBy(members.filter(({ node }) => node !== self), ({ zone }) => zone);
-  const zones = drawn(self, [...peers.keys()]).map((zone) => drawn(self, peers.get(zone)!.map(({ node }) => node)));
-  const rounds = Array.from({ length: Math.max(0, ...zones.map(({ length }) => length)) }, (_, round) => zones.flatMap((zone) => zone.slice(round, round + 1)));
+  const peers = Map.groupBy(
+    members.filter(({ node }) => node !== self),
+    ({ zone }) => zone,
+  );
+  const zones = drawn(self, [...peers.keys()]).map((zone) =>
+    drawn(
+      self,
+      peers.get(zone)!.map(({ node }) => node),
+    ),
+  );
+  const rounds = Array.from({ length: Math.max(0, ...zones.map(({ length }) => length)) }, (_, round) =>
+    zones.flatMap((zone) => zone.slice(round, round + 1)),
+  );
   return rounds.flat().slice(0, count);
 }
 

@@ -41,4 +41,5 @@ export function encodeLeaves(leaves: readonly number[]): Uint8Array {
 }
 
 /** @throws TriptychError STORE_RECORD_CORRUPT */
-export const decodeLeaves = (bytes: Uint8Array): number[] => ByteReader.decode(bytes, (reader) => reader.list(() => reader.varint()));
+export const decodeLeaves = (bytes: Uint8Array): number[] =>
+  ByteReader.decode(bytes, (reader) => reader.list(() => reader.varint()));

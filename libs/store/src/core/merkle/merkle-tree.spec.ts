@@ -8,7 +8,8 @@ const KEY = new Uint8Array(16).fill(3);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
 const digest = (version: number): Uint8Array => new Uint8Array(16).fill(version);
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
-const xor = (hashes: readonly Uint8Array[]): string => hex(hashes.reduce((sum, hash) => sum.map((byte, i) => byte ^ hash[i]!), new Uint8Array(16)));
+const xor = (hashes: readonly Uint8Array[]): string =>
+  hex(hashes.reduce((sum, hash) => sum.map((byte, i) => byte ^ hash[i]!), new Uint8Array(16)));
 
 describe('[A2] the Merkle tree', () => {
   it('has sixteen leaves to a slot of the ring', () => {
@@ -39,7 +40,14 @@ describe('[A2] the Merkle tree', () => {
         }
         const slots = ALL.map((_, slot) => Number(slot % everyNth === 0));
         const under = (level: number, index: number): string =>
-          xor([...rows].filter(([row]) => slots[slotOfLeaf(leaf(row))] === 1 && Math.floor(leaf(row) / FAN_OUT ** (LEAF_LEVEL - level)) === index).map(([, hash]) => hash));
+          xor(
+            [...rows]
+              .filter(
+                ([row]) =>
+                  slots[slotOfLeaf(leaf(row))] === 1 && Math.floor(leaf(row) / FAN_OUT ** (LEAF_LEVEL - level)) === index,
+              )
+              .map(([, hash]) => hash),
+          );
         expect(hex(tree.hash(0, 0, slots))).toBe(under(0, 0));
         for (const row of rows.keys()) {
           for (let level = 1; level <= LEAF_LEVEL; level++) {
@@ -53,20 +61,29 @@ describe('[A2] the Merkle tree', () => {
   });
 
   it('equal rows of two users, or in two tables, do not cancel out', () => {
-    const rows = [rowHash(KEY, 'favorites', 'ann', digest(1)), rowHash(KEY, 'favorites', 'bob', digest(1)), rowHash(KEY, 'bookmarks', 'ann', digest(1))];
+    const rows = [
+      rowHash(KEY, 'favorites', 'ann', digest(1)),
+      rowHash(KEY, 'favorites', 'bob', digest(1)),
+      rowHash(KEY, 'bookmarks', 'ann', digest(1)),
+    ];
     expect(new Set(rows.map(hex)).size).toBe(3);
     // Nor do rows whose names concatenate to the same text.
     expect(hex(rowHash(KEY, 'ab', 'c', digest(1)))).not.toBe(hex(rowHash(KEY, 'a', 'bc', digest(1))));
   });
 
   it('has unpredictable hashes without the key', () => {
-    expect(hex(rowHash(KEY, 'favorites', 'ann', digest(1)))).not.toBe(hex(rowHash(new Uint8Array(16), 'favorites', 'ann', digest(1))));
+    expect(hex(rowHash(KEY, 'favorites', 'ann', digest(1)))).not.toBe(
+      hex(rowHash(new Uint8Array(16), 'favorites', 'ann', digest(1))),
+    );
   });
 
   it('replaces a leaf with the hash computed from the records', () => {
     const [tree, fresh] = [new MerkleTree(), new MerkleTree()];
     tree.toggle(70, digest(9));
     for (const each of [tree, fresh]) each.set(70, digest(5));
-    for (let level = 0; level <= LEAF_LEVEL; level++) expect(hex(tree.hash(level, 70 >> (4 * (LEAF_LEVEL - level)), ALL))).toBe(hex(fresh.hash(level, 70 >> (4 * (LEAF_LEVEL - level)), ALL)));
+    for (let level = 0; level <= LEAF_LEVEL; level++)
+      expect(hex(tree.hash(level, 70 >> (4 * (LEAF_LEVEL - level)), ALL))).toBe(
+        hex(fresh.hash(level, 70 >> (4 * (LEAF_LEVEL - level)), ALL)),
+      );
   });
 });

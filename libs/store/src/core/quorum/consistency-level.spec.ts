@@ -27,7 +27,12 @@ describe('a consistency level', () => {
     const meets = (read: ConsistencyLevel, write: ConsistencyLevel, n: number): boolean =>
       replicasRequired(read, n) + replicasRequired(write, n) > n;
     for (let n = 2; n <= 9; n++) {
-      expect([meets('QUORUM', 'QUORUM', n), meets('ONE', 'ALL', n), meets('ALL', 'ONE', n), meets('LINEARIZABLE', 'SESSION', n)]).toEqual([true, true, true, true]);
+      expect([
+        meets('QUORUM', 'QUORUM', n),
+        meets('ONE', 'ALL', n),
+        meets('ALL', 'ONE', n),
+        meets('LINEARIZABLE', 'SESSION', n),
+      ]).toEqual([true, true, true, true]);
       expect(meets('ONE', 'ONE', n)).toBe(false);
     }
     for (let n = 3; n <= 9; n++) expect([meets('ONE', 'QUORUM', n), meets('QUORUM', 'ONE', n)]).toEqual([false, false]);
@@ -36,7 +41,8 @@ describe('a consistency level', () => {
 
   it('[Q14] starts a SESSION read at one replica if the session knows the row, and at more if its token was incomplete', () => {
     expect([votesToRead('SESSION', 5, SEEN), votesToRead('SESSION', 5, NOTHING_SEEN)]).toEqual([1, 3]);
-    const votes = (level: ConsistencyLevel, forgotten: 'nothing' | 'on-quorum' | 'anywhere'): number => votesToRead(level, 5, { ...SEEN, forgotten });
+    const votes = (level: ConsistencyLevel, forgotten: 'nothing' | 'on-quorum' | 'anywhere'): number =>
+      votesToRead(level, 5, { ...SEEN, forgotten });
     expect(['nothing', 'on-quorum', 'anywhere'].map((forgotten) => votes('SESSION', forgotten as 'nothing'))).toEqual([1, 3, 5]);
     expect(['nothing', 'on-quorum', 'anywhere'].map((forgotten) => votes('ONE', forgotten as 'nothing'))).toEqual([1, 3, 5]);
     expect(['nothing', 'on-quorum', 'anywhere'].map((forgotten) => votes('ALL', forgotten as 'nothing'))).toEqual([5, 5, 5]);
@@ -48,6 +54,12 @@ describe('a consistency level', () => {
       for (let at: number | null = from; at !== null; at = escalatedVotes(at, n)) votes.push(at);
       return votes;
     };
-    expect([steps(1, 3), steps(2, 3), steps(3, 3), steps(1, 5), steps(1, 1)]).toEqual([[1, 2, 3], [2, 3], [3], [1, 3, 4, 5], [1]]);
+    expect([steps(1, 3), steps(2, 3), steps(3, 3), steps(1, 5), steps(1, 1)]).toEqual([
+      [1, 2, 3],
+      [2, 3],
+      [3],
+      [1, 3, 4, 5],
+      [1],
+    ]);
   });
 });

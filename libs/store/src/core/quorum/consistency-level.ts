@@ -57,6 +57,7 @@ export function parseLevel(name: string): ConsistencyLevel {
   const level = CONSISTENCY_LEVELS.find((each) => each === upper);
   if (level !== undefined) return level;
   const known = CONSISTENCY_LEVELS.map((each) => each.toLowerCase());
-  if (REGIONAL_LEVELS.includes(upper)) throw new TriptychError('LEVEL_NEEDS_REGIONS', 'this level needs regions, and this cluster has none', { level: name, known });
+  if (REGIONAL_LEVELS.includes(upper))
+    throw new TriptychError('LEVEL_NEEDS_REGIONS', 'this level needs regions, and this cluster has none', { level: name, known });
   throw new TriptychError('LEVEL_UNKNOWN', 'unknown consistency level', { level: name.slice(0, 32), known });
 }

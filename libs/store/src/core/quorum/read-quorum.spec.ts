@@ -23,7 +23,10 @@ describe('a read at a quorum', () => {
   });
 
   it('[Q13] needs a quorum of the old and of the new replicas during a membership change', () => {
-    const sets = [[A1, B1, C1], [D1, B1, C1]];
+    const sets = [
+      [A1, B1, C1],
+      [D1, B1, C1],
+    ];
     const quorum = new ReadQuorum([A1, B1, C1, D1], 2, NONE, sets);
     expect(quorum.toAsk()).toEqual([A1, B1, C1]);
     quorum.answer(A1, 'value');
@@ -31,7 +34,10 @@ describe('a read at a quorum', () => {
     expect(quorum.answer(C1, 'failed')).toBe('waiting');
     expect(quorum.toAsk()).toEqual([D1]);
     expect(quorum.answer(D1, 'value')).toBe('satisfied');
-    const disjoint = new ReadQuorum([A1, B1, D1, E1], 2, NONE, [[A1, B1], [D1, E1]]);
+    const disjoint = new ReadQuorum([A1, B1, D1, E1], 2, NONE, [
+      [A1, B1],
+      [D1, E1],
+    ]);
     expect(disjoint.toAsk()).toEqual([A1, B1, D1, E1]);
     disjoint.answer(A1, 'value');
     disjoint.answer(B1, 'value');

@@ -16,7 +16,8 @@ export class ReadQuorum extends VoteCount {
     const { replicas, states } = this;
     for (const set of this.sets) {
       let enough = 0;
-      for (let i = 0; i < replicas.length; i++) if ((states[i] === 'voted' || states[i] === 'pending') && set.includes(replicas[i]!)) enough++;
+      for (let i = 0; i < replicas.length; i++)
+        if ((states[i] === 'voted' || states[i] === 'pending') && set.includes(replicas[i]!)) enough++;
       for (let i = 0; i < replicas.length && enough < this.required; i++) {
         if (states[i] !== 'unasked' || !set.includes(replicas[i]!)) continue;
         states[i] = 'pending';

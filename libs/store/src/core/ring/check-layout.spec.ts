@@ -30,9 +30,15 @@ describe('a layout', () => {
     expect(reason(checkLayout(members('a1', 'a2', 'b1', 'b2'), 3, 'zone'))).toBe(
       'losing one zone can leave 1 of 3 copies, and a quorum is 2; more than 2 zones or more copies would help',
     );
-    expect(reason(checkLayout(members('a1', 'b1', 'c1'), 2, 'node'))).toBe('losing one node can leave 1 of 2 copies, and a quorum is 2');
-    expect(reason(checkLayout(members('a1', 'b1', 'c1'), 1, 'zone'))).toBe('losing one zone can leave 0 of 1 copies, and a quorum is 1');
-    expect(reason(checkLayout(members('a1', 'b1'), 3, 'nothing'))).toBe('replication factor 3 needs as many nodes, but there are only 2');
+    expect(reason(checkLayout(members('a1', 'b1', 'c1'), 2, 'node'))).toBe(
+      'losing one node can leave 1 of 2 copies, and a quorum is 2',
+    );
+    expect(reason(checkLayout(members('a1', 'b1', 'c1'), 1, 'zone'))).toBe(
+      'losing one zone can leave 0 of 1 copies, and a quorum is 1',
+    );
+    expect(reason(checkLayout(members('a1', 'b1'), 3, 'nothing'))).toBe(
+      'replication factor 3 needs as many nodes, but there are only 2',
+    );
     expect(reason(checkLayout([], 1, 'nothing'))).toBe('replication factor 1 needs as many nodes, but there are only 0');
     expect(reason(checkLayout(members('a1', 'a1'), 1, 'nothing'))).toBe('a node is named twice');
     expect(reason(checkLayout([member('a1', -1)], 1, 'nothing'))).toBe('weight -1 of node a1 is not above 0');

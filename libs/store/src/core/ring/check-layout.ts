@@ -21,12 +21,18 @@ export function checkLayout(members: readonly RingMember[], replicationFactor: n
   }
 
   const quorum = replicasRequired('QUORUM', replicationFactor);
-  const left = { zone: replicationFactor - mostCopiesInAZone(members, replicationFactor), node: replicationFactor - 1, nothing: replicationFactor };
+  const left = {
+    zone: replicationFactor - mostCopiesInAZone(members, replicationFactor),
+    node: replicationFactor - 1,
+    nothing: replicationFactor,
+  };
   if (left[survive] >= quorum) return { ok: true };
   const zoneCount = new Set(members.map((member) => member.zone)).size;
   return refused(
     `losing one ${survive} can leave ${left[survive]} of ${replicationFactor} copies, and a quorum is ${quorum}` +
-      (survive === 'zone' && replicationFactor >= 3 ? `; more than ${zoneCount} zone${zoneCount === 1 ? '' : 's'} or more copies would help` : ''),
+      (survive === 'zone' && replicationFactor >= 3
+        ? `; more than ${zoneCount} zone${zoneCount === 1 ? '' : 's'} or more copies would help`
+        : ''),
   );
 }
 

@@ -5,7 +5,14 @@ import { SLOT_COUNT } from './token-allocator.js';
 import type { Token } from './token.js';
 import { TokenRing } from './token-ring.js';
 
-const member = (node: string): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'r', host: node, port: 1, weight: 1 });
+const member = (node: string): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'r',
+  host: node,
+  port: 1,
+  weight: 1,
+});
 const ringOf = (...nodes: string[]): TokenRing => new TokenRing(nodes.map(member), 3);
 const SIX = ['a1', 'a2', 'b1', 'b2', 'c1', 'c2'];
 
@@ -16,7 +23,10 @@ describe('the ring divided into replica sets', () => {
     expect(sets).toHaveLength(8);
     expect(sets.reduce((sum, { slots }) => sum + slots, 0)).toBe(SLOT_COUNT);
     for (let slot = 0; slot < SLOT_COUNT; slot++) {
-      const replicas = ring.replicas((BigInt(slot) << 52n) as Token).map(({ node }) => node).sort();
+      const replicas = ring
+        .replicas((BigInt(slot) << 52n) as Token)
+        .map(({ node }) => node)
+        .sort();
       expect(sets[setOfSlot[slot]!]!.nodes).toEqual(replicas);
     }
   });

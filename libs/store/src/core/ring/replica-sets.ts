@@ -31,7 +31,10 @@ function cut(ring: TokenRing): ReplicaSets {
   const slots: number[] = [];
   const setOfSlot = new Uint16Array(SLOT_COUNT);
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
-    const replicas = ring.replicas(firstTokenOfSlot(slot)).map(({ node }) => node).sort();
+    const replicas = ring
+      .replicas(firstTokenOfSlot(slot))
+      .map(({ node }) => node)
+      .sort();
     const name = replicas.join('\0');
     let index = indexes.get(name);
     if (index === undefined) {

@@ -35,10 +35,18 @@ export function allocateSlots(members: readonly RingMember[], copies: number): U
   for (let slot = 0; slot < SLOT_COUNT; slot++) {
     for (let i = 0; i < count; i++) distances[i] = exponential(mix(slot, seeds[i]!)) / members[i]!.weight;
     const nearestFirst = indexes.toSorted((a, b) => distances[a]! - distances[b]!);
-    lists.set(preferenceList(nearestFirst, (i) => members[i]!.zone), slot * count);
+    lists.set(
+      preferenceList(nearestFirst, (i) => members[i]!.zone),
+      slot * count,
+    );
   }
   for (const zone of new Set(members.map((member) => member.zone))) {
-    balanceZone(lists, members, indexes.filter((i) => members[i]!.zone === zone), copies);
+    balanceZone(
+      lists,
+      members,
+      indexes.filter((i) => members[i]!.zone === zone),
+      copies,
+    );
   }
   return lists;
 }
@@ -58,7 +66,12 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
   const isInZone = members.map((_, i) => zone.includes(i));
   const held = slotsHeld(lists, count, copies);
   const total = zone.reduce((sum, i) => sum + held[i]!, 0);
-  const quota = new Map(quotas(total, zone.map((i) => members[i]!.weight)).map((slots, k) => [zone[k]!, slots]));
+  const quota = new Map(
+    quotas(
+      total,
+      zone.map((i) => members[i]!.weight),
+    ).map((slots, k) => [zone[k]!, slots]),
+  );
   const above = (i: number): number => held[i]! - quota.get(i)!;
 
   const handOver = (from: number, to: number): void => {
@@ -86,11 +99,23 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
     }
   };
   // Nodes so heavy that they hold a copy of every slot go first, because they leave no choice.
-  balance((i) => quota.get(i)! < SLOT_COUNT, (i) => quota.get(i) === SLOT_COUNT);
-  balance((i) => above(i) > 0, (i) => above(i) < 0);
+  balance(
+    (i) => quota.get(i)! < SLOT_COUNT,
+    (i) => quota.get(i) === SLOT_COUNT,
+  );
+  balance(
+    (i) => above(i) > 0,
+    (i) => above(i) < 0,
+  );
   // If no node above its quota has a slot that a node below it lacks, pass one on through a third node.
-  balance((i) => above(i) >= 0, (i) => above(i) < 0);
-  balance((i) => above(i) > 0, (i) => above(i) < 0);
+  balance(
+    (i) => above(i) >= 0,
+    (i) => above(i) < 0,
+  );
+  balance(
+    (i) => above(i) > 0,
+    (i) => above(i) < 0,
+  );
 }
 
 /** Divides `total` slots by weight, rounded down. A node gets at most SLOT_COUNT, one copy of each; the others share the excess. */

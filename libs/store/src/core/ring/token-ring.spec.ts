@@ -79,7 +79,11 @@ function furthestFromWeight(layout: Layout): number {
 describe('a ring', () => {
   it('[P2] depends only on the members, not on their order', () => {
     const orders = layouts([1, 2, 4]).chain(({ members: all, replicationFactor }) =>
-      fc.record({ all: fc.constant(all), shuffled: fc.shuffledSubarray(all, { minLength: all.length }), replicationFactor: fc.constant(replicationFactor) }),
+      fc.record({
+        all: fc.constant(all),
+        shuffled: fc.shuffledSubarray(all, { minLength: all.length }),
+        replicationFactor: fc.constant(replicationFactor),
+      }),
     );
     const lists = (all: readonly RingMember[], replicationFactor: number): string[][] => {
       const ring = new TokenRing(all, replicationFactor);
@@ -95,7 +99,9 @@ describe('a ring', () => {
   });
 
   it('[P2] places rows as it always did', () => {
-    const golden = JSON.parse(readFileSync(new URL('../../../../../test/golden/ring/placements.json', import.meta.url), 'utf8')) as {
+    const golden = JSON.parse(
+      readFileSync(new URL('../../../../../test/golden/ring/placements.json', import.meta.url), 'utf8'),
+    ) as {
       layout: string;
       members: { node: string; zone: string; weight: number }[];
       replicationFactor: number;
@@ -104,10 +110,15 @@ describe('a ring', () => {
     }[];
     expect(golden).toHaveLength(3);
     for (const { members: named, replicationFactor, table, preferenceLists } of golden) {
-      const ring = new TokenRing(named.map(({ node, zone, weight }) => ({ ...member(node, weight), zone: zoneId(zone) })), replicationFactor);
+      const ring = new TokenRing(
+        named.map(({ node, zone, weight }) => ({ ...member(node, weight), zone: zoneId(zone) })),
+        replicationFactor,
+      );
       const rows = Object.keys(preferenceLists);
       expect(rows.length).toBeGreaterThan(10);
-      expect(Object.fromEntries(rows.map((row) => [row, nodesOf(ring.preferenceList(tokenOf(table, row)))]))).toEqual(preferenceLists);
+      expect(Object.fromEntries(rows.map((row) => [row, nodesOf(ring.preferenceList(tokenOf(table, row)))]))).toEqual(
+        preferenceLists,
+      );
     }
   });
 
@@ -151,7 +162,8 @@ describe('a ring', () => {
   });
 
   it('[P6] stays within 1% even if heavy nodes hold a copy of nearly every row', () => {
-    const weighted = (text: string): RingMember[] => text.split(' ').map((each) => member(each.slice(0, 2), Number(each.slice(3))));
+    const weighted = (text: string): RingMember[] =>
+      text.split(' ').map((each) => member(each.slice(0, 2), Number(each.slice(3))));
     for (const [nodes, replicationFactor] of [
       ['a1*9 a2*1 a3*9 a4*9 a5*1 a6*9 a7*1 a8*12', 4],
       ['a1*9 a2*3 a3*1 a4*12 b1*9 b2*1 b3*9 b4*12 b5*1', 5],
@@ -176,7 +188,13 @@ describe('a ring', () => {
     for (const n of [6, 9, 12]) {
       const all = Array.from({ length: n }, (_, i) => member(`${'abc'[i % 3]}${i}`));
       for (const one of [all[0]!, all[4]!]) {
-        const [smaller, larger] = [new TokenRing(all.filter((other) => other !== one), 3), new TokenRing(all, 3)];
+        const [smaller, larger] = [
+          new TokenRing(
+            all.filter((other) => other !== one),
+            3,
+          ),
+          new TokenRing(all, 3),
+        ];
         expect(copiesMoved(smaller, larger)).toBeLessThan(1 / n + 0.05);
         expect(copiesMoved(larger, smaller)).toBeLessThan(1 / n + 0.05);
       }
@@ -219,7 +237,9 @@ describe('a ring', () => {
   it('[P9] reports members that are off their weight because the zone rule leaves no choice', () => {
     expect(new TokenRing(SIX, 3).imbalances()).toEqual([]);
     const lopsided = new TokenRing(members('a1', 'b1', 'b2', 'c1', 'c2'), 3);
-    const report = lopsided.imbalances().map(({ member: of, share, weightShare, deviation }) => [of.node, share, weightShare, deviation]);
+    const report = lopsided
+      .imbalances()
+      .map(({ member: of, share, weightShare, deviation }) => [of.node, share, weightShare, deviation]);
     expect(report).toEqual([
       ['a1', expect.closeTo(1 / 3), expect.closeTo(1 / 5), expect.closeTo(2 / 3)],
       ...['b1', 'b2', 'c1', 'c2'].map((node) => [node, expect.closeTo(1 / 6), expect.closeTo(1 / 5), expect.closeTo(-1 / 6)]),

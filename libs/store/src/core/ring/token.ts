@@ -24,4 +24,8 @@ export function tokenOf(table: string, row: string): Token {
 }
 
 /** The last result: a request needs its row's token several times. */
-let last: { readonly table: string | null; readonly row: string; readonly token: Token } = { table: null, row: '', token: 0n as Token };
+let last: { readonly table: string | null; readonly row: string; readonly token: Token } = {
+  table: null,
+  row: '',
+  token: 0n as Token,
+};

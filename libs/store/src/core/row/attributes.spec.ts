@@ -9,7 +9,15 @@ describe('[T6] the attributes of a value', () => {
   });
 
   it('are empty if the value has another form: the item matches no filter and causes no error', () => {
-    for (const bytes of [Buffer.alloc(0), Buffer.from('{"device":"tv"}'), Buffer.from('\u0002{"device":"tv"}'), value('{"device":'), value('null'), value('"tv"'), value('[]')]) {
+    for (const bytes of [
+      Buffer.alloc(0),
+      Buffer.from('{"device":"tv"}'),
+      Buffer.from('\u0002{"device":"tv"}'),
+      value('{"device":'),
+      value('null'),
+      value('"tv"'),
+      value('[]'),
+    ]) {
       expect(matches(bytes, { device: 'tv' })).toBe(false);
     }
   });

@@ -154,7 +154,15 @@ describe('[C3] compared to a model that keeps every operation', () => {
     { weight: 1, arbitrary: fc.record({ kind: fc.constant('move' as const), at: fc.nat(2), item: fc.constantFrom(...ITEMS) }) },
     { weight: 5, arbitrary: fc.record({ kind: fc.constant('deliver' as const), at: fc.nat(2), which: fc.nat(30) }) },
     { weight: 2, arbitrary: fc.record({ kind: fc.constant('merge' as const), at: fc.nat(2), from: fc.nat(2) }) },
-    { weight: 1, arbitrary: fc.record({ kind: fc.constant('repairItem' as const), at: fc.nat(2), from: fc.nat(2), item: fc.constantFrom(...ITEMS) }) },
+    {
+      weight: 1,
+      arbitrary: fc.record({
+        kind: fc.constant('repairItem' as const),
+        at: fc.nat(2),
+        from: fc.nat(2),
+        item: fc.constantFrom(...ITEMS),
+      }),
+    },
   );
 
   it('has the same operations, live versions and void dots, in any order of deliveries, duplicates and merges', () => {
@@ -182,7 +190,12 @@ describe('[C3] compared to a model that keeps every operation', () => {
               model.apply(version);
             }
           } else {
-            const delta = each.kind === 'add' ? row.add(each.item) : each.kind === 'remove' ? row.remove(each.item) : row.move(each.item, `p${place++}`);
+            const delta =
+              each.kind === 'add'
+                ? row.add(each.item)
+                : each.kind === 'remove'
+                  ? row.remove(each.item)
+                  : row.move(each.item, `p${place++}`);
             model.apply(delta);
             deltas.push(delta);
           }
@@ -193,7 +206,8 @@ describe('[C3] compared to a model that keeps every operation', () => {
         // Once all have merged with all, they must be equal.
         for (const row of rows) for (const other of rows) row.merge(other.snapshotFor(row.knowledge));
         for (const row of rows) for (const other of rows) row.merge(other.snapshotFor(row.knowledge));
-        for (const row of rows) expect([row.context(), row.live(), row.voided()]).toEqual([rows[0]!.context(), rows[0]!.live(), rows[0]!.voided()]);
+        for (const row of rows)
+          expect([row.context(), row.live(), row.voided()]).toEqual([rows[0]!.context(), rows[0]!.live(), rows[0]!.voided()]);
       }),
       { numRuns: 1_000 },
     );
@@ -216,7 +230,11 @@ describe('[C3] compared to a model that keeps every operation', () => {
         const shuffled = replica(8);
         const left = [...deltas, ...deltas];
         while (left.length > 0) shuffled.apply(left.splice(draws.next().value % left.length, 1)[0]!);
-        expect([shuffled.context(), shuffled.live(), shuffled.voided()]).toEqual([inOrder.context(), inOrder.live(), inOrder.voided()]);
+        expect([shuffled.context(), shuffled.live(), shuffled.voided()]).toEqual([
+          inOrder.context(),
+          inOrder.live(),
+          inOrder.voided(),
+        ]);
         shuffled.merge(shuffled.snapshotFor(NOTHING_KNOWN));
         expect(shuffled.live()).toEqual(inOrder.live());
       }),

@@ -33,10 +33,7 @@ export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], de
   for (const dot of delta.supersedes) if (!row.context.has(dot)) voided = voided.with(dot);
   const kept = versions.filter((version) => !delta.supersedes.some((dot) => sameDot(dot, version.dot)));
   if (delta.version !== null && !voided.has(delta.dot)) kept.push(delta as LiveDelta);
-  return {
-    knowledge: { context: row.context.with(delta.dot), voided: voided.without(delta.dot) },
-    versions: kept,
-  };
+  return { knowledge: { context: row.context.with(delta.dot), voided: voided.without(delta.dot) }, versions: kept };
 }
 
 /**

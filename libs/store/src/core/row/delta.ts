@@ -105,7 +105,9 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   if (kind !== REMOVAL) {
     const position = reader.string();
     version =
-      kind === CELL ? { facet: 'cell', position, value: reader.bytes() } : { facet: 'place', position, bases: decodeDots(reader) };
+      kind === CELL
+        ? { facet: 'cell', position, value: reader.bytes() }
+        : { facet: 'place', position, bases: decodeDots(reader) };
   }
   reader.end();
   return new DecodedDelta(item, dot, hlc, supersedes, version, bytes);

@@ -23,12 +23,37 @@ const A = '0011223344556677' as ActorId;
 const B = '8899aabbccddeeff' as ActorId;
 const dot = (actor: ActorId, counter: number): Dot => ({ actor, counter });
 
-const add: Delta = { item: 'inception-2010', dot: dot(A, 7), hlc: 435_200_000_000_256, supersedes: [dot(B, 300)], version: { facet: 'cell', position: 'T1', value: Buffer.from('value') } };
-const move: Delta = { item: 'inception-2010', dot: dot(B, 301), hlc: 435_200_000_000_512, supersedes: [], version: { facet: 'place', position: 'H2', bases: [dot(A, 7)] } };
-const removal: Delta = { item: 'inception-2010', dot: dot(A, 8), hlc: 435_200_000_000_768, supersedes: [dot(A, 7), dot(B, 301)], version: null };
+const add: Delta = {
+  item: 'inception-2010',
+  dot: dot(A, 7),
+  hlc: 435_200_000_000_256,
+  supersedes: [dot(B, 300)],
+  version: { facet: 'cell', position: 'T1', value: Buffer.from('value') },
+};
+const move: Delta = {
+  item: 'inception-2010',
+  dot: dot(B, 301),
+  hlc: 435_200_000_000_512,
+  supersedes: [],
+  version: { facet: 'place', position: 'H2', bases: [dot(A, 7)] },
+};
+const removal: Delta = {
+  item: 'inception-2010',
+  dot: dot(A, 8),
+  hlc: 435_200_000_000_768,
+  supersedes: [dot(A, 7), dot(B, 301)],
+  version: null,
+};
 const context = CausalContext.of([dot(A, 1), dot(A, 2), dot(A, 4), dot(B, 300)]);
 const voided = CausalContext.of([dot(B, 9)]);
-const header: RowHeader = { context, voided, versionsHash: new Uint8Array(16).fill(3), itemCount: 12, isDamaged: false, isInline: false };
+const header: RowHeader = {
+  context,
+  voided,
+  versionsHash: new Uint8Array(16).fill(3),
+  itemCount: 12,
+  isDamaged: false,
+  isInline: false,
+};
 const live = [add, move] as LiveDelta[];
 
 /** Everything that is encoded, by name. */
@@ -36,7 +61,13 @@ const written = (): Record<string, string> => {
   const hasher = new RowHasher(new Uint8Array(16).fill(1));
   const keys = new RowKeys('favorites', 'ann');
   const shown = { cell: live[0]!, position: 'H2' } as never;
-  const snapshot = { base: { context: CausalContext.EMPTY, voided }, context, voided, live: CausalContext.of([dot(A, 7)]), versions: live };
+  const snapshot = {
+    base: { context: CausalContext.EMPTY, voided },
+    context,
+    voided,
+    live: CausalContext.of([dot(A, 7)]),
+    versions: live,
+  };
   const bytes: Record<string, Uint8Array> = {
     'delta of an add': encodeDelta(add),
     'delta of a move': encodeDelta(move),
@@ -44,7 +75,10 @@ const written = (): Record<string, string> => {
     'item record': encodeItem(live),
     'order entry': encodeOrderEntry(shown),
     'row header': encodeHeader(header),
-    'small row': encodeHeader({ ...header, isInline: true }, InlineItems.NONE.with(new Map([['inception-2010', live]]), 1_000)!.bytes),
+    'small row': encodeHeader(
+      { ...header, isInline: true },
+      InlineItems.NONE.with(new Map([['inception-2010', live]]), 1_000)!.bytes,
+    ),
     'damaged row header': encodeHeader({ ...header, isDamaged: true }),
     knowledge: encodeKnowledge({ context, voided }),
     'difference in deltas': encodeDifference({ kind: 'deltas', deltas: [add, removal], isPartial: false }),
@@ -56,7 +90,10 @@ const written = (): Record<string, string> => {
     'hash of a version': hasher.hashVersion('favorites', 'ann', live[0]!),
     'digest of a row': hasher.digest(header),
   };
-  return { ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, Buffer.from(value).toString('hex')])), 'hash of the schemas': schemaHash(FILM_TABLES) };
+  return {
+    ...Object.fromEntries(Object.entries(bytes).map(([name, value]) => [name, Buffer.from(value).toString('hex')])),
+    'hash of the schemas': schemaHash(FILM_TABLES),
+  };
 };
 
 describe('[T4] formats', () => {
@@ -70,7 +107,12 @@ describe('[T4] formats', () => {
     expect(decodeItem(encodeItem(live), 'inception-2010')).toEqual(live);
     expect(decodeOrderEntry(encodeOrderEntry({ cell: live[0]!, position: 'x' } as never))).toMatchObject({ hlc: add.hlc });
     const read = decodeHeader(encodeHeader(header));
-    expect([read.itemCount, read.isDamaged, read.context.equals(context), read.voided.equals(voided)]).toEqual([12, false, true, true]);
+    expect([read.itemCount, read.isDamaged, read.context.equals(context), read.voided.equals(voided)]).toEqual([
+      12,
+      false,
+      true,
+      true,
+    ]);
     expect(decodeKnowledge(encodeKnowledge({ context, voided })).context.equals(context)).toBe(true);
     const keys = new RowKeys('favorites', 'ann');
     expect(keys.itemOf(keys.item('x'))).toBe('x');
@@ -78,16 +120,24 @@ describe('[T4] formats', () => {
   });
 
   it('include the previous version of an item record, which holds whole deltas', () => {
-    const older = Buffer.from('01023501010e696e63657074696f6e2d323031300011223344556677078082a0abfef962018899aabbccddeeffac020254310576616c7565' + '3001020e696e63657074696f6e2d323031308899aabbccddeeffad028084a0abfef9620002483201001122334455667707', 'hex');
+    const older = Buffer.from(
+      '01023501010e696e63657074696f6e2d323031300011223344556677078082a0abfef962018899aabbccddeeffac020254310576616c7565' +
+        '3001020e696e63657074696f6e2d323031308899aabbccddeeffad028084a0abfef9620002483201001122334455667707',
+      'hex',
+    );
     expect(decodeItem(older, 'inception-2010')).toEqual(live);
   });
 
   it("leave out a position only if it follows from the version's hlc and dot", () => {
-    const at = (position: string): LiveDelta => ({ ...add, version: { facet: 'cell', position, value: Buffer.from('value') } }) as LiveDelta;
+    const at = (position: string): LiveDelta =>
+      ({ ...add, version: { facet: 'cell', position, value: Buffer.from('value') } }) as LiveDelta;
     const last = lastPosition(add.hlc, add.dot);
     const [short, long] = [at(last), at(firstPosition(add.hlc, add.dot))].map((delta) => encodeItem([delta]));
     expect(long!.length - short!.length).toBe(1 + last.length);
-    expect([short!, long!].map((bytes) => decodeItem(bytes, add.item)[0]!.version.position)).toEqual([last, firstPosition(add.hlc, add.dot)]);
+    expect([short!, long!].map((bytes) => decodeItem(bytes, add.item)[0]!.version.position)).toEqual([
+      last,
+      firstPosition(add.hlc, add.dot),
+    ]);
   });
 
   it('refuse every truncation and every other format version', () => {
@@ -106,7 +156,9 @@ describe('[T4] formats', () => {
       const other = new Uint8Array(bytes);
       other[0] = 99;
       expect(() => decode(other)).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
-      expect(() => decode(Buffer.concat([bytes, Buffer.from([0])]))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
+      expect(() => decode(Buffer.concat([bytes, Buffer.from([0])]))).toThrow(
+        expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }),
+      );
     }
   });
 

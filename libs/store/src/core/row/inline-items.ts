@@ -183,7 +183,11 @@ function decodeEntry(item: string, reader: ByteReader, values: Values): readonly
   const end = reader.offset + length;
   const numbers = reader.list(() => reader.varint());
   let next = 0;
-  const versions = decodeVersions(reader, item, () => values[numbers[next++] ?? values.length] ?? corrupt(`${item} refers to a missing value`));
+  const versions = decodeVersions(
+    reader,
+    item,
+    () => values[numbers[next++] ?? values.length] ?? corrupt(`${item} refers to a missing value`),
+  );
   if (reader.offset !== end) corrupt(`${item} has the wrong length`);
   return versions;
 }

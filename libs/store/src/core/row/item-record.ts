@@ -25,11 +25,17 @@ export function encodeItem(versions: readonly LiveDelta[]): Uint8Array {
 }
 
 /** Leaves out the item's name. @param writeValue writes the value of a cell */
-export function encodeVersions(versions: readonly LiveDelta[], writer: ByteWriter, writeValue: (value: Uint8Array) => void): void {
+export function encodeVersions(
+  versions: readonly LiveDelta[],
+  writer: ByteWriter,
+  writeValue: (value: Uint8Array) => void,
+): void {
   writer.varint(versions.length);
   for (const { dot, hlc, supersedes, version } of versions) {
     const isPutLast = isLastPosition(version.position, hlc, dot);
-    writer.u8((version.facet === 'place' ? IS_PLACE : 0) | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0));
+    writer.u8(
+      (version.facet === 'place' ? IS_PLACE : 0) | (supersedes.length > 0 ? HAS_SUPERSEDED : 0) | (isPutLast ? IS_PUT_LAST : 0),
+    );
     encodeDot(dot, writer);
     writer.varint(hlc);
     if (supersedes.length > 0) encodeDots(supersedes, writer);

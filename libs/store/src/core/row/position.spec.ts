@@ -17,8 +17,14 @@ describe('positions', () => {
   it('at the end of a list are the clock and the dot in base 62, for numbers of any size', () => {
     const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
     const spell = (value: bigint): string => (value < 62n ? '' : spell(value / 62n)) + DIGITS[Number(value % 62n)]!;
-    const nearPower = fc.tuple(fc.integer({ min: 1, max: 8 }), fc.integer({ min: -1, max: 1 })).map(([power, off]) => 62 ** power + off);
-    const anyNumber = fc.oneof(fc.maxSafeNat(), nearPower, fc.nat(200).map((below) => Number.MAX_SAFE_INTEGER - below));
+    const nearPower = fc
+      .tuple(fc.integer({ min: 1, max: 8 }), fc.integer({ min: -1, max: 1 }))
+      .map(([power, off]) => 62 ** power + off);
+    const anyNumber = fc.oneof(
+      fc.maxSafeNat(),
+      nearPower,
+      fc.nat(200).map((below) => Number.MAX_SAFE_INTEGER - below),
+    );
     fc.assert(
       fc.property(anyNumber, anyNumber, anyDot, (hlc, counter, { actor }) => {
         const count = spell(BigInt(counter));
@@ -35,26 +41,30 @@ describe('positions', () => {
     let inserted = 0;
     let longest = 0;
     fc.assert(
-      fc.property(fc.array(fc.record({ at: fc.nat(), writers: fc.constantFrom(1, 1, 2, 3) }), { minLength: 100, maxLength: 200 }), (steps) => {
-        const list: string[] = [];
-        const counters = [0, 0, 0];
-        let hlc = NOW;
-        for (const { at, writers } of steps) {
-          const index = at % (list.length + 1);
-          const [a, b] = [list[index - 1] ?? '', list[index] ?? null];
-          const added: string[] = [];
-          for (let writer = 0; writer < writers; writer++) {
-            const position = positionBetween(a, b, (hlc += 300), dot(++counters[writer]!, writer));
-            if (position === null || position <= a || (b !== null && position >= b)) throw new Error(`${a} < ${position} < ${b}`);
-            added.push(position);
+      fc.property(
+        fc.array(fc.record({ at: fc.nat(), writers: fc.constantFrom(1, 1, 2, 3) }), { minLength: 100, maxLength: 200 }),
+        (steps) => {
+          const list: string[] = [];
+          const counters = [0, 0, 0];
+          let hlc = NOW;
+          for (const { at, writers } of steps) {
+            const index = at % (list.length + 1);
+            const [a, b] = [list[index - 1] ?? '', list[index] ?? null];
+            const added: string[] = [];
+            for (let writer = 0; writer < writers; writer++) {
+              const position = positionBetween(a, b, (hlc += 300), dot(++counters[writer]!, writer));
+              if (position === null || position <= a || (b !== null && position >= b))
+                throw new Error(`${a} < ${position} < ${b}`);
+              added.push(position);
+            }
+            list.splice(index, 0, ...added.sort(ascending));
           }
-          list.splice(index, 0, ...added.sort(ascending));
-        }
-        expect(new Set(list).size).toBe(list.length);
-        expect(list).toEqual(list.toSorted(ascending));
-        inserted += list.length;
-        longest = Math.max(longest, ...list.map((position) => position.length));
-      }),
+          expect(new Set(list).size).toBe(list.length);
+          expect(list).toEqual(list.toSorted(ascending));
+          inserted += list.length;
+          longest = Math.max(longest, ...list.map((position) => position.length));
+        },
+      ),
       { numRuns: 300, seed: 7 },
     );
     expect(inserted).toBeGreaterThan(50_000);
@@ -92,7 +102,10 @@ describe('positions', () => {
 
   it('are refused once 256 characters are not enough, after more than a thousand inserts at one place', () => {
     const [start, end] = [lastPosition(NOW, dot(1)), lastPosition(NOW + 1, dot(2))];
-    for (const [move, keep] of [[0, 1], [1, 0]] as const) {
+    for (const [move, keep] of [
+      [0, 1],
+      [1, 0],
+    ] as const) {
       const bounds = [start, end];
       let count = 0;
       for (;;) {
@@ -111,7 +124,16 @@ describe('positions', () => {
   it('leave no room between two equal ones, or beside a foreign one that has none', () => {
     const position = lastPosition(NOW, dot(1));
     expect(positionBetween(position, position, NOW, dot(2))).toBeNull();
-    for (const [a, b] of [['a/b', 'a0'], ['~A', '~C'], ['-A', '-C'], ['V', 'V0'], ['', '00'], ['', 'H00000000000'], ['z', null], ['Tzzzzzzzzzz', null]] as const) {
+    for (const [a, b] of [
+      ['a/b', 'a0'],
+      ['~A', '~C'],
+      ['-A', '-C'],
+      ['V', 'V0'],
+      ['', '00'],
+      ['', 'H00000000000'],
+      ['z', null],
+      ['Tzzzzzzzzzz', null],
+    ] as const) {
       expect(positionBetween(a, b, NOW, dot(2))).toBeNull();
     }
     expect(() => positionBetween('b', 'a', NOW, dot(2))).toThrow('out of order');
@@ -120,7 +142,9 @@ describe('positions', () => {
   it('end in digits from which the dot can be read back, and never in 0', () => {
     const read = (position: string): { actor: number; counter: number } => {
       const value = (digits: string): number =>
-        digits.split('').reduce((sum, digit) => sum * 62 + '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'.indexOf(digit), 0);
+        digits
+          .split('')
+          .reduce((sum, digit) => sum * 62 + '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz'.indexOf(digit), 0);
       const counterDigits = value(position.at(-1)!);
       return { actor: value(position.slice(-7, -1)), counter: value(position.slice(-7 - counterDigits, -7)) };
     };

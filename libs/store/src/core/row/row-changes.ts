@@ -22,12 +22,25 @@ export interface KnownOperations {
 }
 
 /** @param seen context of the earlier state   @param missing all operations of the later state that are not in `seen` */
-export function rowChanges(seen: CausalContext, missing: readonly Delta[], known: KnownOperations, siblings: SiblingRule): ItemChange[] {
-  const touched = Map.groupBy(missing.toSorted((a, b) => a.hlc - b.hlc), (delta) => delta.item);
+export function rowChanges(
+  seen: CausalContext,
+  missing: readonly Delta[],
+  known: KnownOperations,
+  siblings: SiblingRule,
+): ItemChange[] {
+  const touched = Map.groupBy(
+    missing.toSorted((a, b) => a.hlc - b.hlc),
+    (delta) => delta.item,
+  );
   const changes: ItemChange[] = [];
   for (const [item, deltas] of touched) {
     const versions = known.versionsOf(item);
-    const change = changeOf(item, visibleBefore(seen, deltas, versions, known.deltasOf(item), siblings), showItem(versions, siblings), seen);
+    const change = changeOf(
+      item,
+      visibleBefore(seen, deltas, versions, known.deltasOf(item), siblings),
+      showItem(versions, siblings),
+      seen,
+    );
     if (change !== null) changes.push(change);
   }
   return changes;
@@ -44,7 +57,8 @@ function visibleBefore(
   const live = new Map<string, LiveDelta>();
   for (const version of versions) if (seen.has(version.dot)) live.set(dotText(version.dot), version);
   const seenToo = known.filter(({ dot }) => seen.has(dot));
-  const wasSupersededBefore = (dot: Dot): boolean => seenToo.some(({ supersedes }) => supersedes.some((other) => dotText(other) === dotText(dot)));
+  const wasSupersededBefore = (dot: Dot): boolean =>
+    seenToo.some(({ supersedes }) => supersedes.some((other) => dotText(other) === dotText(dot)));
   for (const { supersedes } of missing) {
     for (const dot of supersedes) {
       if (!seen.has(dot) || wasSupersededBefore(dot)) continue;
@@ -56,9 +70,15 @@ function visibleBefore(
   return showItem([...live.values()], siblings);
 }
 
-function changeOf(item: string, before: ShownItem | null | 'unknown', now: ShownItem | null, seen: CausalContext): ItemChange | null {
+function changeOf(
+  item: string,
+  before: ShownItem | null | 'unknown',
+  now: ShownItem | null,
+  seen: CausalContext,
+): ItemChange | null {
   if (now === null) return before === null ? null : { kind: 'removed', item };
-  const isSameVersion = before === 'unknown' ? seen.has(now.cell.dot) : before !== null && dotText(before.cell.dot) === dotText(now.cell.dot);
+  const isSameVersion =
+    before === 'unknown' ? seen.has(now.cell.dot) : before !== null && dotText(before.cell.dot) === dotText(now.cell.dot);
   if (!isSameVersion) return { kind: 'added', item, now: asItem(now) };
   if (before !== 'unknown' && before?.position === now.position) return null;
   return { kind: 'moved', item, now: asItem(now) };

@@ -117,7 +117,8 @@ export function nodeKey(name: string): Uint8Array {
   return key;
 }
 
-export const isNodeKey = (key: Uint8Array): boolean => key[0] === 0 && OWN_RECORDS.some((name) => latin1(key.subarray(1, 1 + name.length)) === name);
+export const isNodeKey = (key: Uint8Array): boolean =>
+  key[0] === 0 && OWN_RECORDS.some((name) => latin1(key.subarray(1, 1 + name.length)) === name);
 
 /** The ranges of the few records that a node cannot start without: all of its own but the hints and the rows by token. */
 export const START_RECORDS = [

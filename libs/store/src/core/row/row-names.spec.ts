@@ -15,7 +15,8 @@ it('the names of a row are its own, among many more rows than are kept', () => {
 });
 
 it('rows with the same hash are told apart', () => {
-  for (const row of ['user-99908', 'user-116702', 'user-99908']) expect(namesOf({ table: 'favorites', row }).token).toBe(tokenOf('favorites', row));
+  for (const row of ['user-99908', 'user-116702', 'user-99908'])
+    expect(namesOf({ table: 'favorites', row }).token).toBe(tokenOf('favorites', row));
 });
 
 it('the names of a recent row are computed once', () => {

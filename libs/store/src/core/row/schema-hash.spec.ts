@@ -12,13 +12,31 @@ it('tables that were added later do not change the hash over all tables, which o
 });
 
 it('the hash of one table covers how versions are merged and whether values have attributes, and nothing that may differ for a while', () => {
-  const hashes = [hashOf({}), hashOf({ siblings: 'latest' }), hashOf({ attributes: true }), hashOf({ siblings: 'latest', attributes: true })];
+  const hashes = [
+    hashOf({}),
+    hashOf({ siblings: 'latest' }),
+    hashOf({ attributes: true }),
+    hashOf({ siblings: 'latest', attributes: true }),
+  ];
   expect(new Set(hashes).size).toBe(4);
   for (const hash of hashes) expect(hash).toMatch(/^[0-9a-f]{8}$/);
-  const settings: Partial<TableSchema>[] = [{ maxItemsPerRow: 7 }, { counted: true }, { durability: 'periodic' }, { level: 'ONE' }, { sloppy: true }, { addedLater: true }, { attributes: false }];
+  const settings: Partial<TableSchema>[] = [
+    { maxItemsPerRow: 7 },
+    { counted: true },
+    { durability: 'periodic' },
+    { level: 'ONE' },
+    { sloppy: true },
+    { addedLater: true },
+    { attributes: false },
+  ];
   for (const setting of settings) expect(hashOf(setting), JSON.stringify(setting)).toBe(hashOf({}));
 });
 
 it('the hashes of the films tables stay what released processes send', () => {
-  expect(tableHashes(FILM_TABLES)).toEqual({ favorites: '0c549f78', catalog: '9743f6bc', bookmarks: '9743f6bc', ratings: '9743f6bc' });
+  expect(tableHashes(FILM_TABLES)).toEqual({
+    favorites: '0c549f78',
+    catalog: '9743f6bc',
+    bookmarks: '9743f6bc',
+    ratings: '9743f6bc',
+  });
 });

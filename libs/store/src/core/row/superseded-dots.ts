@@ -45,12 +45,18 @@ export function supersededByPlace({ held, pending: { delta }, read }: ItemKnowle
 
 /** The cells that a new position applies to. Pending writes are included, so that a late add does not undo the move. */
 export function basesOfPlace({ held, pending, read }: ItemKnowledge): Dot[] {
-  return withAll(held.filter(isCell).map(({ dot }) => dot), unseen(pending.dots, read));
+  return withAll(
+    held.filter(isCell).map(({ dot }) => dot),
+    unseen(pending.dots, read),
+  );
 }
 
 function dotsOf(versions: readonly LiveDelta[], others: readonly Dot[], read: RowKnowledge): Dot[] {
   const indirect = [...others, ...versions.flatMap(({ supersedes }) => supersedes)];
-  return withAll(versions.map(({ dot }) => dot), unseen(indirect, read));
+  return withAll(
+    versions.map(({ dot }) => dot),
+    unseen(indirect, read),
+  );
 }
 
 const unseen = (dots: readonly Dot[], read: RowKnowledge): Dot[] => dots.filter((dot) => !hasSeen(read, dot));

@@ -3,7 +3,11 @@ import { describe, expect, it } from 'vitest';
 import { LatencyEstimate } from './latency-estimate.js';
 
 /** Answers every `everyMs`, each after `latencyMs`, starting at `fromMs`. Returns when it ended. */
-function feed(estimate: LatencyEstimate, latencyMs: number, { count, everyMs, fromMs }: { count: number; everyMs: number; fromMs: number }): number {
+function feed(
+  estimate: LatencyEstimate,
+  latencyMs: number,
+  { count, everyMs, fromMs }: { count: number; everyMs: number; fromMs: number },
+): number {
   for (let i = 1; i <= count; i++) estimate.answered(latencyMs, fromMs + i * everyMs);
   return fromMs + count * everyMs;
 }

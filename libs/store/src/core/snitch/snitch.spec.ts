@@ -34,7 +34,11 @@ describe('the nearest replica', () => {
     const takers = new Map<string, number>();
     const ROWS = 4000;
     for (let row = 0; row < ROWS; row++) {
-      const [first] = nearestFirst(ring.replicas(tokenOf('favorites', `user-${row}`)), { node: null, zone: zoneId('zone-a') }, down);
+      const [first] = nearestFirst(
+        ring.replicas(tokenOf('favorites', `user-${row}`)),
+        { node: null, zone: zoneId('zone-a') },
+        down,
+      );
       takers.set(first!.node, (takers.get(first!.node) ?? 0) + 1);
     }
     expect([...takers.keys()].sort()).toEqual(['b1', 'b2', 'c1', 'c2']);

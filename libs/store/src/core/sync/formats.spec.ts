@@ -2,7 +2,15 @@
 import { expect, it } from 'vitest';
 import { SLOT_COUNT } from '../ring/token-allocator.js';
 import { decodeDirectory, encodeDirectory, isBehind, supersedes } from './directory-claim.js';
-import { decodeSlots, decodeUnsynced, encodeSlots, encodeUnsynced, PERIODIC_UNSYNCED, UNSYNCED, UNSYNCED_REASONS } from './unsynced-slots.js';
+import {
+  decodeSlots,
+  decodeUnsynced,
+  encodeSlots,
+  encodeUnsynced,
+  PERIODIC_UNSYNCED,
+  UNSYNCED,
+  UNSYNCED_REASONS,
+} from './unsynced-slots.js';
 
 const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString('hex');
 
@@ -11,7 +19,9 @@ it('[T4] the record of a directory', () => {
   expect(hex(encodeDirectory(record))).toBe('010200112233445566ffac0201');
   expect(decodeDirectory(encodeDirectory(record))).toEqual(record);
   for (const bad of ['', '020200112233445566ffac0201', '010200112233445566ffac0209', '010200112233445566ffac020100']) {
-    expect(() => decodeDirectory(Buffer.from(bad, 'hex'))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }) as Error);
+    expect(() => decodeDirectory(Buffer.from(bad, 'hex'))).toThrow(
+      expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }) as Error,
+    );
   }
 });
 

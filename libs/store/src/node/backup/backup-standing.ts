@@ -12,7 +12,11 @@ export interface MarkedNode {
 }
 
 export function backupStanding(node: MarkedNode['node']): BackupStanding {
-  const { witness, damagedRows, membership: { epoch, phase, members, next, hasVoted, isInDoubt } } = node.stats();
+  const {
+    witness,
+    damagedRows,
+    membership: { epoch, phase, members, next, hasVoted, isInDoubt },
+  } = node.stats();
   const { membership } = node.members;
   const isKnown = witness.standing !== 'unknown';
   // During a change, the slots that the node is still fetching do not matter: the old replicas have their rows.

@@ -36,7 +36,12 @@ export interface CopiedLog {
  * @param names in the order of a replay   @param mark the id of a mark that the last segment contains   @param after as for VerifiedCopies
  * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged here or at its source, STORE_FAILED if there is a gap; the system's error
  */
-export function* copyFiles({ from, to, compressor }: CopyPorts, names: readonly string[], mark: string, after: number | null): Generator<number, CopiedLog> {
+export function* copyFiles(
+  { from, to, compressor }: CopyPorts,
+  names: readonly string[],
+  mark: string,
+  after: number | null,
+): Generator<number, CopiedLog> {
   const copies = new VerifiedCopies({ to, compressor }, mark, after);
   for (const name of names) {
     // An interrupted backup leaves good copies.
@@ -48,7 +53,8 @@ export function* copyFiles({ from, to, compressor }: CopyPorts, names: readonly 
 }
 
 /** A node goes on trimming its log until all segments are open. */
-export const logTrimmed = (): TriptychError => new TriptychError('STORE_FAILED', 'the node removed a part of its log before it could be copied: repeat the backup');
+export const logTrimmed = (): TriptychError =>
+  new TriptychError('STORE_FAILED', 'the node removed a part of its log before it could be copied: repeat the backup');
 
 /** Reads copies back, in the order of a replay. */
 export class VerifiedCopies {
@@ -81,7 +87,8 @@ export class VerifiedCopies {
 
   /** @throws TriptychError STORE_RECORD_CORRUPT if none of them has the mark */
   log(): CopiedLog {
-    if (this.#markLsn === null || this.#throughLsn === null) throw new TriptychError('STORE_RECORD_CORRUPT', 'the segments copied do not contain the mark', { mark: this.mark });
+    if (this.#markLsn === null || this.#throughLsn === null)
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'the segments copied do not contain the mark', { mark: this.mark });
     return { throughLsn: this.#throughLsn, markLsn: this.#markLsn, checkpointLsn: this.#checkpointLsn };
   }
 }
@@ -127,5 +134,6 @@ function* isSame(from: ReadableFiles, to: ReadableFiles, name: string): Generato
 
 function* piecesOf(files: ReadableFiles, name: string): Generator<Uint8Array> {
   const sizeBytes = files.sizeBytes(name);
-  for (let offset = 0; offset < sizeBytes; offset += PIECE_BYTES) yield files.read(name, offset, Math.min(PIECE_BYTES, sizeBytes - offset));
+  for (let offset = 0; offset < sizeBytes; offset += PIECE_BYTES)
+    yield files.read(name, offset, Math.min(PIECE_BYTES, sizeBytes - offset));
 }

@@ -34,5 +34,10 @@ it('[B8] a mark is rejected if the change may have ended, and the new replicas a
 it('[B8] once one node knows that the change has ended, only nodes that know it count', () => {
   // c2 may have fetched its rows only after its mark.
   expect(judged({ a1: after, c1: joint, c2: joint })).toEqual({ kind: 'between-epochs' });
-  expect(judged({ a1: after, b1: joint, c2: after })).toEqual({ kind: 'complete', epoch: 3, members: NEW, complete: new Set(['a1', 'c2']) });
+  expect(judged({ a1: after, b1: joint, c2: after })).toEqual({
+    kind: 'complete',
+    epoch: 3,
+    members: NEW,
+    complete: new Set(['a1', 'c2']),
+  });
 });

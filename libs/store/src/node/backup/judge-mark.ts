@@ -71,8 +71,11 @@ function mayHaveEnded(
   return replicationFactor === 1 || rowHolders(members).some(({ node }) => !complete.has(node));
 }
 
-const missingAmong = (members: readonly RingMember[], replicationFactor: number, nodes: ReadonlySet<string>): readonly NodeId[] | null =>
-  missingFor(replicaSets(ringOf(members, replicationFactor)).sets, nodes);
+const missingAmong = (
+  members: readonly RingMember[],
+  replicationFactor: number,
+  nodes: ReadonlySet<string>,
+): readonly NodeId[] | null => missingFor(replicaSets(ringOf(members, replicationFactor)).sets, nodes);
 
 const nodesWhere = (standings: ReadonlyMap<string, BackupStanding>, holds: (standing: BackupStanding) => boolean): Set<string> =>
   new Set([...standings].filter(([, standing]) => holds(standing)).map(([node]) => node));

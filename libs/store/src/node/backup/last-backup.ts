@@ -30,10 +30,12 @@ export function dropLastBackupIfDamaged(engine: Pick<StorageEngine, 'get' | 'wri
 export function lastBackupMs(engine: Pick<StorageEngine, 'get'>): number | null {
   try {
     const bytes = engine.get(RECORD_KEY);
-    return bytes === undefined ? null : ByteReader.decode(bytes, (reader) => {
-      reader.format('last backup', FORMAT);
-      return reader.varint();
-    });
+    return bytes === undefined
+      ? null
+      : ByteReader.decode(bytes, (reader) => {
+          reader.format('last backup', FORMAT);
+          return reader.varint();
+        });
   } catch {
     return null;
   }

@@ -10,7 +10,13 @@ import { TriptychError, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { unseal } from '../../core/codec/log-record.js';
 import { decodeHint, hintRange, type Hint } from '../../core/hints/hint-record.js';
-import { coversKnowledge, knowledgeOfIntact, NOTHING_KNOWN, type RowKnowledge, type RowSnapshot } from '../../core/row/causal-map.js';
+import {
+  coversKnowledge,
+  knowledgeOfIntact,
+  NOTHING_KNOWN,
+  type RowKnowledge,
+  type RowSnapshot,
+} from '../../core/row/causal-map.js';
 import { decodeDelta, isCell, type LiveDelta } from '../../core/row/delta.js';
 import type { RowItems } from '../../core/row/inline-items.js';
 import { rowOfRecordKey, ROWS_START } from '../../core/row/row-keys.js';
@@ -39,7 +45,11 @@ export interface MergeCounts {
 export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => readonly RowStore[]): Generator<void, MergeCounts> {
   const reader = readerOf(table);
   // How concurrent values are ranked does not matter here: all of them are merged.
-  const records = new RowRecords(reader, () => 'latest', () => undefined);
+  const records = new RowRecords(
+    reader,
+    () => 'latest',
+    () => undefined,
+  );
   const counts: MergeCounts = { rows: 0, damagedRows: 0 };
   let writesInFlight = 0;
   let failure: Error | null = null;

@@ -30,7 +30,10 @@ function write(batch: Parameters<StorageEngine['write']>[0]): void {
 
 function namesAt(mark: string): string[] {
   const table = new MemoryTables(new SimDisk(clock, new SeededRandom(2)).mount()).create();
-  const names = disk.names().filter((name) => name.startsWith('log-')).sort();
+  const names = disk
+    .names()
+    .filter((name) => name.startsWith('log-'))
+    .sort();
   for (const _ of replayToMark({ disk: filesOf(disk), compressor: zstdCompressor }, names, mark, table));
   const found: string[] = [];
   table.scan({ start: Buffer.alloc(1), end: Buffer.alloc(1, 0xff) }, (key) => void found.push(Buffer.from(key).toString()));

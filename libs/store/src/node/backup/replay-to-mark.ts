@@ -19,7 +19,13 @@ const CHUNK = 4096;
  * @param names all files of the chain, in order   @param mark its id   @param table empty   @param cut leaves out what it does not include
  * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, or if something is missing before the mark; the system's error
  */
-export function* replayToMark(files: CheckpointFiles, names: readonly string[], mark: string, table: OrderedTable, cut?: TimeCut): Generator<unknown, void> {
+export function* replayToMark(
+  files: CheckpointFiles,
+  names: readonly string[],
+  mark: string,
+  table: OrderedTable,
+  cut?: TimeCut,
+): Generator<unknown, void> {
   let nextLsn = 1;
   let hasMark = false;
   let chunk: Mutation[] = [];
@@ -45,4 +51,5 @@ export function* replayToMark(files: CheckpointFiles, names: readonly string[], 
   throw incomplete('the log ends before the moment');
 }
 
-const incomplete = (what: string): TriptychError => new TriptychError('STORE_RECORD_CORRUPT', `the backup is incomplete: ${what}`);
+const incomplete = (what: string): TriptychError =>
+  new TriptychError('STORE_RECORD_CORRUPT', `the backup is incomplete: ${what}`);

@@ -59,8 +59,13 @@ describe('a restored cluster', () => {
 
   it('[B2] keeps a removed film away when a device repeats the request that added it', () => {
     const cluster = testCluster({ seed: 4 });
-    const { delta } = cluster.run(cluster.node('a1').prepare({ table: 'favorites', row: 'ann', item: 'alien', operation: addOf(), level: 'QUORUM' }, cluster.context()));
-    const commit = (on: TestCluster): void => void on.run(on.node('a1').commit({ table: 'favorites', row: 'ann', delta: delta!, level: 'QUORUM' }, on.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('a1')
+        .prepare({ table: 'favorites', row: 'ann', item: 'alien', operation: addOf(), level: 'QUORUM' }, cluster.context()),
+    );
+    const commit = (on: TestCluster): void =>
+      void on.run(on.node('a1').commit({ table: 'favorites', row: 'ann', delta: delta!, level: 'QUORUM' }, on.context()));
     commit(cluster);
     cluster.remove('ann', 'alien');
     const backup = new TestBackup(cluster);
@@ -93,7 +98,9 @@ describe('a restored cluster', () => {
     const mark = placedEverywhere(cluster, backup);
     const chain = backup.chains.get('b1')!;
     chain.names.splice(chain.names.findIndex((name) => name.startsWith('log-')) + 1, 1);
-    expect(() => backup.restore(mark, testCluster({ seed: 8 }))).toThrow(/the backup is incomplete: batches \d+ to \d+ are missing/);
+    expect(() => backup.restore(mark, testCluster({ seed: 8 }))).toThrow(
+      /the backup is incomplete: batches \d+ to \d+ are missing/,
+    );
   });
 });
 
@@ -107,7 +114,9 @@ it('[B1] a log is not copied if a segment is missing, whether in it or after wha
     return mark;
   });
   const from = filesOf(cluster.disk('a1'));
-  const names = listSegments(from).map(({ name }) => name).slice(0, 4);
+  const names = listSegments(from)
+    .map(({ name }) => name)
+    .slice(0, 4);
   const copied = (some: readonly string[], after: number | null): number => {
     const copying = copyFiles({ from, to: new MemoryArchive(), compressor: zstdCompressor }, some, marks[3]!.id, after);
     for (;;) {
@@ -117,7 +126,12 @@ it('[B1] a log is not copied if a segment is missing, whether in it or after wha
   };
   const beforeLast = Number(names[3]!.slice('log-'.length)) - 1;
   expect(copied(names, null)).toBe(copied(names.slice(3), beforeLast));
-  expect(() => copied(names.filter((_, i) => i !== 1), null)).toThrow('removed a part of its log');
+  expect(() =>
+    copied(
+      names.filter((_, i) => i !== 1),
+      null,
+    ),
+  ).toThrow('removed a part of its log');
   expect(() => copied(names.slice(3), beforeLast - 1)).toThrow('removed a part of its log');
 });
 
@@ -162,7 +176,8 @@ describe('restored from any moment', () => {
       return cluster.prepare(user, film, random.below(2) === 0 ? addOf() : { kind: 'remove' });
     });
     cluster.clock.runUntil(() => concurrent.every(({ state }) => state !== 'waiting'), 10_000);
-    for (const prepared of concurrent) if (prepared.state === 'done' && prepared.result.delta !== null) cluster.commit(USERS[0]!, prepared.result.delta);
+    for (const prepared of concurrent)
+      if (prepared.state === 'done' && prepared.result.delta !== null) cluster.commit(USERS[0]!, prepared.result.delta);
     cluster.advance(random.below(3));
     const mark = backup.sendMark();
     cluster.clock.runUntil(() => mark.placed.size === mark.copiers.size, 10_000);
@@ -172,9 +187,18 @@ describe('restored from any moment', () => {
     writeSome(5);
     placedEverywhere(cluster, backup); // a later moment of the same chains
 
-    const restored = testCluster({ seed: seed + 1_000, nodesPerZone: 1 + random.below(3), zones: random.pick([['a', 'b', 'c'], ['a', 'b', 'c', 'd']]) });
+    const restored = testCluster({
+      seed: seed + 1_000,
+      nodesPerZone: 1 + random.below(3),
+      zones: random.pick([
+        ['a', 'b', 'c'],
+        ['a', 'b', 'c', 'd'],
+      ]),
+    });
     backup.restore(mark, restored);
-    const shown = new Map([...expected.keys()].map((name) => [name, restored.list(name.split(' ')[0]!).includes(name.split(' ')[1]!)]));
+    const shown = new Map(
+      [...expected.keys()].map((name) => [name, restored.list(name.split(' ')[0]!).includes(name.split(' ')[1]!)]),
+    );
     for (const [name, isThere] of expected) if (isThere === null) shown.set(name, null as never);
     expect(shown).toEqual(expected);
     expect([...expected.values()].filter((isThere) => isThere !== null).length).toBeGreaterThan(8);

@@ -33,6 +33,10 @@ export function* visitWrittenVersions(
 
 /** Reads one record as if it were all that is left of its row. */
 function versionsIn(key: RowKey, recordKey: Uint8Array, sealed: Uint8Array): LiveDelta[] {
-  const records = new RowRecords({ get: () => undefined, scan: (_, visit) => void visit(recordKey, unseal(recordKey, sealed)) }, () => 'latest', () => undefined);
+  const records = new RowRecords(
+    { get: () => undefined, scan: (_, visit) => void visit(recordKey, unseal(recordKey, sealed)) },
+    () => 'latest',
+    () => undefined,
+  );
   return [...records.salvage(key).items.values()].flat();
 }

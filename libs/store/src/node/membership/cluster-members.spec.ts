@@ -39,7 +39,11 @@ class Devices {
     const isAdd = draw < 0.75;
     const known = this.#known(name);
     this.#films.set(name, null);
-    const outcome = this.#attempt(user, (via) => (isAdd ? void this.cluster.add(user, film, { via, timeoutMs: 400 }) : this.cluster.remove(user, film, { via, timeoutMs: 400 })));
+    const outcome = this.#attempt(user, (via) =>
+      isAdd
+        ? void this.cluster.add(user, film, { via, timeoutMs: 400 })
+        : this.cluster.remove(user, film, { via, timeoutMs: 400 }),
+    );
     if (outcome === 'done') this.#films.set(name, isAdd);
     else if (outcome === 'not applied' && known !== null) this.#films.set(name, known);
   }
@@ -87,7 +91,10 @@ class Devices {
   }
 }
 
-const joinOf = (cluster: TestCluster, zone: string): MemberChange => ({ kind: 'join', member: cluster.memberOf(cluster.newNode(zone)) });
+const joinOf = (cluster: TestCluster, zone: string): MemberChange => ({
+  kind: 'join',
+  member: cluster.memberOf(cluster.newNode(zone)),
+});
 const leaveOf = (node: string): MemberChange => ({ kind: 'leave', node: nodeId(node) });
 const reasonOf = (answer: ChangeAnswer | null): string => (answer === null ? 'none' : answer.ok ? 'ok' : answer.reason);
 
@@ -161,38 +168,42 @@ describe('[M15] a membership change while devices read and write', () => {
     expectNoFork(cluster);
   });
 
-  it.each([1, 2, 3, 4])('a node is replaced while messages are lost and nodes crash and restart (seed %i)', { timeout: 30_000 }, (seed) => {
-    const cluster = testCluster({ seed, nodesPerZone: 2 });
-    const random = new SeededRandom(seed);
-    const devices = new Devices(cluster, seed);
-    for (let i = 0; i < 40; i++) devices.step();
-    cluster.crash('b2');
-    cluster.network.quality = { latencyMs: [0.2, 20], loss: 0.05, duplication: 0.05 };
-    const replacement = cluster.newNode('b');
-    const change: MemberChange = { kind: 'replace', node: nodeId('b2'), member: cluster.memberOf(replacement) };
-    let answer = cluster.beginChange(change, { via: 'a1' });
-    let down: string | null = null;
-    for (let i = 0; i < 90; i++) {
-      devices.step();
-      if (i % 15 !== 0) continue;
+  it.each([1, 2, 3, 4])(
+    'a node is replaced while messages are lost and nodes crash and restart (seed %i)',
+    { timeout: 30_000 },
+    (seed) => {
+      const cluster = testCluster({ seed, nodesPerZone: 2 });
+      const random = new SeededRandom(seed);
+      const devices = new Devices(cluster, seed);
+      for (let i = 0; i < 40; i++) devices.step();
+      cluster.crash('b2');
+      cluster.network.quality = { latencyMs: [0.2, 20], loss: 0.05, duplication: 0.05 };
+      const replacement = cluster.newNode('b');
+      const change: MemberChange = { kind: 'replace', node: nodeId('b2'), member: cluster.memberOf(replacement) };
+      let answer = cluster.beginChange(change, { via: 'a1' });
+      let down: string | null = null;
+      for (let i = 0; i < 90; i++) {
+        devices.step();
+        if (i % 15 !== 0) continue;
+        if (down !== null) cluster.start(down);
+        down = random.pick(['a1', 'a2', 'b1', 'c1', 'c2', replacement]);
+        cluster.powerLoss(down);
+        if (answer()?.ok !== true && cluster.membership.epoch === 1) answer = cluster.beginChange(change);
+      }
       if (down !== null) cluster.start(down);
-      down = random.pick(['a1', 'a2', 'b1', 'c1', 'c2', replacement]);
-      cluster.powerLoss(down);
-      if (answer()?.ok !== true && cluster.membership.epoch === 1) answer = cluster.beginChange(change);
-    }
-    if (down !== null) cluster.start(down);
-    cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
-    for (let tries = 0; tries < 5 && cluster.membership.epoch === 1; tries++) {
-      cluster.advance(5_000);
-      if (cluster.membership.epoch === 1) answer = cluster.beginChange(change);
-      cluster.advance(5_000);
-    }
-    expect(cluster.clock.runUntil(() => cluster.isSettled && cluster.membership.epoch === 3, 200_000)).toBe(true);
-    cluster.advance(20_000); // for hints, and for peers to confirm the disks
-    devices.readAll();
-    expect(cluster.membership.members.map(({ node }) => node)).toEqual(['a1', 'a2', 'b1', replacement, 'c1', 'c2']);
-    expectNoFork(cluster);
-  });
+      cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
+      for (let tries = 0; tries < 5 && cluster.membership.epoch === 1; tries++) {
+        cluster.advance(5_000);
+        if (cluster.membership.epoch === 1) answer = cluster.beginChange(change);
+        cluster.advance(5_000);
+      }
+      expect(cluster.clock.runUntil(() => cluster.isSettled && cluster.membership.epoch === 3, 200_000)).toBe(true);
+      cluster.advance(20_000); // for hints, and for peers to confirm the disks
+      devices.readAll();
+      expect(cluster.membership.members.map(({ node }) => node)).toEqual(['a1', 'a2', 'b1', replacement, 'c1', 'c2']);
+      expectNoFork(cluster);
+    },
+  );
 });
 
 describe('[M16] during a membership change, a quorum is one of the old set and one of the new set', () => {
@@ -205,7 +216,10 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
     cluster.advance(2_000);
     cluster.network.hold = ({ kind, isReply }) => kind === 'slots' && !isReply;
     const answer = cluster.beginChange({ kind: 'replace', node: nodeId('c1'), member });
-    cluster.clock.runUntil(() => answer() !== null && cluster.nodes.every((node) => cluster.node(node).members.membership?.epoch === 2), 10_000);
+    cluster.clock.runUntil(
+      () => answer() !== null && cluster.nodes.every((node) => cluster.node(node).members.membership?.epoch === 2),
+      10_000,
+    );
     expect(cluster.membership.next).not.toBe(null);
     return cluster;
   }
@@ -286,16 +300,26 @@ describe('[M16] during a membership change, a quorum is one of the old set and o
     const cluster = testCluster({ seed: 7 });
     cluster.add('ann', 'heat', { via: 'a1' });
     cluster.advance(2_000);
-    const { delta } = cluster.run(cluster.node('a1').prepare({ table: 'favorites', row: 'ann', item: 'ran', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('a1')
+        .prepare(
+          { table: 'favorites', row: 'ann', item: 'ran', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' },
+          cluster.context(),
+        ),
+    );
     const outcomes: string[] = [];
     const { node } = cluster.memberOf('b1');
     // The record of the new epoch is on its way to disk, and the write right behind it.
     const membership = cluster.node(node).members.membership!;
     cluster.node(node).members.answer({ kind: 'learn', membership: encodeMembership({ ...membership, epoch: 2 }) }, () => {});
-    cluster.node(node).peer({ hlc: 0, epoch: cluster.node(node).members.mark, kind: 'apply', table: 'favorites', row: 'ann', delta: delta! }, cluster.context()).subscribe({
-      next: ({ kind }) => outcomes.push(kind),
-      error: ({ code }: TriptychError) => outcomes.push(code),
-    });
+    cluster
+      .node(node)
+      .peer(
+        { hlc: 0, epoch: cluster.node(node).members.mark, kind: 'apply', table: 'favorites', row: 'ann', delta: delta! },
+        cluster.context(),
+      )
+      .subscribe({ next: ({ kind }) => outcomes.push(kind), error: ({ code }: TriptychError) => outcomes.push(code) });
     cluster.advance(50);
     expect(outcomes).toEqual(['STORE_EPOCH_OLD']);
   });
@@ -340,11 +364,16 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
       const cluster = testCluster({ seed, nodesPerZone: 2 });
       cluster.advance(2_000);
       cluster.network.quality = { latencyMs: [0.2, 30], loss: 0.1, duplication: 0.1 };
-      const [left, right] = [cluster.beginChange({ kind: 'weigh', node: nodeId('b2'), weight: 2 }, { via: 'a1' }), cluster.beginChange({ kind: 'weigh', node: nodeId('c2'), weight: 2 }, { via: 'c1' })];
+      const [left, right] = [
+        cluster.beginChange({ kind: 'weigh', node: nodeId('b2'), weight: 2 }, { via: 'a1' }),
+        cluster.beginChange({ kind: 'weigh', node: nodeId('c2'), weight: 2 }, { via: 'c1' }),
+      ];
       cluster.clock.runUntil(() => left() !== null && right() !== null, 30_000);
       const reasons = [reasonOf(left()), reasonOf(right())];
       expect(reasons.filter((reason) => reason === 'ok')).toHaveLength(1);
-      expect(reasons.find((reason) => reason !== 'ok')).toMatch(/another change came first: [bc]2 gets weight 2|under way|not known to have left/);
+      expect(reasons.find((reason) => reason !== 'ok')).toMatch(
+        /another change came first: [bc]2 gets weight 2|under way|not known to have left/,
+      );
       cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
       settle(cluster);
       expect(cluster.membership.history).toHaveLength(2);
@@ -356,14 +385,19 @@ describe('[M17] an epoch never forks, and no proposer can block it', () => {
     const cluster = testCluster({ seed: 31, nodesPerZone: 2 });
     cluster.advance(2_000);
     const cutOff = ['c1', 'c2'];
-    for (const one of cutOff) for (const other of cluster.nodes) if (!cutOff.includes(other)) [one, other].forEach((from, i, pair) => cluster.network.cut(from, pair[1 - i]!));
+    for (const one of cutOff)
+      for (const other of cluster.nodes)
+        if (!cutOff.includes(other)) [one, other].forEach((from, i, pair) => cluster.network.cut(from, pair[1 - i]!));
     const refused = cluster.beginChange({ kind: 'weigh', node: nodeId('c2'), weight: 2 }, { via: 'c1', timeoutMs: 5_000 });
     const accepted = cluster.beginChange({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1', timeoutMs: 5_000 });
     cluster.clock.runUntil(() => refused() !== null && accepted() !== null, 20_000);
     expect(reasonOf(refused())).toMatch(/no majority of the members agreed in time|not known to have left/);
     cluster.heal();
     cluster.advance(3_000);
-    const again = reasonOf(accepted()) === 'ok' ? accepted : cluster.beginChange({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1' });
+    const again =
+      reasonOf(accepted()) === 'ok'
+        ? accepted
+        : cluster.beginChange({ kind: 'weigh', node: nodeId('a2'), weight: 2 }, { via: 'a1' });
     cluster.clock.runUntil(() => again() !== null, 20_000);
     expect(reasonOf(again())).toBe('ok');
     settle(cluster);
@@ -418,10 +452,19 @@ describe('[M14] a node founded with other members', () => {
     cluster.crash('b1');
     cluster.loseDisk('b1');
     const { members, replicationFactor, survive } = cluster.founding;
-    cluster.toldOtherwise.set('b1', initialMembership(members.map((member) => (member.node === 'b2' ? { ...member, weight: 2 } : member)), replicationFactor, survive));
+    cluster.toldOtherwise.set(
+      'b1',
+      initialMembership(
+        members.map((member) => (member.node === 'b2' ? { ...member, weight: 2 } : member)),
+        replicationFactor,
+        survive,
+      ),
+    );
     cluster.start('b1');
     cluster.advance(20_000);
-    const user = Array.from({ length: 50 }, (_, i) => `user-${i}`).find((each) => cluster.replicasOf(each).includes('b1') && cluster.replicasOf(each).includes('a1'))!;
+    const user = Array.from({ length: 50 }, (_, i) => `user-${i}`).find(
+      (each) => cluster.replicasOf(each).includes('b1') && cluster.replicasOf(each).includes('a1'),
+    )!;
     cluster.add(user, 'x', { via: 'a1' });
     expect(codeOf(() => cluster.add(user, 'y', { via: 'b1' }))).toMatch(/^STORE_/);
     cluster.advance(20_000);
@@ -436,17 +479,22 @@ describe('a cluster that was started on other ports before all its nodes had dat
     cluster.add('ann', 'heat');
     cluster.advance(5_000);
     const { members, replicationFactor, survive } = cluster.founding;
-    const told = initialMembership(members.map((member) => ({ ...member, port: member.port + shift })), replicationFactor, survive);
+    const told = initialMembership(
+      members.map((member) => ({ ...member, port: member.port + shift })),
+      replicationFactor,
+      survive,
+    );
     for (const node of ['b1', 'b2']) {
       cluster.crash(node);
       cluster.loseDisk(node);
       cluster.toldOtherwise.set(node, told);
       cluster.start(node);
     }
-    const isWhole = (): boolean => cluster.nodes.every((node) => {
-      const { gossip, adopted, isInDoubt } = cluster.node(node).members.status();
-      return gossip.strangers.length === 0 && adopted.length === 6 && !isInDoubt && cluster.node(node).waitingSlots === 0;
-    });
+    const isWhole = (): boolean =>
+      cluster.nodes.every((node) => {
+        const { gossip, adopted, isInDoubt } = cluster.node(node).members.status();
+        return gossip.strangers.length === 0 && adopted.length === 6 && !isInDoubt && cluster.node(node).waitingSlots === 0;
+      });
     expect(cluster.clock.runUntil(isWhole, 120_000)).toBe(true);
     expect(new Set(cluster.nodes.map((node) => cluster.node(node).members.mark)).size).toBe(1);
     cluster.isolate('c');
@@ -470,36 +518,43 @@ describe('[M18] one change at a time', () => {
     expect(cluster.membership.epoch).toBe(7);
   });
 
-  it('a zone whose nodes are all gone for good is replaced one by one, and one that returns loses nothing', { timeout: 60_000 }, () => {
-    const cluster = testCluster({ seed: 44, nodesPerZone: 3 });
-    const devices = new Devices(cluster, 44);
-    for (let i = 0; i < 30; i++) devices.step();
-    cluster.advance(10_000);
-    for (const node of ['c1', 'c2', 'c3']) cluster.crash(node);
-    const replace = (node: string, ...gone: string[]): void => {
-      const zone = 'c';
-      cluster.changeMembers({ kind: 'replace', node: nodeId(node), member: cluster.memberOf(cluster.newNode(zone)), gone: gone.map(nodeId) }, { via: 'a1' });
-      cluster.discard(node);
+  it(
+    'a zone whose nodes are all gone for good is replaced one by one, and one that returns loses nothing',
+    { timeout: 60_000 },
+    () => {
+      const cluster = testCluster({ seed: 44, nodesPerZone: 3 });
+      const devices = new Devices(cluster, 44);
+      for (let i = 0; i < 30; i++) devices.step();
+      cluster.advance(10_000);
+      for (const node of ['c1', 'c2', 'c3']) cluster.crash(node);
+      const replace = (node: string, ...gone: string[]): void => {
+        const zone = 'c';
+        cluster.changeMembers(
+          { kind: 'replace', node: nodeId(node), member: cluster.memberOf(cluster.newNode(zone)), gone: gone.map(nodeId) },
+          { via: 'a1' },
+        );
+        cluster.discard(node);
+        for (let i = 0; i < 20; i++) devices.step();
+      };
+      replace('c1');
+      expect(() => replace('c2')).toThrow(
+        'c3 is not known to have left the epoch before 3: start nodes that are down, or declare gone those that will not return',
+      );
+      expect(() => replace('c2', 'b1')).toThrow('b1 is up, so it is not gone for good');
+      expect(() => replace('c2', 'x9')).toThrow('x9 is not a member');
+      replace('c2', 'c3');
+      expect(cluster.membership.history.at(-1)!.what).toMatch(/^c\d replaces c2, and c3 will not come back$/);
+      // One returns, with a disk from two changes ago: it syncs all its rows before it has a vote.
+      cluster.start('c3');
+      cluster.clock.runUntil(() => cluster.node('c3').stats().slotSync.waitingSlots > 0, 10_000);
       for (let i = 0; i < 20; i++) devices.step();
-    };
-    replace('c1');
-    expect(() => replace('c2')).toThrow(
-      'c3 is not known to have left the epoch before 3: start nodes that are down, or declare gone those that will not return',
-    );
-    expect(() => replace('c2', 'b1')).toThrow('b1 is up, so it is not gone for good');
-    expect(() => replace('c2', 'x9')).toThrow('x9 is not a member');
-    replace('c2', 'c3');
-    expect(cluster.membership.history.at(-1)!.what).toMatch(/^c\d replaces c2, and c3 will not come back$/);
-    // One returns, with a disk from two changes ago: it syncs all its rows before it has a vote.
-    cluster.start('c3');
-    cluster.clock.runUntil(() => cluster.node('c3').stats().slotSync.waitingSlots > 0, 10_000);
-    for (let i = 0; i < 20; i++) devices.step();
-    cluster.advance(60_000);
-    expect(cluster.node('c3').stats().slotSync.waitingSlots).toBe(0);
-    devices.readAll();
-    expect(devices.failures).toEqual([]);
-    expectNoFork(cluster);
-  });
+      cluster.advance(60_000);
+      expect(cluster.node('c3').stats().slotSync.waitingSlots).toBe(0);
+      devices.readAll();
+      expect(devices.failures).toEqual([]);
+      expectNoFork(cluster);
+    },
+  );
 
   it('one that cannot finish can be cancelled, and everything is as before', () => {
     const cluster = testCluster({ seed: 42, nodesPerZone: 2 });
@@ -514,7 +569,9 @@ describe('[M18] one change at a time', () => {
     cluster.network.release();
     for (let i = 0; i < 20; i++) devices.step();
     expect(cluster.membership.next).not.toBe(null);
-    expect(() => cluster.changeMembers(leaveOf('a1'))).toThrow('a change has been under way since epoch 2 (b3 joins zone-b with weight 1)');
+    expect(() => cluster.changeMembers(leaveOf('a1'))).toThrow(
+      'a change has been under way since epoch 2 (b3 joins zone-b with weight 1)',
+    );
     let cancelled: ChangeAnswer | null = null;
     cluster.node('a1').members.cancelChange(10_000, (given) => (cancelled = given));
     cluster.clock.runUntil(() => cancelled !== null && cluster.isSettled, 30_000);
@@ -549,7 +606,8 @@ describe('[M19] an outage by itself moves nothing', () => {
     cluster.advance(900_000);
     expect(cluster.membership.epoch).toBe(1);
     expect(cluster.membership.history).toHaveLength(1);
-    for (const name of ['a1', 'a2', 'b1', 'c1', 'c2']) expect(cluster.node(name).stats().slotSync).toMatchObject({ syncedSlots: 0, rowsPulled: 0 });
+    for (const name of ['a1', 'a2', 'b1', 'c1', 'c2'])
+      expect(cluster.node(name).stats().slotSync).toMatchObject({ syncedSlots: 0, rowsPulled: 0 });
     cluster.start('b2');
     cluster.advance(5_000);
     devices.readAll();
@@ -568,7 +626,11 @@ describe('[M20] the history', () => {
     for (const name of cluster.nodes) cluster.start(name);
     cluster.advance(5_000);
     expect(cluster.membership).toMatchObject({ epoch, history });
-    expect(history.map(({ what, by }) => `${by}: ${what}`)).toEqual(['configuration: founded with a1, a2, b1, b2, c1, c2', 'test: b2 gets weight 2', 'test: b2 gets weight 1']);
+    expect(history.map(({ what, by }) => `${by}: ${what}`)).toEqual([
+      'configuration: founded with a1, a2, b1, b2, c1, c2',
+      'test: b2 gets weight 2',
+      'test: b2 gets weight 1',
+    ]);
     expectNoFork(cluster);
   });
 });

@@ -68,7 +68,19 @@ export class ClusterMembers {
 
   /** @throws TriptychError REQUEST_INVALID if the cluster in the data directory was founded with another number of copies */
   constructor(private readonly ports: ClusterMembersPorts) {
-    const { view, engine, clock, random, founding, seeds, features = [], isDown, isDirectoryKnown, connectTo, syncProgress } = ports;
+    const {
+      view,
+      engine,
+      clock,
+      random,
+      founding,
+      seeds,
+      features = [],
+      isDown,
+      isDirectoryKnown,
+      connectTo,
+      syncProgress,
+    } = ports;
     const { self } = view;
     this.#keeper = new EpochKeeper({
       engine,
@@ -100,7 +112,16 @@ export class ClusterMembers {
     this.#gossip = new Gossip({ ...shared, seeds, features });
     const gossip = this.#gossip;
     this.#agreement = new EpochAgreement({ ...shared, onAdoptedBy: (node, epoch) => gossip.markAdopted(node, epoch) });
-    this.#changes = new MemberChanges({ ...shared, agreement: this.#agreement, gossip, isDown, gaining: () => view.gaining, addressOf: (member) => view.addressOf(member), connectTo, syncProgress });
+    this.#changes = new MemberChanges({
+      ...shared,
+      agreement: this.#agreement,
+      gossip,
+      isDown,
+      gaining: () => view.gaining,
+      addressOf: (member) => view.addressOf(member),
+      connectTo,
+      syncProgress,
+    });
     this.#activation = new FeatureActivation({ ...shared, features, agreement: this.#agreement, gossip, isDown });
   }
 
@@ -184,7 +205,9 @@ export class ClusterMembers {
     if (mark === this.mark) return null;
     const own = this.#keeper.epoch;
     const asked = Math.floor(mark / 2 ** 32);
-    return new TriptychError('STORE_EPOCH_OLD', `asked in epoch ${asked}, but this node is in ${own} or has other members`, { epoch: own });
+    return new TriptychError('STORE_EPOCH_OLD', `asked in epoch ${asked}, but this node is in ${own} or has other members`, {
+      epoch: own,
+    });
   }
 
   rewriteRecords(): void {
@@ -212,7 +235,12 @@ export class ClusterMembers {
   #fetchEpoch(peer: NodeId, done: () => void): void {
     const keeper = this.#keeper;
     const { known } = keeper;
-    const digest = { epoch: keeper.epoch, hash: known?.hash ?? '', adopted: new Uint8Array(0), hasVoted: keeper.vote.accepted !== null };
+    const digest = {
+      epoch: keeper.epoch,
+      hash: known?.hash ?? '',
+      adopted: new Uint8Array(0),
+      hasVoted: keeper.vote.accepted !== null,
+    };
     this.#ask(peer, { kind: 'gossip', digest }, LEARN_TIMEOUT_MS, (reply) => {
       if (reply?.kind === 'gossip' && reply.membership !== null) keeper.adopt(reply.membership, done);
       else done();
@@ -242,4 +270,10 @@ export class ClusterMembers {
 
 const LEARN_TIMEOUT_MS = 1_000;
 const MEMBER_REPLIES: ReadonlySet<PeerReply['kind']> = new Set<MemberReply['kind']>(['gossip', 'learnt', 'vote', 'progress']);
-export const MEMBER_REQUESTS: ReadonlySet<PeerMessage['kind']> = new Set<MemberRequestBody['kind']>(['gossip', 'learn', 'promise', 'accept', 'progress']);
+export const MEMBER_REQUESTS: ReadonlySet<PeerMessage['kind']> = new Set<MemberRequestBody['kind']>([
+  'gossip',
+  'learn',
+  'promise',
+  'accept',
+  'progress',
+]);

@@ -1,10 +1,24 @@
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
-import { beginChange, electorates, endChange, initialMembership, type MemberChange, type Membership } from '../../core/membership/membership.js';
+import {
+  beginChange,
+  electorates,
+  endChange,
+  initialMembership,
+  type MemberChange,
+  type Membership,
+} from '../../core/membership/membership.js';
 import { SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import { ClusterView, slotsGained } from './cluster-view.js';
 
-const memberOf = (node: string): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'local', host: node, port: 1, weight: 1 });
+const memberOf = (node: string): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'local',
+  host: node,
+  port: 1,
+  weight: 1,
+});
 const SIX = initialMembership(['a1', 'a2', 'b1', 'b2', 'c1', 'c2'].map(memberOf), 3, 'zone');
 const begin = (now: Membership, change: MemberChange): Membership => {
   const verdict = beginChange(now, change, 'ann', 1);
@@ -41,23 +55,43 @@ describe('[M26] the view of a cluster', () => {
 
   it('shows clients the old members until the change is complete, and never the drained ones', () => {
     const joint = begin(SIX, weigh('b2', 0));
-    const names = (membership: Membership): string => viewOf('a1', membership).describe().members.map(({ node }) => node).join(' ');
-    expect([names(SIX), names(joint), names(endChange(joint, 'done', 2))]).toEqual(['a1 a2 b1 b2 c1 c2', 'a1 a2 b1 b2 c1 c2', 'a1 a2 b1 c1 c2']);
+    const names = (membership: Membership): string =>
+      viewOf('a1', membership)
+        .describe()
+        .members.map(({ node }) => node)
+        .join(' ');
+    expect([names(SIX), names(joint), names(endChange(joint, 'done', 2))]).toEqual([
+      'a1 a2 b1 b2 c1 c2',
+      'a1 a2 b1 b2 c1 c2',
+      'a1 a2 b1 c1 c2',
+    ]);
     const drained = viewOf('b2', endChange(joint, 'done', 2));
-    expect([drained.isMember(nodeId('b2')), drained.ownSlots.includes(1), rows.every((row) => drained.placementOf(row) === null)]).toEqual([true, false, true]);
+    expect([
+      drained.isMember(nodeId('b2')),
+      drained.ownSlots.includes(1),
+      rows.every((row) => drained.placementOf(row) === null),
+    ]).toEqual([true, false, true]);
   });
 
   it('lets a node that gains slots sync them from the old replicas', () => {
     const joint = begin(SIX, { kind: 'replace', node: nodeId('b2'), member: memberOf('b3') });
     const gainer = viewOf('b3', joint);
     const keeper = viewOf('b2', SIX);
-    for (const slot of slotsGained(nodeId('b3'), null, joint)) expect(new Set([...gainer.sourcesOf(slot)!])).toEqual(new Set(['b2', ...keeper.sourcesOf(slot)!]));
+    for (const slot of slotsGained(nodeId('b3'), null, joint))
+      expect(new Set([...gainer.sourcesOf(slot)!])).toEqual(new Set(['b2', ...keeper.sourcesOf(slot)!]));
   });
 
   it('prefers a configured address', () => {
     const view = new ClusterView(memberOf('a1'), 'c', 3, [{ node: B1, host: 'elsewhere', port: 9 }]);
     view.adopt(SIX);
-    expect(view.describe().members.map(({ host, port }) => `${host}:${port}`)).toEqual(['a1:1', 'a2:1', 'elsewhere:9', 'b2:1', 'c1:1', 'c2:1']);
+    expect(view.describe().members.map(({ host, port }) => `${host}:${port}`)).toEqual([
+      'a1:1',
+      'a2:1',
+      'elsewhere:9',
+      'b2:1',
+      'c1:1',
+      'c2:1',
+    ]);
   });
 });
 

@@ -2,7 +2,15 @@
  * The cluster as one node sees it in its epoch. During a membership change a row has two sets of replicas, and every operation needs a
  * quorum of both (F18).
  */
-import { assert, InvariantViolation, type NodeId, type RingMember, type RingReply, type RowKey, type ZoneId } from '@app/contracts';
+import {
+  assert,
+  InvariantViolation,
+  type NodeId,
+  type RingMember,
+  type RingReply,
+  type RowKey,
+  type ZoneId,
+} from '@app/contracts';
 import { allMembers, rowHolders, type Membership } from '../../core/membership/membership.js';
 import { WITNESSES, witnessesOf } from '../../core/membership/witnesses.js';
 import { nearestFirst } from '../../core/snitch/snitch.js';
@@ -112,7 +120,9 @@ export class ClusterView {
   sparesOf(key: RowKey): readonly NodeId[] {
     const token = tokenOf(key.table, key.row);
     const replicas = this.#replicas(token);
-    const spares = this.#rings.flatMap((ring) => ring.preferenceList(token)).filter(({ node }) => !replicas.some((replica) => replica.node === node));
+    const spares = this.#rings
+      .flatMap((ring) => ring.preferenceList(token))
+      .filter(({ node }) => !replicas.some((replica) => replica.node === node));
     return [...new Set(spares.map(({ node }) => node))];
   }
 
@@ -133,7 +143,9 @@ export class ClusterView {
   }
 
   #othersNearestFirst(replicas: readonly RingMember[]): NodeId[] {
-    return nearestFirst(replicas, { node: this.self, zone: this.zone }, NONE).map(({ node }) => node).filter((node) => node !== this.self);
+    return nearestFirst(replicas, { node: this.self, zone: this.zone }, NONE)
+      .map(({ node }) => node)
+      .filter((node) => node !== this.self);
   }
 
   get ownSlots(): Uint8Array {
@@ -152,7 +164,12 @@ export class ClusterView {
   describe(): RingReply {
     const { members = [] } = this.#membership ?? {};
     // In a joint epoch clients see the old replicas: all of them still serve, and the new ones are not ready.
-    return { clusterId: this.clusterId, epoch: this.epoch, replicationFactor: this.replicationFactor, members: rowHolders(members).map((member) => ({ ...member, ...this.addressOf(member) })) };
+    return {
+      clusterId: this.clusterId,
+      epoch: this.epoch,
+      replicationFactor: this.replicationFactor,
+      members: rowHolders(members).map((member) => ({ ...member, ...this.addressOf(member) })),
+    };
   }
 
   /** Where the nodes and clients reach a member. */
@@ -172,10 +189,12 @@ export class ClusterView {
   #findGaining(): NodeId[] {
     const [before, after] = this.#rings;
     if (before === undefined || after === undefined) return [];
-    return after.members.map(({ node }) => node).filter((node) => {
-      const held = before.slotsOf(node);
-      return after.slotsOf(node).some((isHeld, slot) => isHeld === 1 && held[slot] === 0);
-    });
+    return after.members
+      .map(({ node }) => node)
+      .filter((node) => {
+        const held = before.slotsOf(node);
+        return after.slotsOf(node).some((isHeld, slot) => isHeld === 1 && held[slot] === 0);
+      });
   }
 
   #findSharedSlots(): Map<NodeId, Uint8Array> {
@@ -205,7 +224,9 @@ export function slotsGained(node: NodeId, from: Membership | null, to: Membershi
 /** Members whose share differs by over 5% from their weight, because the zone rule leaves no choice (P9). */
 export function imbalancesOf(membership: Membership | null): { node: NodeId; share: number; deviation: number }[] {
   if (membership === null) return [];
-  return ringOf(membership.members, membership.replicationFactor).imbalances().map(({ member, share, deviation }) => ({ node: member.node, share, deviation }));
+  return ringOf(membership.members, membership.replicationFactor)
+    .imbalances()
+    .map(({ member, share, deviation }) => ({ node: member.node, share, deviation }));
 }
 
 /** 1 for each slot of which the node has a copy in any of the rings. */

@@ -108,7 +108,10 @@ class Attempt {
     this.follows = keeper.known!;
     this.#tries++;
     this.#phase = 'promise';
-    const ballot: Ballot = { round: Math.max(this.#round, keeper.vote.promised?.round ?? 0) + 1, attempt: Buffer.from(random.bytes(8)).toString('hex') };
+    const ballot: Ballot = {
+      round: Math.max(this.#round, keeper.vote.promised?.round ?? 0) + 1,
+      attempt: Buffer.from(random.bytes(8)).toString('hex'),
+    };
     this.#round = ballot.round;
     const proposal = new Proposal(ballot, electorates(this.follows.membership), this.value);
     this.#proposal = proposal;
@@ -138,7 +141,9 @@ class Attempt {
       return;
     }
     const body: MemberRequestBody =
-      value === null ? { kind: 'promise', follows, ballot: proposal.ballot } : { kind: 'accept', follows, ballot: proposal.ballot, value };
+      value === null
+        ? { kind: 'promise', follows, ballot: proposal.ballot }
+        : { kind: 'accept', follows, ballot: proposal.ballot, value };
     const call = ask(node, body, ATTEMPT_MS, (reply) => {
       this.#calls.delete(call);
       if (!isCurrent()) return;
@@ -163,7 +168,8 @@ class Attempt {
   #countVote(proposal: Proposal, node: NodeId, answer: VoteAnswer): void {
     if (answer.kind === 'refused') this.#round = Math.max(this.#round, answer.promised?.round ?? 0);
     // A proposer asks nobody to accept what it has not accepted itself: epoch-keeper.ts relies on it.
-    if (node === this.ports.self && this.#phase === 'accept' && (answer.kind === 'refused' || answer.kind === 'elsewhere')) return this.#retry();
+    if (node === this.ports.self && this.#phase === 'accept' && (answer.kind === 'refused' || answer.kind === 'elsewhere'))
+      return this.#retry();
     if (answer.kind !== 'granted') return this.#refused(proposal, node, REFUSALS[answer.kind]);
     this.#refusals.delete(node);
     if (this.#phase === 'promise') {

@@ -8,7 +8,14 @@ import { openMemoryEngine, type OpenedMemoryEngine } from '../../testing/memory-
 import { SimDisk } from '../../testing/sim-disk.js';
 import { EpochKeeper, knownFrom } from './epoch-keeper.js';
 
-const memberOf = (node: string): RingMember => ({ node: nodeId(node), zone: zoneId(`zone-${node[0]}`), region: 'local', host: node, port: 1, weight: 1 });
+const memberOf = (node: string): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(`zone-${node[0]}`),
+  region: 'local',
+  host: node,
+  port: 1,
+  weight: 1,
+});
 const FIRST = initialMembership(['a1', 'b1', 'c1'].map(memberOf), 3, 'zone');
 const epochNumbered = (epoch: number): Membership => ({ ...FIRST, epoch });
 const ballot = (round: number): Ballot => ({ round, attempt: '00'.repeat(8) });
@@ -145,7 +152,9 @@ describe('[M25] an epoch', () => {
   it('is the founding one with the lowest hash, of those that differ only in addresses, and keeps the vote on the next', () => {
     const onPort = (port: number): Membership => ({ ...FIRST, members: FIRST.members.map((member) => ({ ...member, port })) });
     const hashOf = (membership: Membership): string => knownFrom(encodeMembership(membership)).hash;
-    const ports = Array.from({ length: 20 }, (_, i) => i + 2).toSorted((a, b) => (hashOf(onPort(a)) < hashOf(onPort(b)) ? -1 : 1));
+    const ports = Array.from({ length: 20 }, (_, i) => i + 2).toSorted((a, b) =>
+      hashOf(onPort(a)) < hashOf(onPort(b)) ? -1 : 1,
+    );
     const [lowest, highest] = [onPort(ports[0]!), onPort(ports.at(-1)!)];
     const machine = new Machine();
     const adopt = (membership: Membership): string => {

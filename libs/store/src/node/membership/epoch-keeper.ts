@@ -9,7 +9,17 @@
  * its disk is known to be good or bad, it does not vote either.
  */
 import { TriptychError, type NodeId } from '@app/contracts';
-import { accept, decodeVote, encodeVote, NO_VOTE, promise, type Ballot, type EpochName, type Vote, type VoteAnswer } from '../../core/membership/epoch-vote.js';
+import {
+  accept,
+  decodeVote,
+  encodeVote,
+  NO_VOTE,
+  promise,
+  type Ballot,
+  type EpochName,
+  type Vote,
+  type VoteAnswer,
+} from '../../core/membership/epoch-vote.js';
 import { allMembers, type Membership } from '../../core/membership/membership.js';
 import { decodeMembership, encodeMembership, membershipHash } from '../../core/membership/membership-record.js';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -206,7 +216,9 @@ export class EpochKeeper {
 }
 
 const lacks = (features: readonly string[], what: string): TriptychError =>
-  new TriptychError('STORE_FAILED', `${what} uses features that this release does not know (${features.join(', ')})`, { reason: 'other-format' });
+  new TriptychError('STORE_FAILED', `${what} uses features that this release does not know (${features.join(', ')})`, {
+    reason: 'other-format',
+  });
 
 export function knownFrom(bytes: Uint8Array): KnownEpoch {
   const copy = new Uint8Array(bytes);

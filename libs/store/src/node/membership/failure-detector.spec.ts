@@ -26,7 +26,11 @@ class Scene {
   constructor(peers: readonly NodeId[] = [B1, C1]) {
     const { clock } = this;
     this.detector = new FailureDetector({
-      clock: { wallMs: () => clock.wallMs(), monotonicMs: () => clock.monotonicMs(), after: (delayMs, task) => clock.after(delayMs, () => this.#awake(task)) },
+      clock: {
+        wallMs: () => clock.wallMs(),
+        monotonicMs: () => clock.monotonicMs(),
+        after: (delayMs, task) => clock.after(delayMs, () => this.#awake(task)),
+      },
       random: new SeededRandom(3),
       peers: () => peers,
       isUnconnected: (node) => this.unconnected.has(node),
@@ -42,13 +46,16 @@ class Scene {
   }
 
   states(): string {
-    return Object.entries(this.detector.stats().peers).map(([node, { state, reason }]) => `${node} ${reason ?? state}`).join(', ');
+    return Object.entries(this.detector.stats().peers)
+      .map(([node, { state, reason }]) => `${node} ${reason ?? state}`)
+      .join(', ');
   }
 
   /** Runs until the peers have these states. Returns how long that took, ms; null if it never happened. */
   until(states: string, withinMs: number): number | null {
     const fromMs = this.clock.monotonicMs();
-    for (; this.clock.monotonicMs() - fromMs <= withinMs; this.clock.advance(1)) if (this.states() === states) return this.clock.monotonicMs() - fromMs;
+    for (; this.clock.monotonicMs() - fromMs <= withinMs; this.clock.advance(1))
+      if (this.states() === states) return this.clock.monotonicMs() - fromMs;
     return null;
   }
 
@@ -132,15 +139,20 @@ describe('[D6] a peer is down when it does not answer', () => {
 describe('[D6] in a large cluster', () => {
   const PEERS = Array.from({ length: 71 }, (_, i) => nodeId(`n${String(i).padStart(2, '0')}`));
   const TURN_MS = (PEERS.length / SETTINGS.heartbeatsPerSecond) * 1_000 + SETTINGS.beatMs;
-  const between = (scene: Scene, fromMs: number, toMs: number): NodeId[] => scene.pings.filter(({ atMs }) => atMs >= fromMs && atMs < toMs).map(({ node }) => node);
+  const between = (scene: Scene, fromMs: number, toMs: number): NodeId[] =>
+    scene.pings.filter(({ atMs }) => atMs >= fromMs && atMs < toMs).map(({ node }) => node);
 
-  it.each([5, 6, 7, 24, 71])('of %i quiet peers it sends heartbeats to six a second in turn, or to all if they are no more', (count) => {
-    const scene = new Scene(PEERS.slice(0, count));
-    scene.clock.advance(60_000);
-    expect(between(scene, 10_000, 60_000).length / 50).toBeCloseTo(Math.min(count, 6), 0);
-    const turnMs = count <= 6 ? 1_000 : (count / 6) * 1_000 + 2 * SETTINGS.beatMs;
-    for (let fromMs = 1_000; fromMs + turnMs < 60_000; fromMs += 500) expect(new Set(between(scene, fromMs, fromMs + turnMs)).size).toBe(count);
-  });
+  it.each([5, 6, 7, 24, 71])(
+    'of %i quiet peers it sends heartbeats to six a second in turn, or to all if they are no more',
+    (count) => {
+      const scene = new Scene(PEERS.slice(0, count));
+      scene.clock.advance(60_000);
+      expect(between(scene, 10_000, 60_000).length / 50).toBeCloseTo(Math.min(count, 6), 0);
+      const turnMs = count <= 6 ? 1_000 : (count / 6) * 1_000 + 2 * SETTINGS.beatMs;
+      for (let fromMs = 1_000; fromMs + turnMs < 60_000; fromMs += 500)
+        expect(new Set(between(scene, fromMs, fromMs + turnMs)).size).toBe(count);
+    },
+  );
 
   it('a peer with an open request is down as soon as in a small one; a quiet peer takes one more turn', () => {
     const scene = new Scene(PEERS);
@@ -268,7 +280,12 @@ describe('[D6] in a cluster', () => {
     cluster.network.cut('b1', 'a1'); // one direction is enough: no request between them is answered
     cluster.advance(4_000);
     expect([opinion(cluster, 'a1', 'b1'), opinion(cluster, 'b1', 'a1')]).toEqual(['silent', 'silent']);
-    expect([opinion(cluster, 'c1', 'a1'), opinion(cluster, 'c1', 'b1'), opinion(cluster, 'a1', 'c1'), opinion(cluster, 'b1', 'c1')]).toEqual(['up', 'up', 'up', 'up']);
+    expect([
+      opinion(cluster, 'c1', 'a1'),
+      opinion(cluster, 'c1', 'b1'),
+      opinion(cluster, 'a1', 'c1'),
+      opinion(cluster, 'b1', 'c1'),
+    ]).toEqual(['up', 'up', 'up', 'up']);
     cluster.add('ann', 'x', { via: 'a1' });
     expect(cluster.list('ann', { via: 'b1' })).toEqual(['x']);
     cluster.heal();
@@ -301,7 +318,8 @@ describe('[D6] in a cluster', () => {
     cluster.goOn('a1');
     for (let i = 0; i < 3_000; i++) {
       cluster.advance(1);
-      if (cluster.node('a1').stats().stalls > 0) expect([opinion(cluster, 'a1', 'b1'), opinion(cluster, 'a1', 'c1')]).toEqual(['up', 'up']);
+      if (cluster.node('a1').stats().stalls > 0)
+        expect([opinion(cluster, 'a1', 'b1'), opinion(cluster, 'a1', 'c1')]).toEqual(['up', 'up']);
       if (i === 50) expect([opinion(cluster, 'b1', 'a1'), opinion(cluster, 'c1', 'a1')]).toEqual(['up', 'up']);
     }
     expect(cluster.node('a1').stats().stalls).toBe(1);
@@ -391,14 +409,25 @@ describe('[D9] an opinion is not an answer', () => {
     cluster.isolate('a1');
     expect(codeOf(() => cluster.list('ann', { via: 'a1', timeoutMs: 500 }))).toBe('STORE_READ_TIMEOUT');
     cluster.advance(4_000);
-    for (const act of [() => cluster.list('ann', { via: 'a1' }), () => cluster.add('ann', 'y', { via: 'a1' }), () => cluster.remove('ann', 'x', { via: 'a1' })]) {
-      const refusal = expect.objectContaining({ code: 'STORE_QUORUM_UNAVAILABLE', applied: 'no', message: '2 replicas must vote and 1 can', details: expect.objectContaining({ needed: 2, alive: 1 }) });
+    for (const act of [
+      () => cluster.list('ann', { via: 'a1' }),
+      () => cluster.add('ann', 'y', { via: 'a1' }),
+      () => cluster.remove('ann', 'x', { via: 'a1' }),
+    ]) {
+      const refusal = expect.objectContaining({
+        code: 'STORE_QUORUM_UNAVAILABLE',
+        applied: 'no',
+        message: '2 replicas must vote and 1 can',
+        details: expect.objectContaining({ needed: 2, alive: 1 }),
+      });
       expect(took(cluster, () => expect(act).toThrow(refusal))).toBe(0);
     }
     expect(cluster.list('ann', { via: 'a1', level: 'ONE' })).toEqual(['x']);
     // This has lasted for long, and is still known.
     cluster.advance(600_000);
-    expect(took(cluster, () => expect(codeOf(() => cluster.list('ann', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE'))).toBe(0);
+    expect(took(cluster, () => expect(codeOf(() => cluster.list('ann', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE'))).toBe(
+      0,
+    );
   });
 
   it('ends with the partition: within a second, and with traffic for the next request but one', () => {
@@ -453,7 +482,11 @@ describe('[D9] an opinion is not an answer', () => {
     const cluster = testCluster();
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.crash('c1');
-    const refusal = expect.objectContaining({ code: 'STORE_QUORUM_UNAVAILABLE', message: '3 replicas must vote and 2 can', details: expect.objectContaining({ needed: 3, alive: 2 }) });
+    const refusal = expect.objectContaining({
+      code: 'STORE_QUORUM_UNAVAILABLE',
+      message: '3 replicas must vote and 2 can',
+      details: expect.objectContaining({ needed: 3, alive: 2 }),
+    });
     expect(() => cluster.list('ann', { via: 'a1', level: 'ALL' })).toThrow(refusal);
     expect(() => cluster.add('ann', 'y', { via: 'a1', level: 'ALL' })).toThrow(refusal);
   });

@@ -254,7 +254,10 @@ export class FailureDetector {
     if (quiet.length > this.#heartbeatsLeft) {
       // Start at a random peer, or all nodes would probe the same one at the same time.
       const last = (this.#lastHeartbeatTo ??= quiet[Math.floor(this.ports.random.fraction() * quiet.length)]!.node);
-      const next = Math.max(0, quiet.findIndex(({ node }) => node > last));
+      const next = Math.max(
+        0,
+        quiet.findIndex(({ node }) => node > last),
+      );
       asked = [...quiet.slice(next), ...quiet.slice(0, next)].slice(0, this.#heartbeatsLeft);
       this.#lastHeartbeatTo = asked.at(-1)?.node ?? last;
     }
@@ -319,7 +322,10 @@ export class FailureDetector {
 
   #ping({ node, silence }: Peer): void {
     silence.probed(this.ports.clock.monotonicMs());
-    const ping = this.ports.ping(node, { ...backgroundCall(this.ports.clock, 'failure-detector', PING_TIMEOUT_MS), priority: 'write' });
+    const ping = this.ports.ping(node, {
+      ...backgroundCall(this.ports.clock, 'failure-detector', PING_TIMEOUT_MS),
+      priority: 'write',
+    });
     this.#pings.add(ping);
     ping.add(() => this.#pings.delete(ping));
   }
@@ -328,7 +334,15 @@ export class FailureDetector {
     let peer = this.#peers.get(node);
     if (peer === undefined) {
       const nowMs = this.ports.clock.monotonicMs();
-      peer = { node, sinceMs: nowMs, silence: new Silence(INITIAL_USUAL_SILENCE_MS), reason: null, failures: 0, probedAtMs: -Infinity, cancelRetry: null };
+      peer = {
+        node,
+        sinceMs: nowMs,
+        silence: new Silence(INITIAL_USUAL_SILENCE_MS),
+        reason: null,
+        failures: 0,
+        probedAtMs: -Infinity,
+        cancelRetry: null,
+      };
       this.#peers.set(node, peer);
     }
     return peer;

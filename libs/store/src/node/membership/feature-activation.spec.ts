@@ -35,7 +35,8 @@ describe('[M28] a table that was added after the founding', () => {
   it('is used at once in a cluster whose nodes all know it', () => {
     const { cluster } = mixedCluster(['a1', 'b1', 'c1']);
     cluster.advance(2_000);
-    for (const node of cluster.nodes) expect(featuresAt(cluster, node)).toEqual({ active: ['table favorites'], waiting: [], unknown: [] });
+    for (const node of cluster.nodes)
+      expect(featuresAt(cluster, node)).toEqual({ active: ['table favorites'], waiting: [], unknown: [] });
     cluster.add('ann', 'x', { via: 'a1' });
     expect(cluster.list('ann', { via: 'b1' })).toEqual(['x']);
     expect(cluster.membership.history.at(-1)).toMatchObject({ epoch: 2, what: 'table favorites is in use', outcome: 'done' });
@@ -46,7 +47,11 @@ describe('[M28] a table that was added after the founding', () => {
     upgrade('b1');
     cluster.advance(60_000);
     for (const node of ['a1', 'b1']) {
-      expect(featuresAt(cluster, node)).toEqual({ active: [], waiting: [{ feature: 'table favorites', for: ['c1'] }], unknown: [] });
+      expect(featuresAt(cluster, node)).toEqual({
+        active: [],
+        waiting: [{ feature: 'table favorites', for: ['c1'] }],
+        unknown: [],
+      });
     }
     expect(() => cluster.add('ann', 'x', { via: 'a1' })).toThrow(/favorites/);
     upgrade('c1', 2_000);
@@ -68,7 +73,11 @@ describe('[M28] a table that was added after the founding', () => {
     cluster.crash('b1');
     upgrade('c1');
     cluster.advance(60_000);
-    expect(featuresAt(cluster, 'a1')).toEqual({ active: [], waiting: [{ feature: 'table favorites', for: ['b1'] }], unknown: [] });
+    expect(featuresAt(cluster, 'a1')).toEqual({
+      active: [],
+      waiting: [{ feature: 'table favorites', for: ['b1'] }],
+      unknown: [],
+    });
   });
 
   it('lets nodes return to the older release until it is used', () => {
@@ -77,7 +86,11 @@ describe('[M28] a table that was added after the founding', () => {
     goBack('a1');
     upgrade('c1');
     cluster.advance(60_000);
-    expect(featuresAt(cluster, 'c1')).toEqual({ active: [], waiting: [{ feature: 'table favorites', for: ['a1'] }], unknown: [] });
+    expect(featuresAt(cluster, 'c1')).toEqual({
+      active: [],
+      waiting: [{ feature: 'table favorites', for: ['a1'] }],
+      unknown: [],
+    });
     upgrade('a1');
     expect(featuresAt(cluster, 'c1').active).toEqual(['table favorites']);
   });
@@ -93,7 +106,8 @@ describe('[M28] a table that was added after the founding', () => {
   it('does not move rows or ask for a sync when its use begins', () => {
     const { cluster } = mixedCluster(['a1', 'b1', 'c1', 'a2', 'b2', 'c2'], 2);
     cluster.advance(5_000);
-    for (const node of cluster.nodes) expect(cluster.node(node).stats()).toMatchObject({ membership: { epoch: 2 }, slotSync: { syncedSlots: 0 } });
+    for (const node of cluster.nodes)
+      expect(cluster.node(node).stats()).toMatchObject({ membership: { epoch: 2 }, slotSync: { syncedSlots: 0 } });
   });
 });
 
@@ -126,7 +140,9 @@ describe('[M29] a new node without a feature that is in use', () => {
     cluster.advance(2_000);
     const member = cluster.memberOf(cluster.newNode('b'));
     const change = kind === 'join' ? ({ kind, member } as const) : ({ kind, node: nodeId('b1'), member } as const);
-    expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow('b2 cannot enter epoch 2: upgrade it if its release lacks the features in use (table favorites)');
+    expect(() => cluster.changeMembers(change, { via: 'a1' })).toThrow(
+      'b2 cannot enter epoch 2: upgrade it if its release lacks the features in use (table favorites)',
+    );
     expect(cluster.membership).toMatchObject({ epoch: 2, next: null });
     upgrade('b2');
     cluster.changeMembers(change, { via: 'a1' });

@@ -46,12 +46,22 @@ export class FeatureActivation {
   #hasToldAll = false;
 
   constructor(private readonly ports: FeatureActivationPorts) {
-    this.#cancelChecks = ports.features.length === 0 ? () => {} : repeat(ports.clock, () => CHECK_EVERY_MS, () => this.#check());
+    this.#cancelChecks =
+      ports.features.length === 0
+        ? () => {}
+        : repeat(
+            ports.clock,
+            () => CHECK_EVERY_MS,
+            () => this.#check(),
+          );
   }
 
   status(): FeatureStatus {
-    const { keeper: { known, unknownFeatures } } = this.ports;
-    const waiting = known === null ? [] : this.#notInUse(known).map((feature) => ({ feature, for: this.#lacking(known, feature) }));
+    const {
+      keeper: { known, unknownFeatures },
+    } = this.ports;
+    const waiting =
+      known === null ? [] : this.#notInUse(known).map((feature) => ({ feature, for: this.#lacking(known, feature) }));
     return { active: known?.membership.features ?? [], waiting, unknown: unknownFeatures };
   }
 
@@ -60,7 +70,13 @@ export class FeatureActivation {
   }
 
   #check(): void {
-    const { self, random, keeper: { known }, gossip, isDown } = this.ports;
+    const {
+      self,
+      random,
+      keeper: { known },
+      gossip,
+      isDown,
+    } = this.ports;
     if (known === null || this.#isProposing || known.membership.next !== null) return;
     const members = allMembers(known.membership);
     const waiting = this.#notInUse(known);
@@ -77,7 +93,8 @@ export class FeatureActivation {
   #proposeKnown(known: KnownEpoch, waiting: readonly string[]): void {
     const { self, clock, agreement, gossip } = this.ports;
     const others = allMembers(known.membership).flatMap(({ node }) => (node === self ? [] : [node]));
-    const hasRefused = (feature: string): boolean => others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
+    const hasRefused = (feature: string): boolean =>
+      others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
     // A member that lacks it needs no question: gossip tells when that changes.
     const possible = waiting.filter((feature) => !hasRefused(feature));
     if (possible.length === 0) return;

@@ -9,9 +9,20 @@ import type { MemberReply, MemberRequestBody } from '../../ports/transport.js';
 import { knownFrom, type KnownEpoch } from './epoch-keeper.js';
 import { GOSSIP_EVERY_MS, Gossip, type GossipPorts } from './gossip.js';
 
-const memberOf = (node: NodeId): RingMember => ({ node, zone: zoneId('zone-a'), region: 'local', host: `host-of-${node}`, port: 4000, weight: 1 });
-const namesTo = (count: number): NodeId[] => Array.from({ length: count }, (_, i) => nodeId(`node-${String(i).padStart(2, '0')}`));
-const epochOf = (epoch: number, members: readonly NodeId[]): Membership => ({ ...initialMembership(members.map(memberOf), 3, 'nothing'), epoch });
+const memberOf = (node: NodeId): RingMember => ({
+  node,
+  zone: zoneId('zone-a'),
+  region: 'local',
+  host: `host-of-${node}`,
+  port: 4000,
+  weight: 1,
+});
+const namesTo = (count: number): NodeId[] =>
+  Array.from({ length: count }, (_, i) => nodeId(`node-${String(i).padStart(2, '0')}`));
+const epochOf = (epoch: number, members: readonly NodeId[]): Membership => ({
+  ...initialMembership(members.map(memberOf), 3, 'nothing'),
+  epoch,
+});
 
 /** Gossip alone, with each node's epoch in memory, over a network that loses messages in both directions. */
 class Crowd {
@@ -48,7 +59,9 @@ class Crowd {
   #keeperOf(self: NodeId): GossipPorts['keeper'] {
     const { known } = this;
     return {
-      get known() { return known.get(self)!; },
+      get known() {
+        return known.get(self)!;
+      },
       vote: NO_VOTE,
       isInDoubt: false,
       adopt: (membership, settle) => {
@@ -125,23 +138,26 @@ describe('gossip', () => {
     [24, 0.3, 8, 15],
     [72, 0, 5, 11],
     [72, 0.3, 13, 20],
-  ])('[M10] takes a new epoch to %i nodes in about log n rounds, with %d of all messages lost', (count, loss, roundsMean, roundsMax) => {
-    const rounds: number[] = [];
-    for (let seed = 1; seed <= 6; seed++) {
-      const names = namesTo(count);
-      const crowd = new Crowd(seed, names, () => []);
-      for (const name of names) crowd.tell(name, epochOf(1, names));
-      crowd.loss = loss;
-      crowd.clock.advance(5 * GOSSIP_EVERY_MS);
-      crowd.tell(names[0]!, epochOf(2, names));
-      rounds.push(crowd.roundsUntil(() => crowd.epochsOf().every((epoch) => epoch === 2)));
-      // The members in the new epoch become known just as fast, so the next change may begin.
-      expect(crowd.roundsUntil(() => names.every((name) => crowd.adoptedBy(name) === count))).toBeLessThanOrEqual(roundsMax);
-      crowd.stop();
-    }
-    expect(rounds.reduce((sum, each) => sum + each, 0) / rounds.length).toBeLessThanOrEqual(roundsMean);
-    expect(Math.max(...rounds)).toBeLessThanOrEqual(roundsMax);
-  });
+  ])(
+    '[M10] takes a new epoch to %i nodes in about log n rounds, with %d of all messages lost',
+    (count, loss, roundsMean, roundsMax) => {
+      const rounds: number[] = [];
+      for (let seed = 1; seed <= 6; seed++) {
+        const names = namesTo(count);
+        const crowd = new Crowd(seed, names, () => []);
+        for (const name of names) crowd.tell(name, epochOf(1, names));
+        crowd.loss = loss;
+        crowd.clock.advance(5 * GOSSIP_EVERY_MS);
+        crowd.tell(names[0]!, epochOf(2, names));
+        rounds.push(crowd.roundsUntil(() => crowd.epochsOf().every((epoch) => epoch === 2)));
+        // The members in the new epoch become known just as fast, so the next change may begin.
+        expect(crowd.roundsUntil(() => names.every((name) => crowd.adoptedBy(name) === count))).toBeLessThanOrEqual(roundsMax);
+        crowd.stop();
+      }
+      expect(rounds.reduce((sum, each) => sum + each, 0) / rounds.length).toBeLessThanOrEqual(roundsMean);
+      expect(Math.max(...rounds)).toBeLessThanOrEqual(roundsMax);
+    },
+  );
 
   it('[M11] costs a digest of 26 bytes each way in a cluster of 72 if nobody is behind', () => {
     const names = namesTo(72);
@@ -175,7 +191,13 @@ describe('gossip', () => {
       crowd.down.add(nodeId('y'));
       crowd.tell(seed, epochOf(1, [seed, nodeId('x'), nodeId('y')]));
       crowd.tell(a, epochOf(2, [nodeId('x'), nodeId('y'), a]));
-      crowd.tell(b, epochOf(3, [nodeId('x'), nodeId('y'), a, b].filter((node) => node !== a)));
+      crowd.tell(
+        b,
+        epochOf(
+          3,
+          [nodeId('x'), nodeId('y'), a, b].filter((node) => node !== a),
+        ),
+      );
       return crowd;
     };
     const without = apart([]);
@@ -183,7 +205,9 @@ describe('gossip', () => {
     expect([seed, a, b].map((node) => without.known.get(node)!.membership.epoch)).toEqual([1, 2, 3]);
     without.stop();
     const seeded = apart([seed]);
-    expect(seeded.roundsUntil(() => [seed, a, b].every((node) => seeded.known.get(node)!.membership.epoch === 3))).toBeLessThan(60);
+    expect(seeded.roundsUntil(() => [seed, a, b].every((node) => seeded.known.get(node)!.membership.epoch === 3))).toBeLessThan(
+      60,
+    );
     seeded.stop();
   });
 

@@ -53,7 +53,11 @@ export class Gossip {
 
   constructor(private readonly ports: GossipPorts) {
     this.#startedAtMs = ports.clock.monotonicMs();
-    this.#cancelRounds = repeat(ports.clock, () => GOSSIP_EVERY_MS * (0.9 + 0.2 * ports.random.fraction()), () => this.#round());
+    this.#cancelRounds = repeat(
+      ports.clock,
+      () => GOSSIP_EVERY_MS * (0.9 + 0.2 * ports.random.fraction()),
+      () => this.#round(),
+    );
   }
 
   get adopted(): ReadonlySet<NodeId> {
@@ -114,7 +118,8 @@ export class Gossip {
       const { digest, membership } = reply;
       this.#recordReport(node, digest);
       this.#mergeDigest(digest, node);
-      if (isAskingForVote && digest.epoch === asked.epoch && digest.hash === asked.hash) keeper.recordVoteStatus(node, digest.hasVoted);
+      if (isAskingForVote && digest.epoch === asked.epoch && digest.hash === asked.hash)
+        keeper.recordVoteStatus(node, digest.hasVoted);
       if (membership !== null) return keeper.adopt(membership, () => this.#mergeDigest(digest, node));
       const { known } = keeper;
       if (known === null || digest.epoch >= known.membership.epoch) return;
@@ -141,16 +146,30 @@ export class Gossip {
   }
 
   #digest(): EpochDigest {
-    const { self, keeper: { known, vote }, features = [] } = this.ports;
+    const {
+      self,
+      keeper: { known, vote },
+      features = [],
+    } = this.ports;
     const offered = features.filter((feature) => known?.membership.features?.includes(feature) !== true);
     const offer = offered.length === 0 ? {} : { offer: { from: self, features: offered } };
     if (known === null) return { epoch: 0, hash: '', adopted: new Uint8Array(0), hasVoted: false, ...offer };
     const { membership, hash } = known;
-    return { epoch: membership.epoch, hash, adopted: adoptedBits(namesOf(known), this.adopted), hasVoted: vote.accepted !== null, ...offer };
+    return {
+      epoch: membership.epoch,
+      hash,
+      adopted: adoptedBits(namesOf(known), this.adopted),
+      hasVoted: vote.accepted !== null,
+      ...offer,
+    };
   }
 
   #others(): NodeId[] {
-    const { self, seeds, keeper: { known } } = this.ports;
+    const {
+      self,
+      seeds,
+      keeper: { known },
+    } = this.ports;
     const all = new Set([...(known === null ? [] : namesOf(known)), ...seeds]);
     all.delete(self);
     return [...all];

@@ -25,7 +25,9 @@ describe('[M30] a node that does not respond', () => {
     const cluster = testCluster();
     const member = cluster.memberOf(cluster.newNode('b'));
     cluster.isolate(member.node);
-    expect(() => cluster.changeMembers({ kind, node: nodeId('b1'), member })).toThrow(/^b2 does not respond at b2:1 \(.+\): start it first/);
+    expect(() => cluster.changeMembers({ kind, node: nodeId('b1'), member })).toThrow(
+      /^b2 does not respond at b2:1 \(.+\): start it first/,
+    );
     expect(cluster.membership).toMatchObject({ epoch: 1, next: null });
     cluster.crash('a1');
     for (let user = 0; user < 20; user++) expect(cluster.list(`user-${user}`, { via: 'c1' })).toEqual([]);
@@ -66,7 +68,8 @@ describe('[M30] the status of a change', () => {
     cluster.crash('b2');
     cluster.restart('c1');
     cluster.advance(STUCK_AFTER_MS + 5_000);
-    for (const name of ['a1', 'b1', 'c1']) expect(changeAt(cluster, name)).toMatchObject({ isStuck: true, waitingFor: ['b2'], estimatedLeftMs: null });
+    for (const name of ['a1', 'b1', 'c1'])
+      expect(changeAt(cluster, name)).toMatchObject({ isStuck: true, waitingFor: ['b2'], estimatedLeftMs: null });
     cluster.start('b2');
     expect(cluster.clock.runUntil(() => cluster.isSettled, 600_000)).toBe(true);
   });

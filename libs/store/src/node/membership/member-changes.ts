@@ -30,7 +30,9 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   readonly syncProgress: () => SyncProgress;
 }
 
-export type ChangeAnswer = { readonly ok: true; readonly membership: Membership } | { readonly ok: false; readonly reason: string };
+export type ChangeAnswer =
+  | { readonly ok: true; readonly membership: Membership }
+  | { readonly ok: false; readonly reason: string };
 
 const CHECK_EVERY_MS = 500;
 const ASK_TIMEOUT_MS = 1_000;
@@ -51,7 +53,11 @@ export class MemberChanges {
   readonly #newcomerChecks = new Set<Cancel>();
 
   constructor(private readonly ports: MemberChangesPorts) {
-    this.#cancelChecks = repeat(ports.clock, () => CHECK_EVERY_MS, () => this.#checkChange());
+    this.#cancelChecks = repeat(
+      ports.clock,
+      () => CHECK_EVERY_MS,
+      () => this.#checkChange(),
+    );
   }
 
   change(change: MemberChange, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
@@ -160,10 +166,17 @@ export class MemberChanges {
 
   /** Of the current epoch; null unless that is a joint one. */
   #progress(): ChangeProgress | null {
-    const { keeper: { known }, gaining, clock } = this.ports;
+    const {
+      keeper: { known },
+      gaining,
+      clock,
+    } = this.ports;
     if (known === null || known.membership.next === null) return null;
     if (this.#tracked?.known !== known) {
-      this.#tracked = { known, progress: new ChangeProgress(known.membership.history.at(-1)!.what, gaining(), clock.monotonicMs()) };
+      this.#tracked = {
+        known,
+        progress: new ChangeProgress(known.membership.history.at(-1)!.what, gaining(), clock.monotonicMs()),
+      };
     }
     return this.#tracked.progress;
   }
@@ -216,8 +229,13 @@ function answerOf(decision: Decision, wanted: Membership): ChangeAnswer {
   const { membership } = decision.known;
   // The change may already be complete, and others may have followed: look for it in the history.
   const entry = wanted.history.at(-1)!;
-  const isOurs = membership.history.some(({ epoch, by, what, beganAtMs }) => epoch === entry.epoch && by === entry.by && what === entry.what && beganAtMs === entry.beganAtMs);
-  const isEnded = entry.outcome !== 'cancelled' || membership.history.some(({ epoch, outcome }) => epoch === entry.epoch && outcome === 'cancelled');
+  const isOurs = membership.history.some(
+    ({ epoch, by, what, beganAtMs }) =>
+      epoch === entry.epoch && by === entry.by && what === entry.what && beganAtMs === entry.beganAtMs,
+  );
+  const isEnded =
+    entry.outcome !== 'cancelled' ||
+    membership.history.some(({ epoch, outcome }) => epoch === entry.epoch && outcome === 'cancelled');
   if (isOurs && isEnded) return { ok: true, membership };
   return refused(`another change came first: ${membership.history.at(-1)?.what} (epoch ${membership.epoch})`);
 }

@@ -22,7 +22,12 @@ const ASK_TIMEOUT_MS = 1_000;
  * @param settle receives the reason why the node cannot join, or null
  * @returns stops the retries; `settle` may then never be called
  */
-export function checkNewcomer(ports: NewcomerCheckPorts, known: KnownEpoch, member: RingMember, settle: (problem: string | null) => void): Cancel {
+export function checkNewcomer(
+  ports: NewcomerCheckPorts,
+  known: KnownEpoch,
+  member: RingMember,
+  settle: (problem: string | null) => void,
+): Cancel {
   const { clock, ask } = ports;
   const { node, zone, host, port } = member;
   const untilMs = clock.monotonicMs() + RESPOND_WITHIN_MS;
@@ -34,7 +39,9 @@ export function checkNewcomer(ports: NewcomerCheckPorts, known: KnownEpoch, memb
       }
       if (reply !== null) return checkRelease(ports, known, member, settle);
       if (clock.monotonicMs() < untilMs) return void (cancel = clock.after(RETRY_MS, probe));
-      settle(`${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`);
+      settle(
+        `${node} does not respond at ${host}:${port}${causeOf(error)}: start it first, and check its name, address and certificate`,
+      );
     });
     cancel = () => call.unsubscribe();
   };
@@ -49,7 +56,12 @@ function causeOf(error: Error | undefined): string {
 }
 
 /** Finds a node that responds but does not enter the current epoch, because its release lacks features that are in use. */
-function checkRelease({ ask }: NewcomerCheckPorts, known: KnownEpoch, { node }: RingMember, settle: (problem: string | null) => void): void {
+function checkRelease(
+  { ask }: NewcomerCheckPorts,
+  known: KnownEpoch,
+  { node }: RingMember,
+  settle: (problem: string | null) => void,
+): void {
   const { epoch, features = [] } = known.membership;
   if (features.length === 0) return settle(null);
   ask(node, { kind: 'learn', membership: known.bytes }, ASK_TIMEOUT_MS, (learnt) => {

@@ -5,12 +5,22 @@ import { initialMembership } from '../../core/membership/membership.js';
 import { testCluster, type TestCluster } from '../../testing/test-cluster.js';
 
 /** A cluster on empty disks, not started yet, whose nodes have different addresses and `survive` in their configuration. */
-function foundedApart(seed: number, random: SeededRandom): { readonly cluster: TestCluster; readonly tell: (node: string) => void } {
+function foundedApart(
+  seed: number,
+  random: SeededRandom,
+): { readonly cluster: TestCluster; readonly tell: (node: string) => void } {
   const cluster = testCluster({ seed, nodesPerZone: 1 + random.below(2) });
   const { members, replicationFactor } = cluster.founding;
   const tell = (node: string): void => {
     const port = random.below(4);
-    cluster.toldOtherwise.set(node, initialMembership(members.map((member) => ({ ...member, port })), replicationFactor, random.pick(['nothing', 'node', 'zone'])));
+    cluster.toldOtherwise.set(
+      node,
+      initialMembership(
+        members.map((member) => ({ ...member, port })),
+        replicationFactor,
+        random.pick(['nothing', 'node', 'zone']),
+      ),
+    );
   };
   for (const node of cluster.nodes) {
     cluster.loseDisk(node);
@@ -33,7 +43,10 @@ describe('nodes founded with different addresses, or another `survive`', () => {
       const random = new SeededRandom(seed);
       const { cluster } = foundedApart(seed, random);
       for (const node of cluster.nodes) cluster.start(node);
-      const answer = cluster.beginChange({ kind: 'weigh', node: nodeId('a1'), weight: 2 }, { via: random.pick(cluster.nodes), timeoutMs: 10_000 });
+      const answer = cluster.beginChange(
+        { kind: 'weigh', node: nodeId('a1'), weight: 2 },
+        { via: random.pick(cluster.nodes), timeoutMs: 10_000 },
+      );
       cluster.clock.runUntil(() => answer() !== null, 15_000);
       expect(answer()).toMatchObject({ ok: true });
     }
@@ -66,39 +79,47 @@ describe('nodes founded with different addresses, or another `survive`', () => {
     expect(cluster.node('c1').members.history).toEqual(decided.history);
   });
 
-  it.each([1, 2, 3, 4, 5, 6])('[M22] agree on one first epoch, whatever happens meanwhile, and never on two later ones (seed %i)', { timeout: 30_000 }, (seed) => {
-    const random = new SeededRandom(seed);
-    const { cluster, tell } = foundedApart(seed, random);
-    const decided = new Map<number, string>();
-    const disks = new Map(cluster.nodes.map((node) => [node, cluster.snapshotDisk(node)]));
-    cluster.network.quality = { latencyMs: [0.2, 40], loss: 0.05, duplication: 0.05 };
-    for (let step = 0; step < 60; step++) {
-      const node = random.pick(cluster.nodes);
-      const draw = random.fraction();
-      if (!cluster.isUp(node)) cluster.start(node);
-      else if (draw < 0.15) cluster.crash(node);
-      else if (draw < 0.2) cluster.powerLoss(node);
-      else if (draw < 0.3) cluster.isolate(node);
-      else if (draw < 0.4) cluster.heal();
-      else if (draw < 0.75) cluster.beginChange({ kind: 'weigh', node: nodeId(random.pick(cluster.nodes)), weight: 1 + random.below(3) }, { via: node, timeoutMs: 5_000 });
-      else if (isWhole(cluster)) {
-        // One disk at a time: the cluster promises nothing once a majority has forgotten its votes.
-        if (draw < 0.85) cluster.loseDisk(node);
-        else cluster.restoreDisk(node, disks.get(node)!);
-        tell(node);
-      } else if (draw < 0.9) disks.set(node, cluster.snapshotDisk(node));
-      cluster.advance(random.below(random.pick([50, 1_500, 8_000])));
-      for (const name of cluster.nodes.filter((each) => cluster.isUp(each))) {
-        const membership = cluster.node(name).members.membership!;
-        if (membership.epoch === 1) continue;
-        const text = JSON.stringify(membership);
-        expect(decided.get(membership.epoch) ?? text).toBe(text);
-        decided.set(membership.epoch, text);
+  it.each([1, 2, 3, 4, 5, 6])(
+    '[M22] agree on one first epoch, whatever happens meanwhile, and never on two later ones (seed %i)',
+    { timeout: 30_000 },
+    (seed) => {
+      const random = new SeededRandom(seed);
+      const { cluster, tell } = foundedApart(seed, random);
+      const decided = new Map<number, string>();
+      const disks = new Map(cluster.nodes.map((node) => [node, cluster.snapshotDisk(node)]));
+      cluster.network.quality = { latencyMs: [0.2, 40], loss: 0.05, duplication: 0.05 };
+      for (let step = 0; step < 60; step++) {
+        const node = random.pick(cluster.nodes);
+        const draw = random.fraction();
+        if (!cluster.isUp(node)) cluster.start(node);
+        else if (draw < 0.15) cluster.crash(node);
+        else if (draw < 0.2) cluster.powerLoss(node);
+        else if (draw < 0.3) cluster.isolate(node);
+        else if (draw < 0.4) cluster.heal();
+        else if (draw < 0.75)
+          cluster.beginChange(
+            { kind: 'weigh', node: nodeId(random.pick(cluster.nodes)), weight: 1 + random.below(3) },
+            { via: node, timeoutMs: 5_000 },
+          );
+        else if (isWhole(cluster)) {
+          // One disk at a time: the cluster promises nothing once a majority has forgotten its votes.
+          if (draw < 0.85) cluster.loseDisk(node);
+          else cluster.restoreDisk(node, disks.get(node)!);
+          tell(node);
+        } else if (draw < 0.9) disks.set(node, cluster.snapshotDisk(node));
+        cluster.advance(random.below(random.pick([50, 1_500, 8_000])));
+        for (const name of cluster.nodes.filter((each) => cluster.isUp(each))) {
+          const membership = cluster.node(name).members.membership!;
+          if (membership.epoch === 1) continue;
+          const text = JSON.stringify(membership);
+          expect(decided.get(membership.epoch) ?? text).toBe(text);
+          decided.set(membership.epoch, text);
+        }
       }
-    }
-    cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
-    cluster.heal();
-    for (const node of cluster.nodes) if (!cluster.isUp(node)) cluster.start(node);
-    expect(cluster.clock.runUntil(() => isWhole(cluster), 300_000)).toBe(true);
-  });
+      cluster.network.quality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
+      cluster.heal();
+      for (const node of cluster.nodes) if (!cluster.isUp(node)) cluster.start(node);
+      expect(cluster.clock.runUntil(() => isWhole(cluster), 300_000)).toBe(true);
+    },
+  );
 });

@@ -15,7 +15,8 @@ function rowsAt(cluster: TestCluster, name: string): string[] {
   cluster.node(name).rows.rowsByToken(0n, 1n << 64n, ({ row }: RowKey) => rows.push(row) > 0);
   return rows.sort();
 }
-const heldBy = (cluster: TestCluster, name: string): string[] => users.filter((user) => cluster.replicasOf(user).includes(name)).sort();
+const heldBy = (cluster: TestCluster, name: string): string[] =>
+  users.filter((user) => cluster.replicasOf(user).includes(name)).sort();
 
 function withLists(seed: number, settings: TestClusterOptions['settings'] = {}): TestCluster {
   const cluster = testCluster({ seed, nodesPerZone: 2, settings });
@@ -74,16 +75,28 @@ describe('[M23] rows in slots that now belong to another node', () => {
     cluster.removeNode(b3);
     cluster.advance(30_000);
     for (const name of cluster.nodes) expect([name, rowsAt(cluster, name)]).toEqual([name, heldBy(cluster, name)]);
-    for (const user of users) for (const via of cluster.replicasOf(user)) expect(cluster.list(user, { via })).toEqual(users.indexOf(user) < 6 ? ['heat', 'ikiru'] : ['heat', 'ran', 'ikiru']);
+    for (const user of users)
+      for (const via of cluster.replicasOf(user))
+        expect(cluster.list(user, { via })).toEqual(users.indexOf(user) < 6 ? ['heat', 'ikiru'] : ['heat', 'ran', 'ikiru']);
   });
 
   it('are first handed over if their owners lack something that only this node has', () => {
     // Hints and anti-entropy are off, so nothing else brings it.
-    const cluster = withLists(3, { hints: { ...HINT_SETTINGS, maxBytes: 0 }, antiEntropy: { ...ANTI_ENTROPY_SETTINGS, lookEveryMs: 1e9 } });
+    const cluster = withLists(3, {
+      hints: { ...HINT_SETTINGS, maxBytes: 0 },
+      antiEntropy: { ...ANTI_ENTROPY_SETTINGS, lookEveryMs: 1e9 },
+    });
     const user = heldBy(cluster, 'b1')[0]!;
     cluster.isolate('b1');
     // Acknowledged at ONE: no promise, but nothing is lost while the only copy lives.
-    const { delta } = cluster.run(cluster.node('b1').prepare({ ...favorites(user), item: 'ikiru', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('b1')
+        .prepare(
+          { ...favorites(user), item: 'ikiru', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' },
+          cluster.context(),
+        ),
+    );
     cluster.run(cluster.node('b1').commit({ ...favorites(user), delta: delta!, level: 'ONE' }, cluster.context()));
     cluster.heal();
     cluster.setWeight('b1', 0);
@@ -121,7 +134,16 @@ describe('[M23] rows in slots that now belong to another node', () => {
   });
 
   it('are not taken for complete if they rot before they return', () => {
-    const cluster = withLists(7, { scrub: { bytesPerSecond: 1e9, hurriedBytesPerSecond: 1e9, passEveryMs: 60_000, startAfterMs: 10, savePositionEveryMs: 1_000 }, inlineRowBytes: 0 }); // a small row's header rots with it, and tells
+    const cluster = withLists(7, {
+      scrub: {
+        bytesPerSecond: 1e9,
+        hurriedBytesPerSecond: 1e9,
+        passEveryMs: 60_000,
+        startAfterMs: 10,
+        savePositionEveryMs: 1_000,
+      },
+      inlineRowBytes: 0,
+    }); // a small row's header rots with it, and tells
     const user = heldBy(cluster, 'b1')[0]!;
     cluster.setWeight('b1', 0);
     cluster.isolate('b1');

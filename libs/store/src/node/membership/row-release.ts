@@ -78,7 +78,8 @@ export class RowRelease {
   /** @param from the row to continue after, or the first slot */
   #releasePage(from: RowKey | number = 0): void {
     const { view } = this.ports;
-    if (view.membership === null || view.membership.next !== null) return this.#schedule(AFTER_CHANGE_MS, () => this.#releasePage());
+    if (view.membership === null || view.membership.next !== null)
+      return this.#schedule(AFTER_CHANGE_MS, () => this.#releasePage());
     let page: ForeignRows;
     try {
       page = this.#foreignRows(from);
@@ -86,7 +87,11 @@ export class RowRelease {
       return this.#schedule(EVERY_MS, () => this.#releasePage()); // the table cannot be read, which is handled elsewhere
     }
     const { keys, next } = page;
-    this.#releaseEach(keys, () => (next === null ? this.#schedule(EVERY_MS, () => this.#releasePage()) : this.#schedule(PAUSE_MS, () => this.#releasePage(next))));
+    this.#releaseEach(keys, () =>
+      next === null
+        ? this.#schedule(EVERY_MS, () => this.#releasePage())
+        : this.#schedule(PAUSE_MS, () => this.#releasePage(next)),
+    );
   }
 
   /** The next rows in slots that this node no longer has. */
@@ -149,7 +154,13 @@ export class RowRelease {
     nextOwner();
   }
 
-  #handOver(owner: NodeId, key: RowKey, header: RowHeader, roundsLeft: number, settle: (isCovered: boolean, hasLacked: boolean) => void): void {
+  #handOver(
+    owner: NodeId,
+    key: RowKey,
+    header: RowHeader,
+    roundsLeft: number,
+    settle: (isCovered: boolean, hasLacked: boolean) => void,
+  ): void {
     this.#ask(owner, key, { kind: 'pull', knowledge: encodeKnowledge(header) }, (reply) => {
       if (reply?.kind !== 'pulled') return settle(false, false);
       const push = (knowledge: Uint8Array, rounds: number): void => {

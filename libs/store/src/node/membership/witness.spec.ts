@@ -200,7 +200,9 @@ describe('[W3] an old disk is detected', () => {
     const old = cluster.snapshotDisk('a1');
     cluster.add('ann', 'x', { via: 'b1' });
     cluster.advance(TOLD_MS);
-    const deltas = Array.from({ length: 30 }, (_, i) => cluster.prepare('bob', `film-${i}`, { kind: 'add', value: Buffer.from('') }, { via: 'b1' }));
+    const deltas = Array.from({ length: 30 }, (_, i) =>
+      cluster.prepare('bob', `film-${i}`, { kind: 'add', value: Buffer.from('') }, { via: 'b1' }),
+    );
     cluster.advance(100);
     cluster.restoreDisk('a1', old);
     cluster.isolate('a1');
@@ -254,7 +256,9 @@ it('what a witness has recorded never goes back, even if an older message arrive
   cluster.advance(TOLD_MS);
   const say = (isAsking: boolean, lsn: number): Pending<PeerReply> => {
     const claim = { generation: 1, id: '00112233aabbccdd', lsn };
-    return cluster.begin(cluster.node('b1').peer({ kind: 'witness', from: nodeId('z9'), isAsking, claim, hlc: 0, epoch: 1 }, cluster.context()));
+    return cluster.begin(
+      cluster.node('b1').peer({ kind: 'witness', from: nodeId('z9'), isAsking, claim, hlc: 0, epoch: 1 }, cluster.context()),
+    );
   };
   say(false, 5);
   cluster.advance(100);
@@ -397,9 +401,17 @@ describe('[W11] in a cluster with more nodes than witnesses', () => {
     }
     cluster.restoreDisk('b1', old);
     // This change may have to wait until b1 has taken its share of the rows.
-    if (random.fraction() < 0.7) cluster.beginChange(random.fraction() < 0.5 ? { kind: 'leave', node: nodeId(anyOther()) } : { kind: 'join', member: cluster.memberOf(cluster.newNode(random.pick(['a', 'b', 'c']))) });
+    if (random.fraction() < 0.7)
+      cluster.beginChange(
+        random.fraction() < 0.5
+          ? { kind: 'leave', node: nodeId(anyOther()) }
+          : { kind: 'join', member: cluster.memberOf(cluster.newNode(random.pick(['a', 'b', 'c']))) },
+      );
     cluster.advance(random.below(20_000));
-    isolateFrom(cluster, cluster.nodes.filter((name) => name !== 'b1' && random.fraction() < (told.has(name) ? 0.9 : 0.1)));
+    isolateFrom(
+      cluster,
+      cluster.nodes.filter((name) => name !== 'b1' && random.fraction() < (told.has(name) ? 0.9 : 0.1)),
+    );
     cluster.start('b1');
     for (let step = 0; step < 1_000; step++) {
       cluster.advance(5);

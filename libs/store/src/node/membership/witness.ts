@@ -31,7 +31,14 @@ import type { Subscription } from 'rxjs';
 import type { NodeId } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
 import { nodeKey } from '../../core/row/row-keys.js';
-import { decodeDirectory, DIRECTORY_ID_BYTES, encodeDirectory, isBehind, supersedes, type DirectoryRecord } from '../../core/sync/directory-claim.js';
+import {
+  decodeDirectory,
+  DIRECTORY_ID_BYTES,
+  encodeDirectory,
+  isBehind,
+  supersedes,
+  type DirectoryRecord,
+} from '../../core/sync/directory-claim.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReplyBody, WitnessRequestBody } from '../../ports/transport.js';
 import { backgroundCall, type SendToPeer } from '../ask-peer.js';
@@ -189,18 +196,23 @@ export class Witness {
       this.#toldPositions.set(peer, position);
     }
     const claim = { generation, id, lsn };
-    const call = ask(peer, { kind: 'witness', from: self, isAsking, claim }, backgroundCall(clock, 'witness', ANSWER_TIMEOUT_MS), (reply) => {
-      this.#pending.delete(peer);
-      if (this.#isStopped || id !== this.#record.id) return;
-      if (reply?.kind !== 'witnessed') return void this.#toldPositions.delete(peer);
-      this.#answers.set(peer, reply);
-      if (reply.claim !== null) {
-        this.#highestGeneration = Math.max(this.#highestGeneration, reply.claim.generation);
-        if (isBehind({ generation, id, lsn: highestToldLsn }, reply.claim)) return this.#replaceDirectory();
-      }
-      if (this.isKnown && isAsking) this.#exchange(peer);
-      this.#decide();
-    });
+    const call = ask(
+      peer,
+      { kind: 'witness', from: self, isAsking, claim },
+      backgroundCall(clock, 'witness', ANSWER_TIMEOUT_MS),
+      (reply) => {
+        this.#pending.delete(peer);
+        if (this.#isStopped || id !== this.#record.id) return;
+        if (reply?.kind !== 'witnessed') return void this.#toldPositions.delete(peer);
+        this.#answers.set(peer, reply);
+        if (reply.claim !== null) {
+          this.#highestGeneration = Math.max(this.#highestGeneration, reply.claim.generation);
+          if (isBehind({ generation, id, lsn: highestToldLsn }, reply.claim)) return this.#replaceDirectory();
+        }
+        if (this.isKnown && isAsking) this.#exchange(peer);
+        this.#decide();
+      },
+    );
     this.#pending.set(peer, call);
   }
 
@@ -266,7 +278,9 @@ export class Witness {
 
   #isUpToDate(peer: NodeId): boolean {
     if (this.#pending.has(peer)) return false;
-    return this.ports.witnesses().includes(peer) ? this.#toldPositions.get(peer) === this.#position() : this.#toldPositions.has(peer);
+    return this.ports.witnesses().includes(peer)
+      ? this.#toldPositions.get(peer) === this.#position()
+      : this.#toldPositions.has(peer);
   }
 
   #peers(): NodeId[] {

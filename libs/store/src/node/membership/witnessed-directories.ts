@@ -41,7 +41,12 @@ export class WitnessedDirectories {
     const damaged: NodeId[] = [];
     this.engine.scan(ALL, (key, value) => void (value === null && damaged.push(peerOf(key))));
     const lost = damaged.filter((peer) => !this.#writing.has(peer)).map((peer) => ({ key: keyOf(peer), value: null }));
-    return [...lost, ...[...this.#claims].flatMap(([peer, claim]) => (claim === null || this.#writing.has(peer) ? [] : [mutationOf(peer, claim)]))];
+    return [
+      ...lost,
+      ...[...this.#claims].flatMap(([peer, claim]) =>
+        claim === null || this.#writing.has(peer) ? [] : [mutationOf(peer, claim)],
+      ),
+    ];
   }
 }
 

@@ -27,7 +27,8 @@ function clusterWithoutHints({ roundEveryMs, lookEveryMs, bytesPerSecond, ...opt
 const MEMBERS_TALK: ReadonlySet<string> = new Set(['ping', 'pong', 'gossip', 'witness', 'witnessed']);
 
 const statsOf = (cluster: TestCluster, name: string): AntiEntropyStats => cluster.node(name).stats().antiEntropy;
-const sum = (cluster: TestCluster, count: (stats: AntiEntropyStats) => number): number => cluster.nodes.reduce((total, name) => total + count(statsOf(cluster, name)), 0);
+const sum = (cluster: TestCluster, count: (stats: AntiEntropyStats) => number): number =>
+  cluster.nodes.reduce((total, name) => total + count(statsOf(cluster, name)), 0);
 
 const areEqual = (cluster: TestCluster, users: readonly string[]): boolean =>
   users.every((user) => new Set(cluster.replicasOf(user).map((name) => cluster.digestAt(name, user))).size === 1);
@@ -94,7 +95,8 @@ describe('[A1] replicas become equal without any read', () => {
     cluster.start('b1');
     expect(convergence(cluster, users)).toBeLessThan(60_000);
     for (const user of users) {
-      for (const name of cluster.nodes) expect(cluster.locally(name, user)).toEqual(cluster.replicasOf(user).includes(name) ? ['y'] : []);
+      for (const name of cluster.nodes)
+        expect(cluster.locally(name, user)).toEqual(cluster.replicasOf(user).includes(name) ? ['y'] : []);
     }
     // In the end every pair that shares slots agrees, as seen from both sides.
     cluster.advance(200_000);
@@ -207,16 +209,26 @@ describe('[A5] what it costs', () => {
     cluster.advance(25_000);
     const costs = new Map<number, { bytes: number; messages: number; compared: number }>();
     for (const d of [1, 10, 100]) {
-      const total = (): number[] => [sum(cluster, ({ bytes }) => bytes), sum(cluster, ({ messages }) => messages), sum(cluster, ({ rowsCompared }) => rowsCompared)];
+      const total = (): number[] => [
+        sum(cluster, ({ bytes }) => bytes),
+        sum(cluster, ({ messages }) => messages),
+        sum(cluster, ({ rowsCompared }) => rowsCompared),
+      ];
       const before = total();
       const users = Array.from({ length: d }, (_, i) => (i * 19 + d) % 2_000);
       for (const number of users) applyAt(cluster, 'a1', `user-${number}`, [rows[number]!.add(film(d))]);
       cluster.advance(1);
-      expect(convergence(cluster, users.map((number) => `user-${number}`))).toBeLessThan(30_000);
+      expect(
+        convergence(
+          cluster,
+          users.map((number) => `user-${number}`),
+        ),
+      ).toBeLessThan(30_000);
       const [bytes = 0, messages = 0, compared = 0] = total().map((after, i) => after - before[i]!);
       costs.set(d, { bytes, messages, compared });
     }
-    if (process.env.TRIPTYCH_PRINT) console.table([...costs].map(([d, cost]) => ({ d, ...cost, 'bytes per row': Math.round(cost.bytes / d) })));
+    if (process.env.TRIPTYCH_PRINT)
+      console.table([...costs].map(([d, cost]) => ({ d, ...cost, 'bytes per row': Math.round(cost.bytes / d) })));
     const [one, ten, hundred] = [costs.get(1)!, costs.get(10)!, costs.get(100)!];
     expect(one.bytes).toBeLessThan(2_000);
     expect(hundred.bytes / ten.bytes).toBeGreaterThan(5);
@@ -294,7 +306,8 @@ describe('[A6] what it leaves alone', () => {
 
   it('a node compares with nobody until its own tree is complete', () => {
     const cluster = clusterWithoutHints({ zones: ['a', 'b'], replicationFactor: 2, roundEveryMs: 10, lookEveryMs: 5 });
-    for (let number = 0; number < 600; number++) for (const name of cluster.nodes) applyAt(cluster, name, `user-${number}`, [rowOf(number).add('x')]);
+    for (let number = 0; number < 600; number++)
+      for (const name of cluster.nodes) applyAt(cluster, name, `user-${number}`, [rowOf(number).add('x')]);
     cluster.advance(1_000);
     cluster.restart('b1');
     const asked = cluster.node('a1').stats().asked;

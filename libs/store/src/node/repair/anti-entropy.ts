@@ -80,7 +80,11 @@ export class AntiEntropy {
   ) {
     this.#pace = new Pace(settings.bytesPerSecond);
     this.#nextRoundMs = ports.clock.monotonicMs() + settings.roundEveryMs * ports.random.fraction();
-    this.#cancelChecks = repeat(ports.clock, () => settings.lookEveryMs, () => this.#check());
+    this.#cancelChecks = repeat(
+      ports.clock,
+      () => settings.lookEveryMs,
+      () => this.#check(),
+    );
   }
 
   compareSoon(node: NodeId): void {
@@ -91,7 +95,11 @@ export class AntiEntropy {
   answer(request: TreeRequestBody): PeerReplyBody {
     const { tree } = this.ports;
     const slots = this.ports.view.sharedSlots.get(request.from) ?? NO_SLOTS;
-    if (request.kind === 'tree') return { kind: 'tree', answer: tree.isReady && this.ports.hasVoteForAll(slots) ? answerDiff(tree.over(slots), request.question) : null };
+    if (request.kind === 'tree')
+      return {
+        kind: 'tree',
+        answer: tree.isReady && this.ports.hasVoteForAll(slots) ? answerDiff(tree.over(slots), request.question) : null,
+      };
     const leaves = decodeLeaves(request.leaves).slice(0, LEAVES_PER_ANSWER);
     const shared = leaves.filter((leaf) => slots[slotOfLeaf(leaf)] === 1);
     const { rows, more } = tree.list(shared, request.after, null, ROWS_PER_ANSWER);
@@ -114,7 +122,15 @@ export class AntiEntropy {
   }
 
   #check(): void {
-    const { tree, clock, random, isDown, isReceivingHints, view: { sharedSlots }, hasVoteForAll } = this.ports;
+    const {
+      tree,
+      clock,
+      random,
+      isDown,
+      isReceivingHints,
+      view: { sharedSlots },
+      hasVoteForAll,
+    } = this.ports;
     const nowMs = clock.monotonicMs();
     const peers = [...sharedSlots.keys()].map((node) => this.#peer(node));
     for (const peer of peers) {
@@ -127,7 +143,15 @@ export class AntiEntropy {
     }
     if (this.#exchange !== null || !tree.isReady) return;
     const isDue = nowMs >= this.#nextRoundMs;
-    const waiting = peers.filter((peer) => !peer.wasDown && !isReceivingHints(peer.node) && nowMs >= peer.notBeforeMs && hasVoteForAll(sharedSlots.get(peer.node)!)).sort((a, b) => a.lastRound - b.lastRound);
+    const waiting = peers
+      .filter(
+        (peer) =>
+          !peer.wasDown &&
+          !isReceivingHints(peer.node) &&
+          nowMs >= peer.notBeforeMs &&
+          hasVoteForAll(sharedSlots.get(peer.node)!),
+      )
+      .sort((a, b) => a.lastRound - b.lastRound);
     const next = waiting.find((peer) => peer.isRequested) ?? (isDue ? waiting[0] : undefined);
     if (isDue) this.#nextRoundMs = nowMs + this.settings.roundEveryMs * (0.8 + 0.4 * random.fraction());
     if (next !== undefined) this.#compareWith(next, sharedSlots.get(next.node)!);

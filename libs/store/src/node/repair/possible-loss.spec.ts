@@ -4,8 +4,10 @@ import { FILM_TABLES } from '@app/contracts';
 import { testCluster, type TestCluster } from '@app/store/testing';
 
 const RECOVERY_MS = 60_000;
-const reportsOf = (cluster: TestCluster) => cluster.nodes.flatMap((name) => cluster.node(name).stats().slotSync.possibleLoss ?? []);
-const reporting = (cluster: TestCluster): string[] => cluster.nodes.filter((name) => cluster.node(name).stats().slotSync.possibleLoss !== null);
+const reportsOf = (cluster: TestCluster) =>
+  cluster.nodes.flatMap((name) => cluster.node(name).stats().slotSync.possibleLoss ?? []);
+const reporting = (cluster: TestCluster): string[] =>
+  cluster.nodes.filter((name) => cluster.node(name).stats().slotSync.possibleLoss !== null);
 
 function recover(cluster: TestCluster): void {
   for (const name of cluster.nodes) if (!cluster.isUp(name)) cluster.start(name);
@@ -84,7 +86,9 @@ describe('[W12] a loss of data beyond the guarantee', () => {
   });
 
   it('is not reported when one disk is lost while the others restart with a periodic table', () => {
-    const cluster = testCluster({ settings: { tables: FILM_TABLES.map((table) => ({ ...table, durability: 'periodic' as const })) } });
+    const cluster = testCluster({
+      settings: { tables: FILM_TABLES.map((table) => ({ ...table, durability: 'periodic' as const })) },
+    });
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(20_000);
     cluster.loseDisk('a1');

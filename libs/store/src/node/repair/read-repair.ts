@@ -83,7 +83,8 @@ export class ReadRepair<T> {
 
   #push(): void {
     try {
-      if (this.rows.header(this.key).isDamaged) throw new TriptychError('STORE_ROW_DAMAGED', 'the row was found damaged during its repair');
+      if (this.rows.header(this.key).isDamaged)
+        throw new TriptychError('STORE_ROW_DAMAGED', 'the row was found damaged during its repair');
       this.#value = this.readValue();
     } catch (error) {
       return this.#end({ kind: 'failed', error: asStoreError(error) });

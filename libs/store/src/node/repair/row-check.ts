@@ -109,7 +109,11 @@ export class RowCheck {
     const item = this.#keys.itemOf(recordKey);
     this.#orDamaged(() => {
       const shown = this.#countItem(item, decodeItem(bytes, item));
-      if (shown !== null) xorInto(this.#found.wantedOrder, this.ports.hasher.hashRecord(this.#keys.order(shown.position, item), encodeOrderEntry(shown)));
+      if (shown !== null)
+        xorInto(
+          this.#found.wantedOrder,
+          this.ports.hasher.hashRecord(this.#keys.order(shown.position, item), encodeOrderEntry(shown)),
+        );
     });
   }
 
@@ -141,10 +145,15 @@ export class RowCheck {
 
   #finding(): RowFinding {
     const header = this.#found.header;
-    const isWhole = header !== null && !this.#found.isDamaged && header.itemCount === this.#found.itemCount && sameBytes(header.versionsHash, this.#found.versionsHash);
+    const isWhole =
+      header !== null &&
+      !this.#found.isDamaged &&
+      header.itemCount === this.#found.itemCount &&
+      sameBytes(header.versionsHash, this.#found.versionsHash);
     if (!isWhole) return { kind: 'damaged', isMarked: false };
     const isMarked = header.isDamaged;
-    const isIndexed = !this.#found.hasBadEntry && sameBytes(this.#found.wantedOrder, this.#found.foundOrder) && this.#hasTokenEntry();
+    const isIndexed =
+      !this.#found.hasBadEntry && sameBytes(this.#found.wantedOrder, this.#found.foundOrder) && this.#hasTokenEntry();
     return { kind: isIndexed ? 'intact' : 'indexes', isMarked };
   }
 

@@ -40,7 +40,10 @@ export class RowRebuild {
 
   /** A row was found damaged, perhaps again: the wait starts now. */
   damaged(key: RowKey): void {
-    this.#waiting.set(rowId(key), { key: { table: key.table, row: key.row }, notBeforeMs: this.ports.clock.monotonicMs() + LONGEST_WRITE_MS });
+    this.#waiting.set(rowId(key), {
+      key: { table: key.table, row: key.row },
+      notBeforeMs: this.ports.clock.monotonicMs() + LONGEST_WRITE_MS,
+    });
     this.#schedule(LONGEST_WRITE_MS);
   }
 
@@ -121,7 +124,13 @@ export class RowRebuild {
    * Syncs the whole row from one source after another until enough of them are durable here.
    * @param needed votes still wanted; `all` while no source has failed, so that all of them together are enough
    */
-  #pullFrom(key: RowKey, sources: NodeId[], needed: { readonly votes: number; readonly all: boolean }, fail: () => void, done: () => void): void {
+  #pullFrom(
+    key: RowKey,
+    sources: NodeId[],
+    needed: { readonly votes: number; readonly all: boolean },
+    fail: () => void,
+    done: () => void,
+  ): void {
     if (this.#isStopped) return fail();
     if (needed.votes === 0 || (needed.all && sources.length === 0)) return done();
     const source = sources.shift();
@@ -129,7 +138,8 @@ export class RowRebuild {
     const { rows, ask, clock } = this.ports;
     const context = backgroundCall(clock, 'row-rebuild', PULL_TIMEOUT_MS);
     ask(source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, context, (reply) => {
-      if (reply?.kind !== 'pulled' || !(reply.vote || reply.isKept)) return this.#pullFrom(key, sources, { ...needed, all: false }, fail, done);
+      if (reply?.kind !== 'pulled' || !(reply.vote || reply.isKept))
+        return this.#pullFrom(key, sources, { ...needed, all: false }, fail, done);
       const taken = { ...needed, votes: needed.votes - Number(reply.vote) };
       if (reply.difference === null) return this.#pullFrom(key, sources, taken, fail, done);
       let difference: RowDifference;

@@ -36,7 +36,15 @@ class Held {
   open(): void {
     const hasher = new RowHasher(KEY);
     this.engine = openMemoryEngine({ disk: this.disk, clusterId: 'c', nodeId: 'n' });
-    this.rows = new RowStore(this.engine.engine, hasher, () => 'latest', (key) => this.tree.rereadLeafOf(key), (key, before, after) => this.tree.changed(key, before, after), undefined, 0);
+    this.rows = new RowStore(
+      this.engine.engine,
+      hasher,
+      () => 'latest',
+      (key) => this.tree.rereadLeafOf(key),
+      (key, before, after) => this.tree.changed(key, before, after),
+      undefined,
+      0,
+    );
     this.tree = new RowTree(this.rows, hasher, KEY, this.clock);
   }
 
@@ -72,7 +80,11 @@ function expectSame(tree: RowTree, other: RowTree, rows: readonly RowKey[]): voi
 
 describe('[A4] the tree over the rows of a node', () => {
   it('equals one built from the records, after any mix of writes, duplicates and merges', () => {
-    const step = fc.record({ row: fc.integer({ min: 0, max: 3 }), item: fc.constantFrom('x', 'y'), act: fc.constantFrom('add', 'remove', 'again', 'old', 'merge', 'wait') });
+    const step = fc.record({
+      row: fc.integer({ min: 0, max: 3 }),
+      item: fc.constantFrom('x', 'y'),
+      act: fc.constantFrom('add', 'remove', 'again', 'old', 'merge', 'wait'),
+    });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
         const held = new Held();
@@ -149,7 +161,8 @@ describe('[A4] the tree over the rows of a node', () => {
     held.disk.crash();
     held.open();
     for (let round = 0; !held.tree.isReady; round++) {
-      for (let number = round; number < 1_000; number += 37) held.apply(user(number), (writers[number] ??= writer()).add(`y-${round}`));
+      for (let number = round; number < 1_000; number += 37)
+        held.apply(user(number), (writers[number] ??= writer()).add(`y-${round}`));
       held.clock.advance(7);
     }
     held.settle();
@@ -172,7 +185,9 @@ describe('[A4] the tree over the rows of a node', () => {
     held.apply(user(1), ann.add('z'));
     held.settle();
     expect(rootOf(held.tree)).toBe(bobAlone);
-    expect(held.tree.list([leafOf(tokenOf('favorites', user(1).row))], null, null, 10).rows).toEqual([{ key: user(1), digest: null }]);
+    expect(held.tree.list([leafOf(tokenOf('favorites', user(1).row))], null, null, 10).rows).toEqual([
+      { key: user(1), digest: null },
+    ]);
     held.rows.clearDamage(user(1), () => {});
     held.settle();
     expect(rootOf(held.tree)).not.toBe(bobAlone);

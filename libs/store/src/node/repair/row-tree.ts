@@ -37,7 +37,10 @@ export class RowTree {
   readonly #tree = new MerkleTree();
   #builtCount = 0;
   readonly #stale = new Set<number>();
-  readonly #changes = new Map<string, { readonly key: RowKey; readonly leaf: number; readonly before: RowHeader; after: RowHeader }>();
+  readonly #changes = new Map<
+    string,
+    { readonly key: RowKey; readonly leaf: number; readonly before: RowHeader; after: RowHeader }
+  >();
   /** The header after one write is the one before the next, so its hash is found again. */
   readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
   #cancelBuild: Cancel;
@@ -113,7 +116,8 @@ export class RowTree {
 
   #hash(key: RowKey, header: RowHeader): Uint8Array {
     let hash = this.#hashes.get(header);
-    if (hash === undefined) this.#hashes.set(header, (hash = rowHash(this.hashKey, key.table, key.row, this.hasher.digest(header))));
+    if (hash === undefined)
+      this.#hashes.set(header, (hash = rowHash(this.hashKey, key.table, key.row, this.hasher.digest(header))));
     return hash;
   }
 
@@ -157,7 +161,8 @@ export class RowTree {
       this.#cancelBuild = this.clock.after(BUILD_RETRY_MS, () => this.#build());
       return;
     }
-    if (!this.isReady) this.#cancelBuild = this.clock.after(this.isAwaited() ? SHORT_PAUSE_MS : BUILD_PAUSE_MS, () => this.#build());
+    if (!this.isReady)
+      this.#cancelBuild = this.clock.after(this.isAwaited() ? SHORT_PAUSE_MS : BUILD_PAUSE_MS, () => this.#build());
   }
 
   #hashChanges(): void {

@@ -30,7 +30,13 @@ import { SCRUB_SETTINGS, Scrubber, type ScrubSettings, type ScrubStats } from '.
 
 const KEY = new Uint8Array(16).fill(1);
 const ALL = new Uint8Array(SLOT_COUNT).fill(1);
-const QUICK: ScrubSettings = { bytesPerSecond: 64 * 1024 * 1024, hurriedBytesPerSecond: 64 * 1024 * 1024, passEveryMs: 1_000, startAfterMs: 10, savePositionEveryMs: 200 };
+const QUICK: ScrubSettings = {
+  bytesPerSecond: 64 * 1024 * 1024,
+  hurriedBytesPerSecond: 64 * 1024 * 1024,
+  passEveryMs: 1_000,
+  startAfterMs: 10,
+  savePositionEveryMs: 200,
+};
 const SMALL_FILES = { segmentBytes: 4_096, checkpoint: { minLogBytes: 40_000 } };
 
 const user = (number: number): RowKey => ({ table: 'favorites', row: `user-${number}` });
@@ -65,14 +71,31 @@ class Scrubbed {
       this.found.push(key.row);
       this.tree.rereadLeafOf(key);
     };
-    this.rows = new RowStore(engine, hasher, () => 'latest', onDamage, (key, before, after) => this.tree.changed(key, before, after), undefined, this.inlineRowBytes);
+    this.rows = new RowStore(
+      engine,
+      hasher,
+      () => 'latest',
+      onDamage,
+      (key, before, after) => this.tree.changed(key, before, after),
+      undefined,
+      this.inlineRowBytes,
+    );
     this.tree = new RowTree(this.rows, hasher, KEY, this.clock);
     const dropHint = (recordKey: Uint8Array): void => {
       this.dropped.push(hex(recordKey));
       engine.write([{ key: recordKey, value: null }], () => {});
     };
     const ports = { engine, hasher, siblingRuleOf: () => 'latest' as const, rows: this.rows, tree: this.tree, clock: this.clock };
-    this.scrubber = new Scrubber({ ...ports, isReplica: (key) => this.ours(key), indexesRewritten: (key) => this.tree.rereadLeafOf(key), rewriteNodeRecords: () => {}, dropHint }, this.settings);
+    this.scrubber = new Scrubber(
+      {
+        ...ports,
+        isReplica: (key) => this.ours(key),
+        indexesRewritten: (key) => this.tree.rereadLeafOf(key),
+        rewriteNodeRecords: () => {},
+        dropHint,
+      },
+      this.settings,
+    );
   }
 
   restart(): void {
@@ -111,7 +134,10 @@ class Scrubbed {
 
   keys(): Uint8Array[] {
     const keys: Uint8Array[] = [];
-    this.opened.engine.scan({ start: new Uint8Array(0), end: Buffer.alloc(1025, 0xff) }, (key) => void keys.push(new Uint8Array(key)));
+    this.opened.engine.scan(
+      { start: new Uint8Array(0), end: Buffer.alloc(1025, 0xff) },
+      (key) => void keys.push(new Uint8Array(key)),
+    );
     return keys;
   }
 
@@ -131,7 +157,15 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
     expect(passes).toBeGreaterThan(1);
     expect(rows).toBeGreaterThanOrEqual(20 * 2);
     expect(records).toBeGreaterThanOrEqual(2 * 20 * (1 + 3 + 3 + 1));
-    expect(counts).toMatchObject({ failingRecords: 0, damagedRows: 0, indexesRepaired: 0, leavesRepaired: 0, hintsDropped: 0, damagedFiles: [], unreadable: 0 });
+    expect(counts).toMatchObject({
+      failingRecords: 0,
+      damagedRows: 0,
+      indexesRepaired: 0,
+      leavesRepaired: 0,
+      hintsDropped: 0,
+      damagedFiles: [],
+      unreadable: 0,
+    });
   });
 
   it('keeps no names of the rows that it reads, and neither does the tree after a start', () => {
@@ -157,8 +191,13 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
   it('marks a row whose records are intact but disagree: an item is missing, or an item or the header is outdated', () => {
     const wrongs: ((store: Scrubbed, keys: RowKeys) => void)[] = [
       (store, keys) => store.opened.engine.write([{ key: keys.item('film-1'), value: null }], () => {}),
-      (store, keys) => store.opened.engine.write([{ key: keys.item('film-1'), value: store.opened.engine.get(keysOf(user(2)).item('film-1'))! }], () => {}),
-      (store, keys) => store.opened.engine.write([{ key: keys.header(), value: store.opened.engine.get(keysOf(user(2)).header())! }], () => {}),
+      (store, keys) =>
+        store.opened.engine.write(
+          [{ key: keys.item('film-1'), value: store.opened.engine.get(keysOf(user(2)).item('film-1'))! }],
+          () => {},
+        ),
+      (store, keys) =>
+        store.opened.engine.write([{ key: keys.header(), value: store.opened.engine.get(keysOf(user(2)).header())! }], () => {}),
       (store, keys) => store.opened.engine.write([{ key: keys.header(), value: null }], () => {}),
     ];
     for (const wrong of wrongs) {
@@ -199,7 +238,11 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
       (store) => store.rot(order('film-1'), 9),
       (store) => store.opened.engine.write([{ key: order('film-1'), value: null }], () => {}),
       (store) => store.opened.engine.write([{ key: order('ghost'), value: store.opened.engine.get(order('film-0'))! }], () => {}),
-      (store) => store.opened.engine.write([{ key: order('film-1'), value: store.opened.engine.get(keysOf(user(0)).order('film-9', 'film-9'))! }], () => {}),
+      (store) =>
+        store.opened.engine.write(
+          [{ key: order('film-1'), value: store.opened.engine.get(keysOf(user(0)).order('film-9', 'film-9'))! }],
+          () => {},
+        ),
     ];
     for (const wrong of wrongs) {
       const store = new Scrubbed();
@@ -224,7 +267,10 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
     store.opened.engine.write([{ key: tokenIndexKey(user(2)), value: null }], () => {});
     store.opened.engine.write([{ key: tokenIndexKey(user(3), 5n as never), value: new Uint8Array(0) }], () => {});
     store.ours = (key) => key.row !== 'nobody';
-    store.opened.engine.write([{ key: tokenIndexKey({ table: 'favorites', row: 'nobody' }), value: new Uint8Array(0) }], () => {});
+    store.opened.engine.write(
+      [{ key: tokenIndexKey({ table: 'favorites', row: 'nobody' }), value: new Uint8Array(0) }],
+      () => {},
+    );
     expect(store.pass()).toMatchObject({ indexesRepaired: 4, damagedRows: 0 });
     const listed: string[] = [];
     store.rows.rowsByToken(0n, 1n << 64n, ({ row }) => listed.push(row) > 0);
@@ -265,7 +311,8 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
     store.fill(2, 1);
     store.ours = ({ row }) => row.startsWith('user-');
     const strays = [Buffer.from('gibberish'), Buffer.from('favorites\0user-1\0~')];
-    for (const key of [...strays, Buffer.from('favorites\0nobody\0h')]) store.opened.tables.live!.put(key, Buffer.from('no seal'));
+    for (const key of [...strays, Buffer.from('favorites\0nobody\0h')])
+      store.opened.tables.live!.put(key, Buffer.from('no seal'));
     store.pass();
     const left = store.keys().map((key) => Buffer.from(key).toString('latin1'));
     for (const stray of strays) expect(left).not.toContain(stray.toString('latin1'));
@@ -274,25 +321,31 @@ describe('[V1] the scrubber reads everything that a node stores', () => {
 
   it('notices any flipped bit in any record or key, and leaves nothing wrong that is not marked', () => {
     fc.assert(
-      fc.property(fc.nat(), fc.nat(), fc.boolean(), fc.constantFrom(0, INLINE_ROW_BYTES), (record, bit, inKey, inlineRowBytes) => {
-        const store = new Scrubbed(QUICK, inlineRowBytes);
-        store.fill(6, 2);
-        const keys = store.keys().filter((key) => hex(key) !== hex(nodeKey('scrub')));
-        const key = keys[record % keys.length]!;
-        const table = store.opened.tables.live!;
-        const value = new Uint8Array(table.get(key)!);
-        const moved = new Uint8Array(key);
-        if (inKey) {
-          moved[(bit >> 3) % key.length]! ^= 1 << (bit & 7);
-          table.apply([{ key, value: null }]);
-          table.put(moved, value);
-        } else store.rot(key, bit % (8 * value.length));
-        const found = store.pass();
-        expect(found.damagedRows + found.indexesRepaired).toBeGreaterThan(0);
-        const after = store.pass();
-        const { damagedRows, indexesRepaired, failingRecords, leavesRepaired } = found;
-        expect(after).toMatchObject({ damagedRows, indexesRepaired, failingRecords, leavesRepaired });
-      }),
+      fc.property(
+        fc.nat(),
+        fc.nat(),
+        fc.boolean(),
+        fc.constantFrom(0, INLINE_ROW_BYTES),
+        (record, bit, inKey, inlineRowBytes) => {
+          const store = new Scrubbed(QUICK, inlineRowBytes);
+          store.fill(6, 2);
+          const keys = store.keys().filter((key) => hex(key) !== hex(nodeKey('scrub')));
+          const key = keys[record % keys.length]!;
+          const table = store.opened.tables.live!;
+          const value = new Uint8Array(table.get(key)!);
+          const moved = new Uint8Array(key);
+          if (inKey) {
+            moved[(bit >> 3) % key.length]! ^= 1 << (bit & 7);
+            table.apply([{ key, value: null }]);
+            table.put(moved, value);
+          } else store.rot(key, bit % (8 * value.length));
+          const found = store.pass();
+          expect(found.damagedRows + found.indexesRepaired).toBeGreaterThan(0);
+          const after = store.pass();
+          const { damagedRows, indexesRepaired, failingRecords, leavesRepaired } = found;
+          expect(after).toMatchObject({ damagedRows, indexesRepaired, failingRecords, leavesRepaired });
+        },
+      ),
       { numRuns: 40 },
     );
   });
@@ -305,7 +358,14 @@ describe('[V2] the scrubber beside writers', () => {
     store.apply(user(1), ...Array.from({ length: 600 }, (_, item) => made.add(`film-${item}`)));
     store.clock.advance(100);
     for (let round = 0; round < 120; round++) {
-      store.apply(user(1), round % 3 === 0 ? made.remove(`film-${round}`) : round % 3 === 1 ? made.add(`new-${round}`) : made.move(`film-${round + 1}`, `a${round}`));
+      store.apply(
+        user(1),
+        round % 3 === 0
+          ? made.remove(`film-${round}`)
+          : round % 3 === 1
+            ? made.add(`new-${round}`)
+            : made.move(`film-${round + 1}`, `a${round}`),
+      );
       store.clock.advance(1 + (round % 5));
     }
     expect(store.stats.passes).toBeGreaterThan(0);
@@ -318,7 +378,10 @@ describe('[V2] the scrubber beside writers', () => {
     const made = writer(1);
     store.apply(user(1), made.add('a'), made.add('b'), made.add('c'));
     store.clock.advance(20);
-    store.opened.engine.write(['a', 'b'].map((item) => ({ key: keysOf(user(1)).order(item, item), value: null })), () => {});
+    store.opened.engine.write(
+      ['a', 'b'].map((item) => ({ key: keysOf(user(1)).order(item, item), value: null })),
+      () => {},
+    );
     store.clock.advance(5);
     store.apply(user(1), made.move('b', 'z'));
     store.apply(user(1), made.remove('c'));
@@ -394,7 +457,10 @@ describe('[V3] the files that a recovery would need', () => {
   it('are checked: rot in a checkpoint or closed segment is reported, and a new checkpoint makes the bad file unnecessary', () => {
     for (const kind of ['checkpoint', 'log']) {
       const store = filled();
-      const names = store.disk.names().filter((name) => name.startsWith(kind)).sort();
+      const names = store.disk
+        .names()
+        .filter((name) => name.startsWith(kind))
+        .sort();
       expect(names.length).toBeGreaterThan(kind === 'log' ? 2 : 0);
       expect(store.pass().damagedFiles).toEqual([]);
       const [name] = names as [string];
@@ -440,7 +506,12 @@ describe('[V4] in a cluster that nobody reads', () => {
     ['a small row', INLINE_ROW_BYTES, () => keys.header()],
     ['an item', 0, () => keys.item('z')],
     ['the header', 0, () => keys.header()],
-    ['an entry of the order', 0, (cluster) => keys.order(cluster.node('a1').rows.page(favorites('ann'), 9).items[1]!.position, cluster.locally('a1', 'ann')[1]!)],
+    [
+      'an entry of the order',
+      0,
+      (cluster) =>
+        keys.order(cluster.node('a1').rows.page(favorites('ann'), 9).items[1]!.position, cluster.locally('a1', 'ann')[1]!),
+    ],
     ['the entry by token', INLINE_ROW_BYTES, () => tokenIndexKey(favorites('ann'))],
   ];
   it('rotten records of the node itself are rewritten from memory: its membership, its vote, and the directories that it witnessed', () => {
@@ -448,7 +519,12 @@ describe('[V4] in a cluster that nobody reads', () => {
     cluster.advance(5_000);
     const ofItself = (isIntact: boolean): string[] => {
       const found: string[] = [];
-      cluster.engine('a1').scan({ start: new Uint8Array(0), end: ROWS_START }, (key, value) => void ((value !== null) === isIntact && found.push(Buffer.from(key).toString('latin1'))));
+      cluster
+        .engine('a1')
+        .scan(
+          { start: new Uint8Array(0), end: ROWS_START },
+          (key, value) => void ((value !== null) === isIntact && found.push(Buffer.from(key).toString('latin1'))),
+        );
       return found.filter((key) => !key.includes('t\0favorites'));
     };
     const before = ofItself(true);
@@ -504,15 +580,18 @@ describe('[V4] in a cluster that nobody reads', () => {
     expect(engine.stats()).toMatchObject({ checkpoints: 1, checkpointFailures: 1 });
   }
 
-  it.each(kinds)('rot in %s is repaired as soon as a checkpoint comes across it, and the next checkpoint succeeds', (_, inlineRowBytes, keyOf) => {
-    const cluster = filled(inlineRowBytes, SCRUB_SETTINGS);
-    const digest = cluster.digestAt('a1', 'ann');
-    checkpointOver(cluster, keyOf(cluster));
-    cluster.advance(LONGEST_WRITE_MS + 5_000);
-    expect(cluster.node('b1').stats()).toMatchObject({ damagedRows: 0, scrub: { passes: 0 } });
-    expect(cluster.digestAt('b1', 'ann')).toBe(digest);
-    expect(cluster.list('ann', { via: 'b1', level: 'ONE' })).toEqual(['x', 'z', 'w']);
-  });
+  it.each(kinds)(
+    'rot in %s is repaired as soon as a checkpoint comes across it, and the next checkpoint succeeds',
+    (_, inlineRowBytes, keyOf) => {
+      const cluster = filled(inlineRowBytes, SCRUB_SETTINGS);
+      const digest = cluster.digestAt('a1', 'ann');
+      checkpointOver(cluster, keyOf(cluster));
+      cluster.advance(LONGEST_WRITE_MS + 5_000);
+      expect(cluster.node('b1').stats()).toMatchObject({ damagedRows: 0, scrub: { passes: 0 } });
+      expect(cluster.digestAt('b1', 'ann')).toBe(digest);
+      expect(cluster.list('ann', { via: 'b1', level: 'ONE' })).toEqual(['x', 'z', 'w']);
+    },
+  );
 
   it.each([
     ['its membership', 'membership'],

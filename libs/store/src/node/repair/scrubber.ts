@@ -25,7 +25,13 @@ import { RowCheck, type RowCheckPorts, type RowFinding } from './row-check.js';
 import { unlessCorrupt } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
 import type { RowTree } from './row-tree.js';
-import { decodeScrubPosition, encodeScrubPosition, SCRUB_POSITION_KEY, type ScrubPhase, type ScrubPosition } from './scrub-position.js';
+import {
+  decodeScrubPosition,
+  encodeScrubPosition,
+  SCRUB_POSITION_KEY,
+  type ScrubPhase,
+  type ScrubPosition,
+} from './scrub-position.js';
 
 export interface ScrubSettings {
   /** Average rate in the first half of the time that a pass has. Each record counts for 64 bytes more than its size. */
@@ -90,7 +96,17 @@ const FRESH: ScrubPosition = { beganAtMs: 0, passes: 0, phase: 'done', key: STAR
 export class Scrubber {
   readonly #pace: Pace;
   readonly #hurriedPace: Pace;
-  readonly #counts = { rows: 0, records: 0, bytes: 0, failingRecords: 0, damagedRows: 0, indexesRepaired: 0, leavesRepaired: 0, hintsDropped: 0, unreadable: 0 };
+  readonly #counts = {
+    rows: 0,
+    records: 0,
+    bytes: 0,
+    failingRecords: 0,
+    damagedRows: 0,
+    indexesRepaired: 0,
+    leavesRepaired: 0,
+    hintsDropped: 0,
+    unreadable: 0,
+  };
   #damagedFiles: readonly FileDamage[] = [];
   #at: ScrubPosition | null = null;
   #row: RowCheck | null = null;
@@ -109,7 +125,12 @@ export class Scrubber {
   }
 
   stats(): ScrubStats {
-    return { ...this.#counts, passes: this.#at?.passes ?? 0, position: this.#position(), damagedFiles: this.#damagedFiles.map(({ file }) => file) };
+    return {
+      ...this.#counts,
+      passes: this.#at?.passes ?? 0,
+      position: this.#position(),
+      damagedFiles: this.#damagedFiles.map(({ file }) => file),
+    };
   }
 
   stop(): void {
@@ -161,7 +182,7 @@ export class Scrubber {
 
   #checkRows(at: ScrubPosition): void {
     if (Buffer.compare(at.key, ROWS_START) < 0) return this.#checkNodeRecords(at);
-    for (let left = STEP_BYTES; left > 0; ) {
+    for (let left = STEP_BYTES; left > 0;) {
       const before = this.#cost();
       this.#row ??= this.#nextRow();
       if (this.#row === null) return this.#enterPhase('tree');
@@ -282,7 +303,11 @@ export class Scrubber {
   }
 
   #drop(keys: readonly Uint8Array[]): void {
-    if (keys.length > 0) this.ports.engine.write(keys.map((key) => ({ key, value: null })), () => {});
+    if (keys.length > 0)
+      this.ports.engine.write(
+        keys.map((key) => ({ key, value: null })),
+        () => {},
+      );
   }
 
   #checkLeaves(at: ScrubPosition): number {

@@ -89,32 +89,37 @@ export class SlotPull {
   #nextPage(after: RowKey | null): void {
     const hash = after === null ? this.ports.hashOver(slotMap(this.batch.slots)) : null;
     const question: SlotsRequestBody = { kind: 'slots', slots: this.batch.question, after, ...(hash && { hash }) };
-    const call = this.ports.askSlots(this.#source, question, backgroundCall(this.ports.clock, 'slot-sync', ANSWER_TIMEOUT_MS), (reply) => {
-      this.#calls.delete(call);
-      if (this.#isDone) return;
-      if (reply?.kind !== 'slots') return this.#nextSource();
-      this.#attempt(() => {
-        this.#received(reply, reply.rows.length);
-        if (!(reply.isKept ?? reply.vote)) this.#hasKept = false;
-        const { rows: ours } = this.ports;
-        const rows = decodeLeafRows(reply.rows);
-        const last = rows.at(-1)?.key ?? null;
-        this.counts.rowsCompared += rows.length;
-        for (const { key, digest } of rows) {
-          // Such a table is not in use yet, so the slot is complete without it.
-          if (!this.ports.hasTable(key.table)) continue;
-          // A damaged row cannot come from this source, which counts again once it has rebuilt the row.
-          if (digest === null) this.#hasFailed = this.#hasMetDamage = true;
-          else if (ours.header(key).isDamaged || !sameBytes(digest, ours.digest(key))) this.#waiting.push(key);
-        }
-        this.#afterPage = () => {
-          if (this.#hasFailed) this.#nextSource();
-          else if (reply.more && last !== null) this.#nextPage(last);
-          else this.#sourceTaken();
-        };
-        this.#pullSome();
-      });
-    });
+    const call = this.ports.askSlots(
+      this.#source,
+      question,
+      backgroundCall(this.ports.clock, 'slot-sync', ANSWER_TIMEOUT_MS),
+      (reply) => {
+        this.#calls.delete(call);
+        if (this.#isDone) return;
+        if (reply?.kind !== 'slots') return this.#nextSource();
+        this.#attempt(() => {
+          this.#received(reply, reply.rows.length);
+          if (!(reply.isKept ?? reply.vote)) this.#hasKept = false;
+          const { rows: ours } = this.ports;
+          const rows = decodeLeafRows(reply.rows);
+          const last = rows.at(-1)?.key ?? null;
+          this.counts.rowsCompared += rows.length;
+          for (const { key, digest } of rows) {
+            // Such a table is not in use yet, so the slot is complete without it.
+            if (!this.ports.hasTable(key.table)) continue;
+            // A damaged row cannot come from this source, which counts again once it has rebuilt the row.
+            if (digest === null) this.#hasFailed = this.#hasMetDamage = true;
+            else if (ours.header(key).isDamaged || !sameBytes(digest, ours.digest(key))) this.#waiting.push(key);
+          }
+          this.#afterPage = () => {
+            if (this.#hasFailed) this.#nextSource();
+            else if (reply.more && last !== null) this.#nextPage(last);
+            else this.#sourceTaken();
+          };
+          this.#pullSome();
+        });
+      },
+    );
     this.#calls.add(call);
   }
 
@@ -142,23 +147,30 @@ export class SlotPull {
 
   #pull(key: RowKey): void {
     const { rows, ask } = this.ports;
-    const call = ask(this.#source, key, { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) }, backgroundCall(this.ports.clock, 'slot-sync', ANSWER_TIMEOUT_MS), (reply) => {
-      this.#calls.delete(call);
-      if (this.#isDone) return;
-      if (reply?.kind !== 'pulled') return this.#pulled(false);
-      this.#attempt(() => {
-        this.#received(reply, reply.difference?.length ?? 0);
-        if (reply.difference === null) return this.#pulled(reply.vote || coversKnowledge(rows.header(key), decodeKnowledge(reply.knowledge)));
-        const difference = decodeDifference(reply.difference);
-        rows.applyDifference(key, difference, (error) => {
-          if (this.#isDone) return;
-          if (error !== undefined) return this.#pulled(false);
-          if (difference.kind === 'deltas' && difference.isPartial) return this.#pull(key);
-          this.counts.rowsPulled++;
-          this.#pulled(true);
+    const call = ask(
+      this.#source,
+      key,
+      { kind: 'pull', knowledge: encodeKnowledge(rows.header(key)) },
+      backgroundCall(this.ports.clock, 'slot-sync', ANSWER_TIMEOUT_MS),
+      (reply) => {
+        this.#calls.delete(call);
+        if (this.#isDone) return;
+        if (reply?.kind !== 'pulled') return this.#pulled(false);
+        this.#attempt(() => {
+          this.#received(reply, reply.difference?.length ?? 0);
+          if (reply.difference === null)
+            return this.#pulled(reply.vote || coversKnowledge(rows.header(key), decodeKnowledge(reply.knowledge)));
+          const difference = decodeDifference(reply.difference);
+          rows.applyDifference(key, difference, (error) => {
+            if (this.#isDone) return;
+            if (error !== undefined) return this.#pulled(false);
+            if (difference.kind === 'deltas' && difference.isPartial) return this.#pull(key);
+            this.counts.rowsPulled++;
+            this.#pulled(true);
+          });
         });
-      });
-    });
+      },
+    );
     this.#calls.add(call);
   }
 

@@ -47,7 +47,9 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
     expect(codeOf(() => cluster.get('ann', 'x', { via: 'a1' }))).toBe('STORE_NOT_SYNCED');
     expect(codeOf(() => cluster.add('ann', 'y', { via: 'a1' }))).toBe('STORE_NOT_SYNCED');
     expect(codeOf(() => cluster.remove('ann', 'x', { via: 'a1' }))).toBe('STORE_NOT_SYNCED');
-    expect(codeOf(() => cluster.list('ann', { via: 'c1', timeoutMs: 500 }))).toMatch(/STORE_QUORUM_UNAVAILABLE|STORE_READ_TIMEOUT/);
+    expect(codeOf(() => cluster.list('ann', { via: 'c1', timeoutMs: 500 }))).toMatch(
+      /STORE_QUORUM_UNAVAILABLE|STORE_READ_TIMEOUT/,
+    );
   });
 
   it('does not agree with a replica that has missed the add', () => {
@@ -63,7 +65,9 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
     cluster.start('a1');
     cluster.advance(2_000);
     expect(cluster.digestAt('a1', 'ann')).toBe(cluster.digestAt('c1', 'ann')); // both empty
-    expect(codeOf(() => cluster.list('ann', { via: 'c1', timeoutMs: 500 }))).toMatch(/STORE_QUORUM_UNAVAILABLE|STORE_READ_TIMEOUT/);
+    expect(codeOf(() => cluster.list('ann', { via: 'c1', timeoutMs: 500 }))).toMatch(
+      /STORE_QUORUM_UNAVAILABLE|STORE_READ_TIMEOUT/,
+    );
   });
 
   it('still acknowledges writes, and keeps them', () => {
@@ -73,7 +77,14 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
     cluster.isolate('b1');
     cluster.start('a1');
     cluster.advance(1_500);
-    const { delta } = cluster.run(cluster.node('c1').prepare({ table: 'favorites', row: 'ann', item: 'y', operation: { kind: 'add', value: Buffer.from('') }, level: 'ONE' }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('c1')
+        .prepare(
+          { table: 'favorites', row: 'ann', item: 'y', operation: { kind: 'add', value: Buffer.from('') }, level: 'ONE' },
+          cluster.context(),
+        ),
+    );
     cluster.run(cluster.node('c1').commit({ table: 'favorites', row: 'ann', delta: delta!, level: 'QUORUM' }, cluster.context()));
     cluster.heal();
     cluster.advance(LONGEST_WRITE_MS + SYNC_MS);
@@ -83,7 +94,9 @@ describe('[W4] a replica that may lack what it acknowledged', () => {
   });
 
   it('is no source: anti-entropy, repair and other syncs do not spread what it lacks', () => {
-    const cluster = testCluster({ settings: { antiEntropy: { roundEveryMs: 500, lookEveryMs: 100, bytesPerSecond: 1_000_000 } } });
+    const cluster = testCluster({
+      settings: { antiEntropy: { roundEveryMs: 500, lookEveryMs: 100, bytesPerSecond: 1_000_000 } },
+    });
     for (let i = 0; i < 20; i++) cluster.add('ann', `film-${i}`, { via: 'a1' });
     cluster.advance(2_000);
     cluster.loseDisk('a1');
@@ -150,7 +163,14 @@ describe('[W5] a lost disk is rebuilt from the others', () => {
     const cluster = testCluster();
     cluster.advance(2_000);
     cutBoth(cluster, 'b1', 'c1');
-    const { delta } = cluster.run(cluster.node('b1').prepare({ table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'add', value: Buffer.from('') }, level: 'QUORUM' }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('b1')
+        .prepare(
+          { table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'add', value: Buffer.from('') }, level: 'QUORUM' },
+          cluster.context(),
+        ),
+    );
     cluster.disk('b1').stall();
     const write = cluster.commit('ann', delta!, { via: 'b1', timeoutMs: 8_000 });
     cluster.advance(100); // a1 has acknowledged; b1 has not yet stored the write
@@ -245,7 +265,8 @@ describe('[W5] a lost disk is rebuilt from the others', () => {
     expect(ours).toBeLessThan(2_600);
     cluster.advance(LONGEST_WRITE_MS + SYNC_MS);
     expect(cluster.node('a1').stats().slotSync).toMatchObject({ waitingSlots: 0, syncedSlots: ours, reason: null });
-    for (let i = 0; i < 60; i++) if (cluster.replicasOf(`user-${i}`).includes('a1')) expect(cluster.locally('a1', `user-${i}`)).toEqual(['x']);
+    for (let i = 0; i < 60; i++)
+      if (cluster.replicasOf(`user-${i}`).includes('a1')) expect(cluster.locally('a1', `user-${i}`)).toEqual(['x']);
   });
 
   it('after two of three disks are lost, the cluster continues with what is left', () => {
@@ -354,7 +375,17 @@ describe('[W7] slots that a node gains or regains', () => {
     const cluster = testCluster();
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(2_000);
-    const actorOf = (): string => decodeDelta(cluster.run(cluster.node('a1').prepare({ table: 'favorites', row: 'bob', item: 'y', operation: { kind: 'add', value: Buffer.from('') }, level: 'QUORUM' }, cluster.context())).delta!).dot.actor;
+    const actorOf = (): string =>
+      decodeDelta(
+        cluster.run(
+          cluster
+            .node('a1')
+            .prepare(
+              { table: 'favorites', row: 'bob', item: 'y', operation: { kind: 'add', value: Buffer.from('') }, level: 'QUORUM' },
+              cluster.context(),
+            ),
+        ).delta!,
+      ).dot.actor;
     const before = actorOf();
     let synced = 0;
     cluster.node('a1').onSynced(() => synced++);

@@ -24,7 +24,18 @@ import { firstTokenOfSlot, slotOf, SLOT_COUNT } from '../../core/ring/token-allo
 import { tokenOf } from '../../core/ring/token.js';
 import { sameBytes } from '../../core/row/row-header.js';
 import { nodeKey } from '../../core/row/row-keys.js';
-import { decodeSlots, decodeUnsynced, encodeSlots, encodeUnsynced, PERIODIC_UNSYNCED, SYNCED, UNSYNCED, UNSYNCED_REASONS, type UnsyncedReason, type UnsyncedSlots } from '../../core/sync/unsynced-slots.js';
+import {
+  decodeSlots,
+  decodeUnsynced,
+  encodeSlots,
+  encodeUnsynced,
+  PERIODIC_UNSYNCED,
+  SYNCED,
+  UNSYNCED,
+  UNSYNCED_REASONS,
+  type UnsyncedReason,
+  type UnsyncedSlots,
+} from '../../core/sync/unsynced-slots.js';
 import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import type { PeerReplyBody, SlotsRequestBody } from '../../ports/transport.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -143,7 +154,11 @@ export class SlotSync {
   markUnsynced(
     slots: Iterable<number>,
     reason: UnsyncedReason,
-    { scope = UNSYNCED, beside = [], settled = () => {} }: { scope?: number; beside?: readonly Mutation[]; settled?: (error?: Error) => void } = {},
+    {
+      scope = UNSYNCED,
+      beside = [],
+      settled = () => {},
+    }: { scope?: number; beside?: readonly Mutation[]; settled?: (error?: Error) => void } = {},
   ): void {
     this.#pull?.stop();
     this.#pull = null;
@@ -183,14 +198,16 @@ export class SlotSync {
    * @throws TriptychError STORE_NOT_SYNCED until then
    */
   answer(request: SlotsRequestBody): PeerReplyBody {
-    if (!this.ports.isDirectoryKnown()) throw new TriptychError('STORE_NOT_SYNCED', 'the data directory of this node is not confirmed yet');
+    if (!this.ports.isDirectoryKnown())
+      throw new TriptychError('STORE_NOT_SYNCED', 'the data directory of this node is not confirmed yet');
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
     const asked = slotMap(slots);
     const { rows, hashOver } = this.ports;
     const standing = { vote: this.hasVoteForAll(asked), isKept: !this.#hasLost(slots) };
     if (request.hash !== undefined) {
       const hash = hashOver(asked);
-      if (hash !== null && sameBytes(hash, request.hash)) return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
+      if (hash !== null && sameBytes(hash, request.hash))
+        return { kind: 'slots', ...standing, rows: encodeLeafRows([]), more: false };
     }
     const keys: RowKey[] = [];
     let more = false;
@@ -211,7 +228,12 @@ export class SlotSync {
 
   stats(): SlotSyncStats {
     const waitingSlots = this.waitingSlots;
-    return { ...this.#counts, waitingSlots, reason: waitingSlots === 0 ? null : this.#reason, possibleLoss: this.possibleLoss.report };
+    return {
+      ...this.#counts,
+      waitingSlots,
+      reason: waitingSlots === 0 ? null : this.#reason,
+      possibleLoss: this.possibleLoss.report,
+    };
   }
 
   stop(): void {
@@ -227,7 +249,14 @@ export class SlotSync {
   }
 
   #next(): void {
-    const { clock, engine, isDirectoryKnown, isTreeReady, isDown, view: { replicationFactor } } = this.ports;
+    const {
+      clock,
+      engine,
+      isDirectoryKnown,
+      isTreeReady,
+      isDown,
+      view: { replicationFactor },
+    } = this.ports;
     if (this.#isStopped || this.#pull !== null || engine.state !== 'open') return;
     const leftMs = this.#notBeforeMs - clock.monotonicMs();
     if (leftMs > 0) return this.#schedule(leftMs);
@@ -238,16 +267,22 @@ export class SlotSync {
     const { slots, sources } = batch;
     const upFirst = [...sources.filter((node) => !isDown(node)), ...sources.filter(isDown)];
     const needed = replicationFactor - replicasRequired('QUORUM', replicationFactor) + 1;
-    const pull = new SlotPull(this.ports, { slots, sources: upFirst, needed, question: encodeSlots(slots) }, this.#pace, this.#counts, (outcome) => {
-      this.#pull = null;
-      if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
-      else {
-        this.#counts.failures++;
-        this.#nextSlot = (slots.at(-1)! + 1) % SLOT_COUNT;
-        if (outcome === 'damaged') this.#slotsAtOnce = Math.max(1, slots.length >> 2);
-        this.#schedule(RETRY_MS);
-      }
-    });
+    const pull = new SlotPull(
+      this.ports,
+      { slots, sources: upFirst, needed, question: encodeSlots(slots) },
+      this.#pace,
+      this.#counts,
+      (outcome) => {
+        this.#pull = null;
+        if (outcome === 'complete') this.#synced(slots, pull.amnesicSources);
+        else {
+          this.#counts.failures++;
+          this.#nextSlot = (slots.at(-1)! + 1) % SLOT_COUNT;
+          if (outcome === 'damaged') this.#slotsAtOnce = Math.max(1, slots.length >> 2);
+          this.#schedule(RETRY_MS);
+        }
+      },
+    );
     this.#pull = pull;
     pull.start();
   }
@@ -290,7 +325,10 @@ export class SlotSync {
   }
 
   #record(): Mutation {
-    return { key: RECORD_KEY, value: this.#unsyncedCount === 0 ? null : encodeUnsynced({ slots: this.#slots, reason: this.#reason }) };
+    return {
+      key: RECORD_KEY,
+      value: this.#unsyncedCount === 0 ? null : encodeUnsynced({ slots: this.#slots, reason: this.#reason }),
+    };
   }
 }
 
@@ -307,4 +345,5 @@ function loadUnsynced(engine: StorageEngine): UnsyncedSlots {
   }
 }
 
-const isWorse = (reason: UnsyncedReason, than: UnsyncedReason): boolean => UNSYNCED_REASONS.indexOf(reason) > UNSYNCED_REASONS.indexOf(than);
+const isWorse = (reason: UnsyncedReason, than: UnsyncedReason): boolean =>
+  UNSYNCED_REASONS.indexOf(reason) > UNSYNCED_REASONS.indexOf(than);

@@ -162,15 +162,23 @@ export class TreeExchange {
         settle(reply, error);
       });
     };
-    const repair = new ReadRepair<void>(rows, counted, key, [{ node: this.peer, knowledge: null }], backgroundCall(this.ports.clock, 'anti-entropy', REPAIR_TIMEOUT_MS), () => {}, (outcome) => {
-      this.#repairs.delete(repair);
-      if (this.#isDone) return;
-      if (outcome.kind === 'repaired') this.counts.rowsRepaired++;
-      if (outcome.kind === 'failed' && outcome.error.code === 'STORE_FAILED') this.#isUnwritable = true;
-      if (this.#isUnwritable && this.isBrief) return this.#end('unwritable');
-      // In a turn of its own, outside the callback in which the repair ended, because the next one may end at once too.
-      this.#after(0, () => this.#repairSome());
-    });
+    const repair = new ReadRepair<void>(
+      rows,
+      counted,
+      key,
+      [{ node: this.peer, knowledge: null }],
+      backgroundCall(this.ports.clock, 'anti-entropy', REPAIR_TIMEOUT_MS),
+      () => {},
+      (outcome) => {
+        this.#repairs.delete(repair);
+        if (this.#isDone) return;
+        if (outcome.kind === 'repaired') this.counts.rowsRepaired++;
+        if (outcome.kind === 'failed' && outcome.error.code === 'STORE_FAILED') this.#isUnwritable = true;
+        if (this.#isUnwritable && this.isBrief) return this.#end('unwritable');
+        // In a turn of its own, outside the callback in which the repair ended, because the next one may end at once too.
+        this.#after(0, () => this.#repairSome());
+      },
+    );
     this.#repairs.add(repair);
     repair.start();
   }
@@ -178,18 +186,23 @@ export class TreeExchange {
   #ask(body: TreeRequestBody, onReply: (reply: PeerReply) => void): void {
     this.counts.messages++;
     this.#count(body);
-    this.#call = this.ports.askTree(this.peer, body, backgroundCall(this.ports.clock, 'anti-entropy', ANSWER_TIMEOUT_MS), (reply) => {
-      if (this.#isDone) return;
-      if (reply === null) return this.#end('failed');
-      this.#count(reply);
-      try {
-        onReply(reply);
-      } catch (error) {
-        // The reply cannot be decoded, or the table cannot be read, which is handled elsewhere.
-        if (!(error instanceof TriptychError)) throw error;
-        this.#end('failed');
-      }
-    });
+    this.#call = this.ports.askTree(
+      this.peer,
+      body,
+      backgroundCall(this.ports.clock, 'anti-entropy', ANSWER_TIMEOUT_MS),
+      (reply) => {
+        if (this.#isDone) return;
+        if (reply === null) return this.#end('failed');
+        this.#count(reply);
+        try {
+          onReply(reply);
+        } catch (error) {
+          // The reply cannot be decoded, or the table cannot be read, which is handled elsewhere.
+          if (!(error instanceof TriptychError)) throw error;
+          this.#end('failed');
+        }
+      },
+    );
   }
 
   #count(body: RowRequestBody | TreeRequestBody | PeerReply, keyBytes = 0): void {

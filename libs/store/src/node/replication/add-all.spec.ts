@@ -61,7 +61,10 @@ describe('many adds at once', () => {
     const prepared = prepare(cluster, itemsOf(['film-0', 'film-1'], 'second'));
     expect(prepared.deltas).toHaveLength(1);
     commit(cluster, prepared);
-    expect(cluster.page('ann').items.map(({ item, value }) => `${item} ${String(Buffer.from(value))}`)).toEqual(['film-1 first', 'film-0 second']);
+    expect(cluster.page('ann').items.map(({ item, value }) => `${item} ${String(Buffer.from(value))}`)).toEqual([
+      'film-1 first',
+      'film-0 second',
+    ]);
   });
 
   it('stay when a removal that was on its way to the coordinator’s disk becomes durable', () => {
@@ -82,7 +85,9 @@ describe('many adds at once', () => {
     const cluster = testCluster({ settings: { tables: TABLES.map((table) => ({ ...table, maxItemsPerRow: 2 })) } });
     // Each was prepared while the list had room, as its replica knew it.
     const nodes = { x: 'a1', y: 'b1', z: 'c1' };
-    for (const { result } of Object.entries(nodes).map(([film, via]) => cluster.prepare('ann', film, addOf(), { via })).map((each) => (ended(cluster, each), each))) {
+    for (const { result } of Object.entries(nodes)
+      .map(([film, via]) => cluster.prepare('ann', film, addOf(), { via }))
+      .map((each) => (ended(cluster, each), each))) {
       ended(cluster, cluster.commit('ann', result.delta!, { via: 'a1' }));
     }
     expect(prepare(cluster, itemsOf(['z', 'x'])).deltas).toEqual([]);
@@ -114,6 +119,7 @@ describe('many adds at once', () => {
 
   it('a commit of no deltas, or of bytes that are no delta, is refused', () => {
     const cluster = testCluster();
-    for (const deltas of [[], [Buffer.from('?')], 'x' as never]) expect(codeOf(() => commit(cluster, { deltas }))).toBe('REQUEST_INVALID');
+    for (const deltas of [[], [Buffer.from('?')], 'x' as never])
+      expect(codeOf(() => commit(cluster, { deltas }))).toBe('REQUEST_INVALID');
   });
 });

@@ -19,8 +19,15 @@ interface Asked {
   readonly after?: NonNullable<ListReply['lookedTo']>;
 }
 
-function ask(cluster: TestCluster, user: string, where: Where, { via = 'a1', level = 'QUORUM', limit = 50, after }: Asked = {}): ListReply {
-  return cluster.run(cluster.node(via).list({ ...favorites(user), limit, level, where, ...(after && { after }) }, cluster.context()));
+function ask(
+  cluster: TestCluster,
+  user: string,
+  where: Where,
+  { via = 'a1', level = 'QUORUM', limit = 50, after }: Asked = {},
+): ListReply {
+  return cluster.run(
+    cluster.node(via).list({ ...favorites(user), limit, level, where, ...(after && { after }) }, cluster.context()),
+  );
 }
 
 const names = ({ items }: ListReply): string[] => items.map(({ item }) => item);
@@ -29,7 +36,7 @@ const names = ({ items }: ListReply): string[] => items.map(({ item }) => item);
 function pages(cluster: TestCluster, user: string, where: Where, limit: number): { found: string[]; sizes: number[] } {
   const found: string[] = [];
   const sizes: number[] = [];
-  for (let after: Asked['after'] = undefined, more = true; more; ) {
+  for (let after: Asked['after'] = undefined, more = true; more;) {
     const page: ListReply = ask(cluster, user, where, { limit, ...(after && { after }) });
     found.push(...names(page));
     sizes.push(page.items.length);
@@ -43,29 +50,33 @@ function pages(cluster: TestCluster, user: string, where: Where, limit: number):
 describe('[T6] a list by attribute', () => {
   it('has every matching item in list order, in full pages until the last', () => {
     fc.assert(
-      fc.property(fc.array(fc.tuple(fc.nat(40), fc.nat(2), fc.nat(9), fc.boolean()), { minLength: 1, maxLength: 60 }), fc.integer({ min: 1, max: 7 }), (acts, limit) => {
-        const cluster = testCluster();
-        const devices = new Map<string, string>();
-        for (const [film, device, kind, isLarge] of acts) {
-          const name = `film-${film}`;
-          const via = cluster.nodes[film % 3]!;
-          if (kind === 0) {
-            cluster.remove('ann', name, { via });
-            devices.delete(name);
-          } else if (kind === 1 && devices.has(name)) cluster.move('ann', name, 'first', { via });
-          else {
-            cluster.add('ann', name, { via, value: valueOf(DEVICES[device]!, 'drama', isLarge ? 'x'.repeat(300) : '') });
-            if (!devices.has(name)) devices.set(name, DEVICES[device]!);
+      fc.property(
+        fc.array(fc.tuple(fc.nat(40), fc.nat(2), fc.nat(9), fc.boolean()), { minLength: 1, maxLength: 60 }),
+        fc.integer({ min: 1, max: 7 }),
+        (acts, limit) => {
+          const cluster = testCluster();
+          const devices = new Map<string, string>();
+          for (const [film, device, kind, isLarge] of acts) {
+            const name = `film-${film}`;
+            const via = cluster.nodes[film % 3]!;
+            if (kind === 0) {
+              cluster.remove('ann', name, { via });
+              devices.delete(name);
+            } else if (kind === 1 && devices.has(name)) cluster.move('ann', name, 'first', { via });
+            else {
+              cluster.add('ann', name, { via, value: valueOf(DEVICES[device]!, 'drama', isLarge ? 'x'.repeat(300) : '') });
+              if (!devices.has(name)) devices.set(name, DEVICES[device]!);
+            }
           }
-        }
-        const all = cluster.list('ann');
-        expect([...devices.keys()].sort()).toEqual([...all].sort());
-        for (const device of DEVICES) {
-          const { found, sizes } = pages(cluster, 'ann', { device }, limit);
-          expect(found).toEqual(all.filter((film) => devices.get(film) === device));
-          expect(sizes.slice(0, -1).every((size) => size === limit)).toBe(true);
-        }
-      }),
+          const all = cluster.list('ann');
+          expect([...devices.keys()].sort()).toEqual([...all].sort());
+          for (const device of DEVICES) {
+            const { found, sizes } = pages(cluster, 'ann', { device }, limit);
+            expect(found).toEqual(all.filter((film) => devices.get(film) === device));
+            expect(sizes.slice(0, -1).every((size) => size === limit)).toBe(true);
+          }
+        },
+      ),
       { numRuns: 12 },
     );
   });
@@ -84,7 +95,9 @@ describe('[T6] a list by attribute', () => {
 
   it('is read at a quorum like any list: it has a film that one replica missed, and none that was removed', () => {
     for (const level of ['QUORUM', 'ALL'] as const) {
-      const cluster = testCluster({ settings: { hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 } } });
+      const cluster = testCluster({
+        settings: { hints: { maxBytes: 0, maxBytesPerTarget: 0, maxInFlight: 1, bytesPerSecond: 1 } },
+      });
       cluster.add('ann', 'x', { via: 'a1', value: valueOf('tv') });
       cluster.add('ann', 'z', { via: 'a1', value: valueOf('tv') });
       cluster.advance(100);
@@ -101,7 +114,12 @@ describe('[T6] a list by attribute', () => {
 
   it('works at LINEARIZABLE and SESSION too', () => {
     const cluster = testCluster();
-    for (const [film, device] of [['x', 'tv'], ['y', 'phone'], ['z', 'tv']] as const) cluster.add('ann', film, { value: valueOf(device) });
+    for (const [film, device] of [
+      ['x', 'tv'],
+      ['y', 'phone'],
+      ['z', 'tv'],
+    ] as const)
+      cluster.add('ann', film, { value: valueOf(device) });
     for (const level of ['LINEARIZABLE', 'SESSION', 'TWO'] as const) {
       expect(names(ask(cluster, 'ann', { device: 'tv' }, { level, via: 'b1' }))).toEqual(['x', 'z']);
     }
@@ -129,11 +147,14 @@ describe('[T6] a list by attribute', () => {
   it('is refused for a table without attributes, and for invalid conditions', () => {
     const cluster = testCluster();
     const refused = (where: unknown, table = 'favorites'): unknown => {
-      const asked = cluster.begin(cluster.node('a1').list({ table, row: 'ann', limit: 5, level: 'QUORUM', where } as never, cluster.context()));
+      const asked = cluster.begin(
+        cluster.node('a1').list({ table, row: 'ann', limit: 5, level: 'QUORUM', where } as never, cluster.context()),
+      );
       cluster.advance(1_000);
       return asked.error?.code;
     };
-    for (const where of [{}, { device: 1 }, null, 'tv', { a: '', b: '', c: '', d: '', e: '' }]) expect(refused(where)).toBe('REQUEST_INVALID');
+    for (const where of [{}, { device: 1 }, null, 'tv', { a: '', b: '', c: '', d: '', e: '' }])
+      expect(refused(where)).toBe('REQUEST_INVALID');
     expect(refused({ genre: 'drama' }, 'catalog')).toBe('REQUEST_INVALID');
     expect(refused({ device: '' })).toBeUndefined();
   });

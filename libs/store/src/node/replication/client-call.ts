@@ -50,5 +50,10 @@ export class ClientCall<T> {
 
 function uncertain(error: TriptychError): TriptychError {
   if (error.applied === 'unknown') return error;
-  return new TriptychError('STORE_WRITE_UNCERTAIN', `the membership changed during the write: ${error.message}`, {}, { cause: error });
+  return new TriptychError(
+    'STORE_WRITE_UNCERTAIN',
+    `the membership changed during the write: ${error.message}`,
+    {},
+    { cause: error },
+  );
 }

@@ -22,7 +22,13 @@ function commitOnlyAt(cluster: TestCluster, user: string, delta: Uint8Array, via
   cluster.network.hold = null;
 }
 
-function prepared(cluster: TestCluster, user: string, item: string, via: string, kind: 'add' | 'remove' = 'add'): PrepareReply & { delta: Uint8Array } {
+function prepared(
+  cluster: TestCluster,
+  user: string,
+  item: string,
+  via: string,
+  kind: 'add' | 'remove' = 'add',
+): PrepareReply & { delta: Uint8Array } {
   const pending = cluster.prepare(user, item, kind === 'add' ? addOf() : { kind: 'remove' }, { via });
   ended(cluster, pending);
   return pending.result as PrepareReply & { delta: Uint8Array };
@@ -42,13 +48,13 @@ function keepAway(cluster: TestCluster, name: string): void {
 
 /** Only b and c have the add, and only b its removal: a and b show the same list, but know different things. */
 function addedAtTwoRemovedAtOne(cluster: TestCluster): void {
-    const add = prepared(cluster, 'ann', 'x', 'b1');
-    commitOnlyAt(cluster, 'ann', add.delta, 'b1', ['c1']);
-    keepAway(cluster, 'a1');
-    const removal = prepared(cluster, 'ann', 'x', 'b1', 'remove');
-    commitOnlyAt(cluster, 'ann', removal.delta, 'b1', []);
-    expect(cluster.locally('c1', 'ann')).toEqual(['x']);
-    expect([cluster.locally('a1', 'ann'), cluster.locally('b1', 'ann')]).toEqual([[], []]);
+  const add = prepared(cluster, 'ann', 'x', 'b1');
+  commitOnlyAt(cluster, 'ann', add.delta, 'b1', ['c1']);
+  keepAway(cluster, 'a1');
+  const removal = prepared(cluster, 'ann', 'x', 'b1', 'remove');
+  commitOnlyAt(cluster, 'ann', removal.delta, 'b1', []);
+  expect(cluster.locally('c1', 'ann')).toEqual(['x']);
+  expect([cluster.locally('a1', 'ann'), cluster.locally('b1', 'ann')]).toEqual([[], []]);
 }
 
 /** How long it takes in virtual time, ms. */
@@ -105,8 +111,14 @@ describe('[L2] a quorum is judged by who answered', () => {
     cluster.crash('b1');
     cluster.crash('c1');
     const startMs = cluster.clock.monotonicMs();
-    for (const act of [() => cluster.list('ann', { via: 'a1' }), () => cluster.add('ann', 'y', { via: 'a1' }), () => cluster.remove('ann', 'x', { via: 'a1' })]) {
-      expect(act).toThrow(expect.objectContaining({ code: 'STORE_QUORUM_UNAVAILABLE', details: expect.objectContaining({ needed: 2, alive: 1 }) }));
+    for (const act of [
+      () => cluster.list('ann', { via: 'a1' }),
+      () => cluster.add('ann', 'y', { via: 'a1' }),
+      () => cluster.remove('ann', 'x', { via: 'a1' }),
+    ]) {
+      expect(act).toThrow(
+        expect.objectContaining({ code: 'STORE_QUORUM_UNAVAILABLE', details: expect.objectContaining({ needed: 2, alive: 1 }) }),
+      );
     }
     expect(cluster.clock.monotonicMs() - startMs).toBeLessThan(20);
     expect(cluster.list('ann', { via: 'a1', level: 'ONE' })).toEqual(['x']);
@@ -121,7 +133,11 @@ describe('[L2] a quorum is judged by who answered', () => {
     expect(cluster.clock.monotonicMs() - startMs).toBeCloseTo(500, 0);
     const commit = cluster.commit('ann', delta, { via: 'a1', timeoutMs: 200 });
     ended(cluster, commit);
-    expect(commit.error).toMatchObject({ code: 'STORE_WRITE_TIMEOUT', applied: 'unknown', details: { required: 2, acknowledged: 1, timeoutMs: 200 } });
+    expect(commit.error).toMatchObject({
+      code: 'STORE_WRITE_TIMEOUT',
+      applied: 'unknown',
+      details: { required: 2, acknowledged: 1, timeoutMs: 200 },
+    });
     for (const name of cluster.nodes) cluster.node(name).stop();
     cluster.advance(60_000);
     expect(timersLeft(cluster)).toBe(0);
@@ -132,12 +148,20 @@ describe('[L2] a quorum is judged by who answered', () => {
     for (const cluster of [reading, writing]) cluster.advance(7_000); // by now peers know each other
     const { delta } = prepared(writing, 'ann', 'x', 'a1');
     for (const cluster of [reading, writing]) cluster.isolate('a1');
-    expect(took(reading, () => expect(codeOf(() => reading.list('ann', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE'))).toBeLessThan(165);
+    expect(
+      took(reading, () => expect(codeOf(() => reading.list('ann', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE')),
+    ).toBeLessThan(165);
     const commit = writing.commit('ann', delta, { via: 'a1' });
     expect(took(writing, () => ended(writing, commit))).toBeLessThan(165);
-    expect(commit.error).toMatchObject({ code: 'STORE_WRITE_UNCERTAIN', applied: 'unknown', details: { required: 2, acknowledged: 1 } });
+    expect(commit.error).toMatchObject({
+      code: 'STORE_WRITE_UNCERTAIN',
+      applied: 'unknown',
+      details: { required: 2, acknowledged: 1 },
+    });
     // From now on the first check notices it, and a write is refused before it has any effect.
-    expect(took(writing, () => expect(codeOf(() => writing.add('ann', 'y', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE'))).toBeLessThanOrEqual(43);
+    expect(
+      took(writing, () => expect(codeOf(() => writing.add('ann', 'y', { via: 'a1' }))).toBe('STORE_QUORUM_UNAVAILABLE')),
+    ).toBeLessThanOrEqual(43);
     for (const cluster of [reading, writing]) {
       for (const name of cluster.nodes) cluster.node(name).stop();
       cluster.advance(60_000);
@@ -167,7 +191,9 @@ describe('[L2] a quorum is judged by who answered', () => {
       cluster.disk(hanging).stall();
       cluster.add('ann', `film-${hanging}`, { via: others[0]! });
       for (const via of others) {
-        const read = cluster.begin(cluster.node(via).list({ ...favorites('ann'), limit: 10, level: 'QUORUM' }, cluster.context()));
+        const read = cluster.begin(
+          cluster.node(via).list({ ...favorites('ann'), limit: 10, level: 'QUORUM' }, cluster.context()),
+        );
         expect(took(cluster, () => ended(cluster, read))).toBeLessThan(110);
         expect(read.result.achieved.replicas.toSorted()).toEqual(others);
       }
@@ -198,7 +224,9 @@ describe('[L2] a quorum is judged by who answered', () => {
   it('stops asking when the caller leaves', () => {
     const cluster = testCluster();
     cluster.isolate('a1');
-    const read = cluster.begin(cluster.node('a1').list({ table: 'favorites', row: 'ann', limit: 10, level: 'QUORUM' }, cluster.context()));
+    const read = cluster.begin(
+      cluster.node('a1').list({ table: 'favorites', row: 'ann', limit: 10, level: 'QUORUM' }, cluster.context()),
+    );
     read.cancel();
     cluster.advance(1);
     expect(timersLeft(cluster)).toBe(0);
@@ -249,7 +277,9 @@ describe('[R2] a read repairs before it answers', () => {
       const add = prepared(cluster, 'ann', 'x', 'b1');
       cluster.commit('ann', add.delta, { via: 'b1' });
       cluster.advance(seed * 0.05);
-      const read = cluster.begin(cluster.node('a1').list({ table: 'favorites', row: 'ann', limit: 10, level: 'QUORUM' }, cluster.context()));
+      const read = cluster.begin(
+        cluster.node('a1').list({ table: 'favorites', row: 'ann', limit: 10, level: 'QUORUM' }, cluster.context()),
+      );
       cluster.clock.runUntil(() => read.state !== 'waiting', 5);
       const isShown = read.state === 'done' && read.result.items.length === 1;
       for (const node of ['b1', 'c1']) cluster.powerLoss(node);
@@ -268,7 +298,7 @@ describe('[C4] removals', () => {
     const cluster = testCluster();
     cluster.network.hold = ({ to, kind }) => to === 'b1' && kind === 'apply';
     cluster.add('ann', 'x', { via: 'a1' });
-    cluster.network.hold = ({ to, kind, from }) => (to === 'b1' && kind === 'apply') || from === ('c1');
+    cluster.network.hold = ({ to, kind, from }) => (to === 'b1' && kind === 'apply') || from === 'c1';
     cluster.remove('ann', 'x', { via: 'b1' });
     cluster.network.release();
     cluster.advance(100);
@@ -384,7 +414,7 @@ describe('[C5] one operation, many attempts', () => {
     const cluster = testCluster();
     const { delta } = prepared(cluster, 'ann', 'x', 'a1');
     // It is durable at a, whose messages never leave. The same delta is committed at b, the film is removed, and a comes back.
-    cluster.network.hold = ({ from }) => from === ('a1');
+    cluster.network.hold = ({ from }) => from === 'a1';
     cluster.commit('ann', delta, { via: 'a1' });
     cluster.advance(10);
     expect(cluster.locally('a1', 'ann')).toEqual(['x']);
@@ -400,7 +430,7 @@ describe('[C5] one operation, many attempts', () => {
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(50);
     const { delta } = prepared(cluster, 'ann', 'x', 'a1', 'remove');
-    cluster.network.hold = ({ from }) => from === ('a1');
+    cluster.network.hold = ({ from }) => from === 'a1';
     cluster.commit('ann', delta, { via: 'a1' });
     cluster.advance(10);
     ended(cluster, cluster.commit('ann', delta, { via: 'b1' }));
@@ -643,7 +673,7 @@ describe('[R3] a damaged row', () => {
     cluster.add('ann', 'x', { via: 'a1' });
     cluster.advance(50);
     const { delta } = prepared(cluster, 'ann', 'y', 'b1');
-    cluster.network.hold = ({ from, kind }) => from === ('b1') && kind === 'apply';
+    cluster.network.hold = ({ from, kind }) => from === 'b1' && kind === 'apply';
     const commit = cluster.commit('ann', delta, { via: 'b1' });
     cluster.advance(10);
     cluster.rot('b1', 'ann', 'y');
@@ -669,7 +699,11 @@ describe('[T3] limits', () => {
     cluster.add('ann', 'x');
     // The low byte of the first letter is that of an a.
     for (const row of ['šnn', 'ann\0i', '']) {
-      expect([codeOf(() => cluster.list(row)), codeOf(() => cluster.add(row, 'y')), codeOf(() => cluster.remove(row, 'x'))]).toEqual(Array(3).fill('REQUEST_INVALID'));
+      expect([
+        codeOf(() => cluster.list(row)),
+        codeOf(() => cluster.add(row, 'y')),
+        codeOf(() => cluster.remove(row, 'x')),
+      ]).toEqual(Array(3).fill('REQUEST_INVALID'));
     }
     cluster.add('zoë@example.org', 'z');
     expect([cluster.list('ann'), cluster.list('zoë@example.org')]).toEqual([['x'], ['z']]);

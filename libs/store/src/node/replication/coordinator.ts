@@ -50,7 +50,20 @@ import { DeltaPreparation, readsItemFirst, type FoundItem } from './delta-prepar
 import type { HintedHandoff } from './hinted-handoff.js';
 import { QuorumRead, type QuorumAnswer, type QuorumReadPorts } from './quorum-read.js';
 import { QuorumWrite, type QuorumWritePorts } from './quorum-write.js';
-import { check, checkItem, checkItems, checkNewItem, checkNewItems, decodeRequestDelta, filterOf, pendingOf, readTermsOf, refuseLevel, writeTermsOf, type Terms } from './request-terms.js';
+import {
+  check,
+  checkItem,
+  checkItems,
+  checkNewItem,
+  checkNewItems,
+  decodeRequestDelta,
+  filterOf,
+  pendingOf,
+  readTermsOf,
+  refuseLevel,
+  writeTermsOf,
+  type Terms,
+} from './request-terms.js';
 import { UnacknowledgedWrites } from '../rows/unacknowledged-writes.js';
 import { notSynced, rowId, type Page } from '../rows/row-records.js';
 import { mayBeSloppy } from './sloppy-quorum.js';
@@ -91,18 +104,30 @@ export class Coordinator {
   /** One page of a row. Cancelling the call cancels the read. Errors: those of ListStore.list, STORE_NOT_REPLICA, STORE_ROW_DAMAGED. */
   list(request: ListRequest, context: CallContext, call: ClientCall<ListReply>): void {
     const terms = readTermsOf(request, this.ports);
-    check(Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX, `limit is 1 to ${LIST_LIMIT_MAX}`);
+    check(
+      Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX,
+      `limit is 1 to ${LIST_LIMIT_MAX}`,
+    );
     const isNextPage = request.after !== undefined;
-    refuseLevel(terms.level === 'LINEARIZABLE' && isNextPage, 'only the first page of a list can be LINEARIZABLE: pages are read at different moments');
+    refuseLevel(
+      terms.level === 'LINEARIZABLE' && isNextPage,
+      'only the first page of a list can be LINEARIZABLE: pages are read at different moments',
+    );
     const wanted = filterOf(request, terms.schema);
-    check(request.fromEnd === undefined || (!isNextPage && wanted === undefined), 'a page from the end is the only one, and has no filter');
+    check(
+      request.fromEnd === undefined || (!isNextPage && wanted === undefined),
+      'a page from the end is the only one, and has no filter',
+    );
     const { rows } = this.ports;
     const key = namesOf(request);
-    const readValue = (): Page => (request.fromEnd ? rows.lastPage(key, request.limit) : rows.page(key, request.limit, request.after, wanted));
+    const readValue = (): Page =>
+      request.fromEnd ? rows.lastPage(key, request.limit) : rows.page(key, request.limit, request.after, wanted);
     this.#read(call, key, terms, this.#readLevel(key, terms), context, readValue, (answer) => {
       const { achieved, seen } = replyOf(this.#basisOf(terms, answer));
       const { items, more, lookedTo, fromEnd } = answer.value;
-      call.answer(lookedTo === undefined && fromEnd === undefined ? { items, more, achieved, seen } : { ...answer.value, achieved, seen });
+      call.answer(
+        lookedTo === undefined && fromEnd === undefined ? { items, more, achieved, seen } : { ...answer.value, achieved, seen },
+      );
     });
   }
 
@@ -111,7 +136,9 @@ export class Coordinator {
     const terms = readTermsOf(request, this.ports);
     checkItems(request.items);
     const readValue = (): (Item | null)[] => request.items.map((item) => this.ports.rows.item(request, item));
-    this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) => call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }));
+    this.#read(call, request, terms, this.#readLevel(request, terms), context, readValue, (answer) =>
+      call.answer({ items: answer.value, ...replyOf(this.#basisOf(terms, answer)) }),
+    );
   }
 
   /**
@@ -137,17 +164,25 @@ export class Coordinator {
     // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
     // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
     // while it has had no effect.
-    const latest = operation.kind === 'add' && !isRelative(operation.placement) ? this.ports.rows.latestVersions(namesOf(request), request.item) : undefined;
+    const latest =
+      operation.kind === 'add' && !isRelative(operation.placement)
+        ? this.ports.rows.latestVersions(namesOf(request), request.item)
+        : undefined;
     const isNew = latest?.some(isCell) === false;
     if (isNew && !readsItemFirst(terms) && this.#seemsReachable(request, terms)) {
       return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen }, latest);
     }
     const readValue = (): Omit<FoundItem, 'row'> => {
       const { rows } = this.ports;
-      return { item: rows.item(request, request.item), dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [] };
+      return {
+        item: rows.item(request, request.item),
+        dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [],
+      };
     };
     // SESSION lets a read rest on one replica, but never a write.
-    this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) => answer({ ...read.value, row: read.row }, this.#basisOf(terms, read)));
+    this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
+      answer({ ...read.value, row: read.row }, this.#basisOf(terms, read)),
+    );
   }
 
   /**
@@ -163,13 +198,25 @@ export class Coordinator {
     const readValue = (): (Item | null)[] => request.items.map(({ item }) => rows.item(request, item));
     this.#read(call, request, terms, terms.level === 'SESSION' ? 'QUORUM' : terms.level, context, readValue, (answer) => {
       const isNew = request.items.map(({ item }) => rows.latestItem(request, item) === null);
-      this.#preparation.requireRoom(request, terms.schema, request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])));
+      this.#preparation.requireRoom(
+        request,
+        terms.schema,
+        request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])),
+      );
       const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
         // An item whose removal is on its way to disk here is added anew, even if the other replicas still show it.
         const found = { item: isNew[at] ? null : answer.value[at]!, dots: [], row: answer.row };
-        return this.#preparation.prepare({ ...request, item, writtenAtMs, operation: { kind: 'add', value } }, terms, NOTHING_PENDING, found);
+        return this.#preparation.prepare(
+          { ...request, item, writtenAtMs, operation: { kind: 'add', value } },
+          terms,
+          NOTHING_PENDING,
+          found,
+        );
       });
-      call.answer({ achieved: this.#basisOf(terms, answer).achieved, deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])) });
+      call.answer({
+        achieved: this.#basisOf(terms, answer).achieved,
+        deltas: prepared.flatMap(({ delta }) => (delta === null ? [] : [encodeDelta(delta)])),
+      });
     });
   }
 
@@ -180,8 +227,14 @@ export class Coordinator {
     this.ports.checkWritable(request);
     // At ANY, one durable copy anywhere is enough: if this node is not a replica, it stores the write as hints for those that are.
     if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
-    this.#replicate(call, namesOf(request), [delta], level, mayBeSloppy(schema, level) ? this.#sparesOf(request) : null, context, (achieved, isOnQuorum) =>
-      replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
+    this.#replicate(
+      call,
+      namesOf(request),
+      [delta],
+      level,
+      mayBeSloppy(schema, level) ? this.#sparesOf(request) : null,
+      context,
+      (achieved, isOnQuorum) => replyOf({ achieved, seen: seenAfterWrite(seen, delta, isOnQuorum, this.ports.hlc.last) }),
     );
   }
 
@@ -189,12 +242,31 @@ export class Coordinator {
     const { level } = writeTermsOf(request, this.ports);
     refuseLevel(level === 'ANY', 'ANY is not available for many adds at once');
     const { deltas } = request;
-    check(Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX, `1 to ${ITEMS_AT_ONCE_MAX} writes can be committed at once`);
+    check(
+      Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX,
+      `1 to ${ITEMS_AT_ONCE_MAX} writes can be committed at once`,
+    );
     this.ports.checkWritable(request);
-    this.#replicate(call, request, deltas.map((bytes) => decodeRequestDelta(bytes)), level, null, context, (achieved) => ({ achieved }));
+    this.#replicate(
+      call,
+      request,
+      deltas.map((bytes) => decodeRequestDelta(bytes)),
+      level,
+      null,
+      context,
+      (achieved) => ({ achieved }),
+    );
   }
 
-  #replicate<T>(call: ClientCall<T>, key: RowKey, deltas: readonly Delta[], level: ConsistencyLevel, spares: readonly NodeId[] | null, context: CallContext, reply: (achieved: Achieved, isOnQuorum: boolean) => T): void {
+  #replicate<T>(
+    call: ClientCall<T>,
+    key: RowKey,
+    deltas: readonly Delta[],
+    level: ConsistencyLevel,
+    spares: readonly NodeId[] | null,
+    context: CallContext,
+    reply: (achieved: Achieved, isOnQuorum: boolean) => T,
+  ): void {
     const placement = this.#placementOf(key);
     const { hlc, clock } = this.ports;
     for (const delta of deltas) hlc.observe(delta.hlc, clock.wallMs());
@@ -223,7 +295,10 @@ export class Coordinator {
       this.ports.storeAsStandIn(owner, request, delta, request.delta, (isKept) => {
         if (isKept) keptCount++;
         if (--left > 0) return;
-        if (keptCount === 0) return call.fail(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no room to store the write as a hint', { needed: 1, alive: 0 }));
+        if (keptCount === 0)
+          return call.fail(
+            new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no room to store the write as a hint', { needed: 1, alive: 0 }),
+          );
         const after = seenAfterWrite(seen, delta, false, this.ports.hlc.last);
         call.answer(replyOf({ achieved: this.#achieved('ANY', [], { sloppy: true }), seen: after }));
       });
@@ -245,30 +320,63 @@ export class Coordinator {
     return level === 'SESSION' && (this.#writes.has(rowId(key)) || this.#unacknowledged.has(key)) ? 'QUORUM' : level;
   }
 
-  #read<T>(call: ClientCall<unknown>, key: RowKey, { seen }: Terms, level: ConsistencyLevel, context: CallContext, readValue: () => T, use: (answer: QuorumAnswer<T>) => void): void {
-    const { view: { replicationFactor: copies }, inReadOrder } = this.ports;
+  #read<T>(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    { seen }: Terms,
+    level: ConsistencyLevel,
+    context: CallContext,
+    readValue: () => T,
+    use: (answer: QuorumAnswer<T>) => void,
+  ): void {
+    const {
+      view: { replicationFactor: copies },
+      inReadOrder,
+    } = this.ports;
     const placement = this.#placementOf(key);
     const others = inReadOrder(key, placement.others);
     const asked = others === placement.others ? placement : { ...placement, others };
-    const demand = { votes: votesToRead(level, copies, seen), copies, seen: seen.context, isLinearizable: level === 'LINEARIZABLE' };
+    const demand = {
+      votes: votesToRead(level, copies, seen),
+      copies,
+      seen: seen.context,
+      isLinearizable: level === 'LINEARIZABLE',
+    };
     const read = new QuorumRead<T>(this.ports, key, asked, demand, context, readValue, (settled) => {
       if ('error' in settled) return call.fail(settled.error);
       const { row, votes } = settled.answer;
       if (this.#isQuorum(votes)) this.#unacknowledged.onQuorum(key, row.context);
       call.attempt(() => use(settled.answer));
     });
-    if (level === 'SESSION' && this.ports.isReadOnly() && demand.votes === 1) return this.#readUnlessStale(call, key, placement, context, read);
+    if (level === 'SESSION' && this.ports.isReadOnly() && demand.votes === 1)
+      return this.#readUnlessStale(call, key, placement, context, read);
     call.onCancel(() => read.cancel());
     read.start();
   }
 
   /** For a node that cannot write: leaves a SESSION read to the other replicas if they have moved on. */
-  #readUnlessStale<T>(call: ClientCall<unknown>, key: RowKey, placement: RowPlacement, context: CallContext, read: QuorumRead<T>): void {
+  #readUnlessStale<T>(
+    call: ClientCall<unknown>,
+    key: RowKey,
+    placement: RowPlacement,
+    context: CallContext,
+    read: QuorumRead<T>,
+  ): void {
     const { self, view } = this.ports;
-    const cancelCheck = checkStaleCopy(this.ports, key, placement, replicasRequired('QUORUM', view.replicationFactor), context, (isStale) => {
-      if (isStale) call.fail(new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, and the row has changed since`, { node: self }));
-      else read.start();
-    });
+    const cancelCheck = checkStaleCopy(
+      this.ports,
+      key,
+      placement,
+      replicasRequired('QUORUM', view.replicationFactor),
+      context,
+      (isStale) => {
+        if (isStale)
+          call.fail(
+            new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, and the row has changed since`, { node: self }),
+          );
+        else read.start();
+      },
+    );
     call.onCancel(() => {
       cancelCheck();
       read.cancel();
@@ -285,7 +393,9 @@ export class Coordinator {
   #placementOf(key: RowKey): RowPlacement {
     const placement = this.ports.view.placementOf(key);
     if (placement === null) {
-      throw new TriptychError('STORE_NOT_REPLICA', `${this.ports.self} is not a replica of row ${key.row}`, { node: this.ports.self });
+      throw new TriptychError('STORE_NOT_REPLICA', `${this.ports.self} is not a replica of row ${key.row}`, {
+        node: this.ports.self,
+      });
     }
     return placement;
   }
@@ -317,10 +427,26 @@ export class Coordinator {
       if (!zones.includes(its)) zones.push(its);
     }
     const { repaired = false, hedged = false, versions = 0, fallback = false, tokenAhead = false, sloppy = false } = more;
-    return { level, node: self, zone, replicas, zones, replicationFactor, repaired, hedged, versions, fallback, tokenAhead, sloppy };
+    return {
+      level,
+      node: self,
+      zone,
+      replicas,
+      zones,
+      replicationFactor,
+      repaired,
+      hedged,
+      versions,
+      fallback,
+      tokenAhead,
+      sloppy,
+    };
   }
 
-  #basisOf({ level, seen }: Terms, { row, replicas, votes, versions, repaired, hedged, isSessionAhead }: QuorumAnswer<unknown>): ReplyBasis {
+  #basisOf(
+    { level, seen }: Terms,
+    { row, replicas, votes, versions, repaired, hedged, isSessionAhead }: QuorumAnswer<unknown>,
+  ): ReplyBasis {
     const after = seenAfterRead(seen, row, this.#isQuorum(votes), this.ports.hlc.last);
     return { achieved: this.#achieved(level, replicas, { versions, repaired, hedged, tokenAhead: isSessionAhead }), seen: after };
   }

@@ -62,7 +62,13 @@ export class DeltaPreparation {
    * holds may still be lost.
    * @param latest the item's latest versions here, if the caller has just read them
    */
-  prepare(request: PrepareRequest, terms: Terms, pending: PendingWrites, atQuorum: FoundItem | null, latest?: readonly LiveDelta[]): PreparedWrite {
+  prepare(
+    request: PrepareRequest,
+    terms: Terms,
+    pending: PendingWrites,
+    atQuorum: FoundItem | null,
+    latest?: readonly LiveDelta[],
+  ): PreparedWrite {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
@@ -75,8 +81,10 @@ export class DeltaPreparation {
     const header = rows.latestHeader(key);
     if (header.isDamaged) throw rowDamaged(request);
     const shown = showItem(versions, schema.siblings);
-    if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && !isPending) return { delta: null, item: null };
-    if (operation.kind === 'move' && shown === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
+    if (operation.kind === 'remove' && versions.length === 0 && removed.length === 0 && !isPending)
+      return { delta: null, item: null };
+    if (operation.kind === 'move' && shown === null)
+      throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`, { item });
     if (operation.kind === 'add') {
       if (found !== null && operation.placement === undefined && !isPending) return { delta: null, item: found };
       if (shown === null) this.requireRoom(key, schema, [item]);
@@ -104,7 +112,9 @@ export class DeltaPreparation {
     const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
     // A copy may come from a machine whose clock is ahead.
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
-    const date = readsItemFirst(terms) ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER))) : asked;
+    const date = readsItemFirst(terms)
+      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))
+      : asked;
     const delta: Delta = { item, dot, hlc: date, supersedes: dots, version };
     return { delta, item: resultOf(delta, shown) };
   }

@@ -45,13 +45,16 @@ function read(cluster: TestCluster, durationMs: number, via: readonly string[] =
     const user = USERS[i % USERS.length]!;
     const coordinator = cluster.replicasOf(user).find((name) => via.includes(name))!;
     const beganMs = clock.monotonicMs();
-    cluster.node(coordinator).list({ ...favorites(user), limit: 10, level: 'QUORUM' }, cluster.context(1_500)).subscribe({
-      next: ({ achieved }) => {
-        latenciesMs.push(clock.monotonicMs() - beganMs);
-        if (achieved.hedged) hedged++;
-      },
-      error: () => failed++,
-    });
+    cluster
+      .node(coordinator)
+      .list({ ...favorites(user), limit: 10, level: 'QUORUM' }, cluster.context(1_500))
+      .subscribe({
+        next: ({ achieved }) => {
+          latenciesMs.push(clock.monotonicMs() - beganMs);
+          if (achieved.hedged) hedged++;
+        },
+        error: () => failed++,
+      });
     cluster.advance(5);
   }
   latenciesMs.sort((a, b) => a - b);

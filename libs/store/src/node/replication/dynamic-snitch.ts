@@ -34,13 +34,16 @@ export class DynamicSnitch {
     up.forEach((node, place) => {
       if (ordered.indexOf(node) > place) this.#passedOver.set(node, { table: key.table, row: key.row });
     });
-    return ordered.length === nearestFirst.length ? ordered : [...ordered, ...nearestFirst.filter((node) => !ordered.includes(node))];
+    return ordered.length === nearestFirst.length
+      ? ordered
+      : [...ordered, ...nearestFirst.filter((node) => !ordered.includes(node))];
   }
 
   /** Called at each heartbeat: lets the replicas that were passed over show that they have recovered. */
   probe(): void {
     const { clock, ask } = this.ports;
-    for (const [node, key] of this.#passedOver) ask(node, key, { kind: 'digest' }, backgroundCall(clock, 'snitch', PROBE_TIMEOUT_MS), () => {});
+    for (const [node, key] of this.#passedOver)
+      ask(node, key, { kind: 'digest' }, backgroundCall(clock, 'snitch', PROBE_TIMEOUT_MS), () => {});
 
     this.#passedOver.clear();
   }

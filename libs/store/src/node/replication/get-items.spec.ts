@@ -75,27 +75,35 @@ describe('[L11] a caller who leaves', () => {
   const begun = (cluster: TestCluster): Record<string, () => Pending<unknown>> => ({
     get: () => get(cluster, FILMS, 'a1'),
     list: () => cluster.begin(cluster.node('a1').list({ ...favorites('ann'), limit: 500, level: 'ALL' }, cluster.context())),
-    'a linearizable get': () => cluster.begin(cluster.node('a1').get({ ...favorites('ann'), items: ['x'], level: 'LINEARIZABLE' }, cluster.context())),
+    'a linearizable get': () =>
+      cluster.begin(cluster.node('a1').get({ ...favorites('ann'), items: ['x'], level: 'LINEARIZABLE' }, cluster.context())),
     prepare: () => cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }),
   });
 
-  it.each(['get', 'list', 'a linearizable get', 'prepare'])('at once cancels the requests that a %s has sent to other replicas, and leaves no timer', (what) => {
-    for (const phase of ['digest', 'pull', 'push'] as const) {
-      const cluster = testCluster();
-      // Each replica lacks something that the other has, so a read has to pull and to push.
-      for (const [film, away] of [['x', 'a1'], ['y', 'b1'], ['z', 'c1']] as const) {
-        cluster.network.hold = ({ to, kind }) => to === away && kind === 'apply';
-        cluster.add('ann', film, { via: cluster.nodes.find((node) => node !== away)!, level: 'TWO' });
+  it.each(['get', 'list', 'a linearizable get', 'prepare'])(
+    'at once cancels the requests that a %s has sent to other replicas, and leaves no timer',
+    (what) => {
+      for (const phase of ['digest', 'pull', 'push'] as const) {
+        const cluster = testCluster();
+        // Each replica lacks something that the other has, so a read has to pull and to push.
+        for (const [film, away] of [
+          ['x', 'a1'],
+          ['y', 'b1'],
+          ['z', 'c1'],
+        ] as const) {
+          cluster.network.hold = ({ to, kind }) => to === away && kind === 'apply';
+          cluster.add('ann', film, { via: cluster.nodes.find((node) => node !== away)!, level: 'TWO' });
+        }
+        cluster.network.hold = ({ kind }) => kind === phase;
+        cluster.advance(1);
+        const [callsBefore, timersBefore] = [cluster.network.openCalls, cluster.clock.pending];
+        const operation = begun(cluster)[what]!();
+        cluster.advance(25);
+        expect([what, phase, operation.state, cluster.network.openCalls > callsBefore]).toEqual([what, phase, 'waiting', true]);
+        operation.cancel();
+        expect([what, phase, cluster.network.openCalls - callsBefore]).toEqual([what, phase, 0]);
+        expect(cluster.clock.pending).toBeLessThanOrEqual(timersBefore);
       }
-      cluster.network.hold = ({ kind }) => kind === phase;
-      cluster.advance(1);
-      const [callsBefore, timersBefore] = [cluster.network.openCalls, cluster.clock.pending];
-      const operation = begun(cluster)[what]!();
-      cluster.advance(25);
-      expect([what, phase, operation.state, cluster.network.openCalls > callsBefore]).toEqual([what, phase, 'waiting', true]);
-      operation.cancel();
-      expect([what, phase, cluster.network.openCalls - callsBefore]).toEqual([what, phase, 0]);
-      expect(cluster.clock.pending).toBeLessThanOrEqual(timersBefore);
-    }
-  });
+    },
+  );
 });

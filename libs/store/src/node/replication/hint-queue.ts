@@ -83,7 +83,13 @@ export class HintQueue {
    * @param isReaddressed it replaces a hint for a node that has left. One such hint may exceed the whole budget, or hints for nodes that
    * have left could fill it for ever
    */
-  put(target: NodeId, hint: Hint, delta: Delta, isReaddressed: boolean, settle: (outcome: 'stored' | 'duplicate' | 'dropped') => void): void {
+  put(
+    target: NodeId,
+    hint: Hint,
+    delta: Delta,
+    isReaddressed: boolean,
+    settle: (outcome: 'stored' | 'duplicate' | 'dropped') => void,
+  ): void {
     const recordKey = hintKey(target, delta);
     const name = Buffer.from(recordKey).toString('latin1');
     const waiting = this.#pending.get(name);

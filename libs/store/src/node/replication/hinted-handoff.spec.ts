@@ -50,7 +50,14 @@ describe('[H1] what a replica missed reaches it once its zone is back, without a
       delivered(cluster);
       expect(cluster.locally('c1', 'ann')).toEqual(['z', 'y', 'new']);
       expect(cluster.digestAt('c1', 'ann')).toBe(cluster.digestAt('a1', 'ann'));
-      expect(hints(cluster, 'a1')).toMatchObject({ stored: 3, replayed: 3, dropped: 0, waitingCount: 0, waitingBytes: 0, oldestAgeMs: 0 });
+      expect(hints(cluster, 'a1')).toMatchObject({
+        stored: 3,
+        replayed: 3,
+        dropped: 0,
+        waitingCount: 0,
+        waitingBytes: 0,
+        oldestAgeMs: 0,
+      });
     });
   }
 
@@ -58,18 +65,24 @@ describe('[H1] what a replica missed reaches it once its zone is back, without a
     const cluster = testCluster({ nodesPerZone: 2 });
     const users = Array.from({ length: 12 }, (_, i) => `user-${i}`);
     for (const name of ['c1', 'c2']) cluster.crash(name);
-    for (const user of users) for (const film of ['x', 'y']) cluster.add(user, film, { via: cluster.replicasOf(user).find((name) => cluster.isUp(name))! });
+    for (const user of users)
+      for (const film of ['x', 'y'])
+        cluster.add(user, film, { via: cluster.replicasOf(user).find((name) => cluster.isUp(name))! });
     cluster.advance(2_000);
     for (const name of ['c1', 'c2']) cluster.start(name);
     withoutRepair(cluster);
     const waiting = (): number => cluster.nodes.reduce((sum, name) => sum + hints(cluster, name).waitingCount, 0);
     expect(waiting()).toBe(2 * users.length);
     cluster.clock.runUntil(() => waiting() === 0, 30_000);
-    for (const user of users) for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user)).toEqual(['x', 'y']);
+    for (const user of users)
+      for (const name of cluster.replicasOf(user)) expect(cluster.locally(name, user)).toEqual(['x', 'y']);
   });
 
   it('is stored at once for a replica that refuses, and at the deadline for one that does not answer', () => {
-    for (const [harm, afterMs] of [['crash', 20], ['isolate', 600]] as const) {
+    for (const [harm, afterMs] of [
+      ['crash', 20],
+      ['isolate', 600],
+    ] as const) {
       const cluster = testCluster();
       cluster[harm]('c1');
       cluster.add('ann', 'x', { via: 'a1', timeoutMs: 500 });
@@ -229,7 +242,8 @@ describe('[H3] a stale hint brings nothing back and undoes nothing', () => {
 describe('[H4] hints cost nothing while all replicas answer', () => {
   it('a write that all replicas acknowledge is one batch at each, as without hints', () => {
     const cluster = testCluster();
-    const batches = (): number[] => cluster.nodes.map((name) => cluster.engine(name).stats().batches - cluster.node(name).stats().witness.batches);
+    const batches = (): number[] =>
+      cluster.nodes.map((name) => cluster.engine(name).stats().batches - cluster.node(name).stats().witness.batches);
     const before = batches();
     for (let i = 0; i < 20; i++) cluster.add('ann', `film-${i}`, { via: 'a1' });
     cluster.advance(20_000);
@@ -254,7 +268,13 @@ describe('[H4] hints cost nothing while all replicas answer', () => {
 const OWNER = nodeId('c1');
 const ROW: RowKey = { table: 'favorites', row: 'ann' };
 const ACTOR = actorIdFrom(new Uint8Array(8).fill(0xab));
-const deltaOf = (counter: number, hlc = 1_000_000 + counter): Delta => ({ item: `film-${counter}`, dot: { actor: ACTOR, counter }, hlc, supersedes: [], version: null });
+const deltaOf = (counter: number, hlc = 1_000_000 + counter): Delta => ({
+  item: `film-${counter}`,
+  dot: { actor: ACTOR, counter },
+  hlc,
+  supersedes: [],
+  version: null,
+});
 
 class Holder {
   readonly clock = new SimClock();
@@ -601,15 +621,27 @@ describe('[H6] replay runs in the background', () => {
 });
 
 describe('[H6] a node that receives hints', () => {
-  const hintOf = (row: string, counter: number): Uint8Array => encodeHint({ key: { table: 'favorites', row }, delta: encodeDelta({ ...deltaOf(counter), version: { facet: 'cell', position: `T${counter}`, value: Buffer.alloc(0) } }) });
+  const hintOf = (row: string, counter: number): Uint8Array =>
+    encodeHint({
+      key: { table: 'favorites', row },
+      delta: encodeDelta({ ...deltaOf(counter), version: { facet: 'cell', position: `T${counter}`, value: Buffer.alloc(0) } }),
+    });
   const given = (cluster: TestCluster, hints: readonly Uint8Array[]): Pending<PeerReply> =>
-    cluster.begin(cluster.node('c1').peer({ hlc: 0, epoch: cluster.node('c1').members.mark, kind: 'hints', hints }, cluster.context()));
+    cluster.begin(
+      cluster.node('c1').peer({ hlc: 0, epoch: cluster.node('c1').members.mark, kind: 'hints', hints }, cluster.context()),
+    );
 
   it('acknowledges them when they are durable, one batch for each row, and names those that it refuses', () => {
     const cluster = testCluster();
     cluster.advance(2_000);
     const before = cluster.engine('c1').stats().batches;
-    const reply = given(cluster, [hintOf('ann', 1), Buffer.from('nonsense'), hintOf('bob', 2), hintOf('ann', 3), hintOf('ann', 1)]);
+    const reply = given(cluster, [
+      hintOf('ann', 1),
+      Buffer.from('nonsense'),
+      hintOf('bob', 2),
+      hintOf('ann', 3),
+      hintOf('ann', 1),
+    ]);
     expect([reply.state, cluster.locally('c1', 'ann')]).toEqual(['waiting', []]);
     cluster.clock.runUntil(() => reply.state !== 'waiting', 1_000);
     expect(reply.result).toMatchObject({ kind: 'taken', refused: [1] });
@@ -632,7 +664,13 @@ describe('[H6] a node that receives hints', () => {
 
 describe('[H7] the record of a hint', () => {
   const GOLDEN = fileURLToPath(new URL('../../../../../test/golden/store/hints.json', import.meta.url));
-  const delta: Delta = { item: 'inception-2010', dot: { actor: actorIdFrom(Buffer.from('0011223344556677', 'hex')), counter: 300 }, hlc: 435_200_000_000_256, supersedes: [], version: { facet: 'cell', position: 'T1', value: Buffer.from('value') } };
+  const delta: Delta = {
+    item: 'inception-2010',
+    dot: { actor: actorIdFrom(Buffer.from('0011223344556677', 'hex')), counter: 300 },
+    hlc: 435_200_000_000_256,
+    supersedes: [],
+    version: { facet: 'cell', position: 'T1', value: Buffer.from('value') },
+  };
   const recordKey = hintKey(nodeId('node-c1'), delta);
   const value = encodeHint({ key: ROW, delta: encodeDelta(delta) });
 
@@ -646,8 +684,11 @@ describe('[H7] the record of a hint', () => {
     expect([targetOf(recordKey), hlcOf(recordKey)]).toEqual(['node-c1', delta.hlc]);
     const read = decodeHint(value);
     expect([read.key, decodeDelta(read.delta)]).toEqual([ROW, delta]);
-    for (let length = 0; length < value.length; length++) expect(() => decodeHint(value.subarray(0, length))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
-    expect(() => decodeHint(Buffer.concat([Buffer.from([2]), value.subarray(1)]))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
+    for (let length = 0; length < value.length; length++)
+      expect(() => decodeHint(value.subarray(0, length))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));
+    expect(() => decodeHint(Buffer.concat([Buffer.from([2]), value.subarray(1)]))).toThrow(
+      expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }),
+    );
   });
 });
 

@@ -110,7 +110,14 @@ export class HintedHandoff {
     this.#store(owner, key, delta, bytes, false, settle);
   }
 
-  #store(target: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array, isReaddressed: boolean, settle: (isKept: boolean) => void): void {
+  #store(
+    target: NodeId,
+    key: RowKey,
+    delta: Delta,
+    bytes: Uint8Array,
+    isReaddressed: boolean,
+    settle: (isKept: boolean) => void,
+  ): void {
     if (this.#isStopped) return;
     this.#queue.put(target, { key, delta: bytes }, delta, isReaddressed, (outcome) => {
       if (outcome === 'stored') {
@@ -225,7 +232,11 @@ export class HintedHandoff {
       for (const node of remaining) {
         const stored = (isKept: boolean): void => {
           if (isKept) readdressedTo.add(node);
-          if (--unsettled === 0) settled(queued, remaining.every((each) => readdressedTo.has(each)));
+          if (--unsettled === 0)
+            settled(
+              queued,
+              remaining.every((each) => readdressedTo.has(each)),
+            );
         };
         if (node === view.self) applyLocally(hint.key, delta, (error) => stored(error === undefined));
         else this.#store(node, hint.key, delta, hint.delta, true, stored);
@@ -259,7 +270,18 @@ export class HintedHandoff {
   #target(node: NodeId): TargetState {
     let target = this.#targets.get(node);
     if (target === undefined) {
-      target = { node, stored: 0, replayed: 0, dropped: 0, after: null, replay: null, isReaddressing: false, readdressedTo: new Map(), failures: 0, notBeforeMs: 0 };
+      target = {
+        node,
+        stored: 0,
+        replayed: 0,
+        dropped: 0,
+        after: null,
+        replay: null,
+        isReaddressing: false,
+        readdressedTo: new Map(),
+        failures: 0,
+        notBeforeMs: 0,
+      };
       this.#targets.set(node, target);
     }
     return target;
@@ -313,7 +335,10 @@ class HintReplay {
     if (page.length === 0) return this.events.ended(null);
     this.after = page.at(-1)!.recordKey;
     const nowMs = clock.monotonicMs();
-    this.pace.sent(page.reduce((sum, { byteCount }) => sum + byteCount, 0), nowMs);
+    this.pace.sent(
+      page.reduce((sum, { byteCount }) => sum + byteCount, 0),
+      nowMs,
+    );
     const damaged = page.filter(({ hint }) => hint === null);
     damaged.forEach(() => this.events.damaged());
     const intact = page.filter(({ hint }) => hint !== null);

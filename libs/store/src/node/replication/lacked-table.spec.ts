@@ -18,7 +18,10 @@ const upgraded = new Set(['a1', 'b1']);
 afterEach(() => upgraded.delete('c1'));
 
 function upgrading(settings: object = {}): TestCluster {
-  const cluster = testCluster({ settings: { tables: WITH_NOTES, ...settings }, tablesOf: (node) => (upgraded.has(node) ? undefined : TABLES) });
+  const cluster = testCluster({
+    settings: { tables: WITH_NOTES, ...settings },
+    tablesOf: (node) => (upgraded.has(node) ? undefined : TABLES),
+  });
   cluster.advance(5_000);
   return cluster;
 }
@@ -42,7 +45,8 @@ it('a node refuses each request of a peer about a table that it lacks, and store
   const film = write(cluster, favorites('ann'));
   cluster.advance(100); // until c1 has the film too
   const recordsBefore = cluster.recordsOf('c1', 'ann').length;
-  const ask = (message: PeerMessage): PeerReply => cluster.run(cluster.node('c1').peer({ ...message, hlc: 1, epoch: cluster.node('a1').members.mark }, cluster.context()));
+  const ask = (message: PeerMessage): PeerReply =>
+    cluster.run(cluster.node('c1').peer({ ...message, hlc: 1, epoch: cluster.node('a1').members.mark }, cluster.context()));
   const knowledge = encodeKnowledge(NOTHING_KNOWN);
   const difference = cluster.node('a1').rows.difference(note('ann'), NOTHING_KNOWN);
   expect(difference).not.toBeNull();
@@ -53,9 +57,16 @@ it('a node refuses each request of a peer about a table that it lacks, and store
     { kind: 'pull', ...note('ann'), knowledge },
     { kind: 'push', ...note('ann'), difference: new Uint8Array(0) },
   ];
-  for (const request of requests) expect(() => ask(request), request.kind).toThrow(expect.objectContaining({ code: 'STORE_TABLE_UNKNOWN', applied: 'no', details: { table: 'notes' } }) as Error);
+  for (const request of requests)
+    expect(() => ask(request), request.kind).toThrow(
+      expect.objectContaining({ code: 'STORE_TABLE_UNKNOWN', applied: 'no', details: { table: 'notes' } }) as Error,
+    );
 
-  const hints = [{ key: note('ann'), delta }, { key: favorites('bob'), delta: film }, { key: note('bob'), delta }].map((hint) => encodeHint(hint));
+  const hints = [
+    { key: note('ann'), delta },
+    { key: favorites('bob'), delta: film },
+    { key: note('bob'), delta },
+  ].map((hint) => encodeHint(hint));
   expect(ask({ kind: 'hints', hints })).toMatchObject({ kind: 'taken', refused: [0, 2] });
   expect([note('ann'), note('bob'), favorites('bob')].map((key) => itemsAt(cluster, 'c1', key))).toEqual([[], [], ['x']]);
   expect(cluster.recordsOf('c1', 'ann').length).toBe(recordsBefore);
@@ -63,7 +74,9 @@ it('a node refuses each request of a peer about a table that it lacks, and store
 
 it('a caller in the same process that names an unknown table has made a mistake', () => {
   const cluster = upgrading();
-  expect(() => cluster.run(cluster.node('c1').list({ ...note('ann'), limit: 1 }, cluster.context()))).toThrow(expect.objectContaining({ code: 'REQUEST_INVALID' }) as Error);
+  expect(() => cluster.run(cluster.node('c1').list({ ...note('ann'), limit: 1 }, cluster.context()))).toThrow(
+    expect.objectContaining({ code: 'REQUEST_INVALID' }) as Error,
+  );
 });
 
 it('the others serve the table without it, its other tables suffer nothing, and it gets what it missed once it is upgraded', () => {
@@ -109,7 +122,15 @@ it('a node that lost its disk gets all rows of the tables that it has, and its v
   cluster.crash('c1');
   cluster.loseDisk('c1');
   cluster.start('c1');
-  expect(cluster.clock.runUntil(() => cluster.node('c1').standing !== 'unknown' && cluster.node('c1').waitingSlots === 0 && itemsAt(cluster, 'c1', favorites('ann')).length > 0, 120_000)).toBe(true);
+  expect(
+    cluster.clock.runUntil(
+      () =>
+        cluster.node('c1').standing !== 'unknown' &&
+        cluster.node('c1').waitingSlots === 0 &&
+        itemsAt(cluster, 'c1', favorites('ann')).length > 0,
+      120_000,
+    ),
+  ).toBe(true);
   expect(itemsAt(cluster, 'c1', note('ann'))).toEqual([]);
   expect(cluster.list('ann', { via: 'c1' })).toEqual(['film']);
 });

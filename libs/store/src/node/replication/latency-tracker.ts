@@ -69,7 +69,8 @@ export class LatencyTracker {
     if (nowMs - peer.hedgeDelayAtMs >= QUANTILE_EVERY_MS) {
       const nearlyAllMs = peer.estimate.quantileMs(LATE_QUANTILE, nowMs);
       const usualMs = peer.estimate.quantileMs(0.5, nowMs);
-      const lateMs = nearlyAllMs === null || usualMs === null ? HEDGE_DELAY_UNKNOWN_MS : Math.max(nearlyAllMs, LATE_TIMES_MEDIAN * usualMs);
+      const lateMs =
+        nearlyAllMs === null || usualMs === null ? HEDGE_DELAY_UNKNOWN_MS : Math.max(nearlyAllMs, LATE_TIMES_MEDIAN * usualMs);
       peer.hedgeDelayMs = Math.min(HEDGE_DELAY_MAX_MS, Math.max(HEDGE_DELAY_MIN_MS, lateMs));
       peer.hedgeDelayAtMs = nowMs;
     }
@@ -89,7 +90,13 @@ export class LatencyTracker {
   #peer(node: NodeId): Peer {
     let peer = this.#peers.get(node);
     if (peer === undefined) {
-      peer = { estimate: new LatencyEstimate(), pending: new InFlightList(), lateInARow: 0, hedgeDelayMs: HEDGE_DELAY_UNKNOWN_MS, hedgeDelayAtMs: -Infinity };
+      peer = {
+        estimate: new LatencyEstimate(),
+        pending: new InFlightList(),
+        lateInARow: 0,
+        hedgeDelayMs: HEDGE_DELAY_UNKNOWN_MS,
+        hedgeDelayAtMs: -Infinity,
+      };
       this.#peers.set(node, peer);
     }
     return peer;

@@ -3,7 +3,16 @@
  * the schedules that break them without one of the rules (docs/row-model.md). Replicas a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
-import { type ConsistencyLevel, type ListReply, nodeId, type Operation, PATTERNS, type PrepareReply, type RowReply, type TriptychError } from '@app/contracts';
+import {
+  type ConsistencyLevel,
+  type ListReply,
+  nodeId,
+  type Operation,
+  PATTERNS,
+  type PrepareReply,
+  type RowReply,
+  type TriptychError,
+} from '@app/contracts';
 import { TokenBucket } from '@app/time';
 import { CausalContext } from '../../core/causality/causal-context.js';
 import { actorIdFrom } from '../../core/causality/dot.js';
@@ -142,15 +151,18 @@ describe('[L3] SESSION', () => {
     });
   });
 
-  it.each(['SESSION', 'ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE'] as const)('reads its own writes through a replica that missed them, at %s', (level) => {
-    const cluster = testCluster();
-    const session = new Session(cluster);
-    cluster.network.hold = ({ to, kind }) => to === 'c1' && kind === 'apply';
-    session.write('a1', 'x');
-    cluster.advance(20);
-    expect(cluster.locally('c1', 'ann')).toEqual([]);
-    expect(session.read('c1', level)).toEqual(['x']);
-  });
+  it.each(['SESSION', 'ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE'] as const)(
+    'reads its own writes through a replica that missed them, at %s',
+    (level) => {
+      const cluster = testCluster();
+      const session = new Session(cluster);
+      cluster.network.hold = ({ to, kind }) => to === 'c1' && kind === 'apply';
+      session.write('a1', 'x');
+      cluster.advance(20);
+      expect(cluster.locally('c1', 'ann')).toEqual([]);
+      expect(session.read('c1', level)).toEqual(['x']);
+    },
+  );
 
   it('[F1] sees its own removal through a replica that missed it', () => {
     const cluster = testCluster();
@@ -190,22 +202,28 @@ describe('[L3] SESSION', () => {
     expect(decodeSeen(session.seen!).isOnQuorum).toBe(true);
   });
 
-  it.each(['ONE', 'QUORUM', 'LINEARIZABLE'] as const)('[F19] covers what the session has seen, at %s too: more replicas are asked, in the end all', (level) => {
-    const { cluster, session } = aheadByOne();
-    // b1 and c1 agree, so only the session's token shows that there is more.
-    expect(cluster.digestAt('b1', 'ann')).toBe(cluster.digestAt('c1', 'ann'));
-    cluster.network.hold = ({ from, to, kind, isReply }) => !isReply && from === 'b1' && to === 'a1' && kind === 'digest';
-    cluster.clock.after(100, () => cluster.network.release());
-    expect(session.read('b1', level)).toEqual(['x', 'y']);
-    expect(session.last!.achieved.replicas.toSorted()).toEqual(['a1', 'b1', 'c1']);
-  });
+  it.each(['ONE', 'QUORUM', 'LINEARIZABLE'] as const)(
+    '[F19] covers what the session has seen, at %s too: more replicas are asked, in the end all',
+    (level) => {
+      const { cluster, session } = aheadByOne();
+      // b1 and c1 agree, so only the session's token shows that there is more.
+      expect(cluster.digestAt('b1', 'ann')).toBe(cluster.digestAt('c1', 'ann'));
+      cluster.network.hold = ({ from, to, kind, isReply }) => !isReply && from === 'b1' && to === 'a1' && kind === 'digest';
+      cluster.clock.after(100, () => cluster.network.release());
+      expect(session.read('b1', level)).toEqual(['x', 'y']);
+      expect(session.last!.achieved.replicas.toSorted()).toEqual(['a1', 'b1', 'c1']);
+    },
+  );
 
-  it.each(['ONE', 'SESSION', 'QUORUM', 'ALL'] as const)('[F19] fails rather than go back when not all replicas can be asked, at %s', (level) => {
-    const { cluster, session } = aheadByOne();
-    cluster.crash('a1');
-    expect(codeOf(() => session.read('b1', level))).toBe(level === 'ALL' ? 'STORE_QUORUM_UNAVAILABLE' : 'STORE_SESSION_AHEAD');
-    expect(new Session(cluster).read('b1', 'QUORUM')).toEqual(['x']);
-  });
+  it.each(['ONE', 'SESSION', 'QUORUM', 'ALL'] as const)(
+    '[F19] fails rather than go back when not all replicas can be asked, at %s',
+    (level) => {
+      const { cluster, session } = aheadByOne();
+      cluster.crash('a1');
+      expect(codeOf(() => session.read('b1', level))).toBe(level === 'ALL' ? 'STORE_QUORUM_UNAVAILABLE' : 'STORE_SESSION_AHEAD');
+      expect(new Session(cluster).read('b1', 'QUORUM')).toEqual(['x']);
+    },
+  );
 
   it('[F19] fails at the deadline when the only replica that has it does not answer', () => {
     const { cluster, session } = aheadByOne();
@@ -255,7 +273,10 @@ describe('[L3] SESSION', () => {
     for (const via of cluster.nodes) expect(cluster.list('ann', { via })).toEqual([]);
   });
 
-  it.each([[true, ['x', 'y']], [false, ['y', 'x']]])('[F16] what a session writes is dated after what it has seen, whatever the clocks say (token: %s)', (hasToken, expected) => {
+  it.each([
+    [true, ['x', 'y']],
+    [false, ['y', 'x']],
+  ])('[F16] what a session writes is dated after what it has seen, whatever the clocks say (token: %s)', (hasToken, expected) => {
     const cluster = testCluster();
     const session = new Session(cluster);
     cluster.skew('a1', 30_000);
@@ -322,22 +343,25 @@ describe('[L4] LINEARIZABLE', () => {
     expect(twoReaders('QUORUM')).toEqual([['y'], ['x']]);
   });
 
-  it.each(['QUORUM', 'LINEARIZABLE'] as const)('[F9] does not count a replica whose row is found damaged during the repair, at %s', (level) => {
-    const cluster = testCluster();
-    cluster.add('ann', 'x', { via: 'b1' });
-    cluster.advance(50);
-    writeAt(cluster, prepared(cluster, 'y', 'b1'), ['b1']);
-    let damaged: string | null = null;
-    cluster.network.hold = ({ to, kind }) => {
-      if (kind === 'push' && damaged === null && cluster.rot(to, 'ann', 'x')) cluster.touch((damaged = to), 'ann');
-      return false;
-    };
-    const { items, achieved } = cluster.page('ann', { via: 'b1', level });
-    expect(items.map(({ item }) => item)).toEqual(['x', 'y']);
-    expect(damaged).not.toBeNull();
-    expect(achieved.replicas).not.toContain(damaged);
-    expect(achieved.replicas).toHaveLength(2);
-  });
+  it.each(['QUORUM', 'LINEARIZABLE'] as const)(
+    '[F9] does not count a replica whose row is found damaged during the repair, at %s',
+    (level) => {
+      const cluster = testCluster();
+      cluster.add('ann', 'x', { via: 'b1' });
+      cluster.advance(50);
+      writeAt(cluster, prepared(cluster, 'y', 'b1'), ['b1']);
+      let damaged: string | null = null;
+      cluster.network.hold = ({ to, kind }) => {
+        if (kind === 'push' && damaged === null && cluster.rot(to, 'ann', 'x')) cluster.touch((damaged = to), 'ann');
+        return false;
+      };
+      const { items, achieved } = cluster.page('ann', { via: 'b1', level });
+      expect(items.map(({ item }) => item)).toEqual(['x', 'y']);
+      expect(damaged).not.toBeNull();
+      expect(achieved.replicas).not.toContain(damaged);
+      expect(achieved.replicas).toHaveLength(2);
+    },
+  );
 
   it('answers only states that were equal on a quorum, after one repair when nobody writes', () => {
     const cluster = testCluster();
@@ -366,7 +390,9 @@ describe('[L4] LINEARIZABLE', () => {
       return false;
     };
     const startMs = cluster.clock.monotonicMs();
-    expect(codeOf(() => cluster.page('ann', { via: 'b1', level: 'LINEARIZABLE', timeoutMs: 200 }))).toBe('STORE_LINEARIZE_TIMEOUT');
+    expect(codeOf(() => cluster.page('ann', { via: 'b1', level: 'LINEARIZABLE', timeoutMs: 200 }))).toBe(
+      'STORE_LINEARIZE_TIMEOUT',
+    );
     expect(cluster.clock.monotonicMs() - startMs).toBeLessThan(200);
     cluster.network.hold = null;
     expect(cluster.page('ann', { via: 'b1', level: 'LINEARIZABLE' }).items.length).toBeGreaterThan(2);
@@ -388,7 +414,8 @@ describe('[L4] LINEARIZABLE', () => {
     cluster.remove('ann', 'x', { via: 'b1', level: 'LINEARIZABLE' });
     cluster.add('ann', 'x', { via: 'b1', value: 'newer', level: 'LINEARIZABLE' });
     cluster.advance(1_000);
-    for (const via of cluster.nodes) expect(Buffer.from(cluster.get('ann', 'x', { via, level: 'LINEARIZABLE' })!.value).toString()).toBe('newer');
+    for (const via of cluster.nodes)
+      expect(Buffer.from(cluster.get('ann', 'x', { via, level: 'LINEARIZABLE' })!.value).toString()).toBe('newer');
   });
 
   it('[F16] a write is dated after the one it follows, even if that date is absurd', () => {
@@ -407,7 +434,10 @@ describe('[L4] LINEARIZABLE', () => {
     writeAt(cluster, prepared(cluster, 'x', 'a1'), ['a1', 'c1']);
     const here = ended(cluster, cluster.prepare('ann', 'x', addOf({ placement: 'last' }), { via: 'b1' }));
     expect(decodeDelta(here.delta!).supersedes).toEqual([]);
-    const learned = ended(cluster, cluster.prepare('ann', 'x', addOf({ placement: 'last' }), { via: 'b1', level: 'LINEARIZABLE' }));
+    const learned = ended(
+      cluster,
+      cluster.prepare('ann', 'x', addOf({ placement: 'last' }), { via: 'b1', level: 'LINEARIZABLE' }),
+    );
     expect(decodeDelta(learned.delta!).version).toMatchObject({ facet: 'place' });
     expect(learned.achieved.replicas).toHaveLength(2);
   });
@@ -417,7 +447,9 @@ describe('[L4] LINEARIZABLE', () => {
     for (const film of ['x', 'y', 'z']) cluster.add('ann', film);
     const first = cluster.page('ann', { limit: 2, level: 'LINEARIZABLE' });
     expect([first.items.length, first.more]).toEqual([2, true]);
-    expect(codeOf(() => cluster.page('ann', { limit: 2, level: 'LINEARIZABLE', after: first.items[1]! }))).toBe('LEVEL_NOT_ALLOWED');
+    expect(codeOf(() => cluster.page('ann', { limit: 2, level: 'LINEARIZABLE', after: first.items[1]! }))).toBe(
+      'LEVEL_NOT_ALLOWED',
+    );
   });
 });
 
@@ -432,7 +464,8 @@ describe('[L5] a level is chosen by the request, else by the table', () => {
     const tables = [{ name: 'favorites', siblings: 'earliest' as const, maxItemsPerRow: 100, level: 'ALL' as const }];
     const cluster = testCluster({ settings: { tables } });
     const list = (level?: ConsistencyLevel) =>
-      cluster.run(cluster.node('a1').list({ ...favorites('ann'), limit: 1, ...(level && { level }) }, cluster.context())).achieved;
+      cluster.run(cluster.node('a1').list({ ...favorites('ann'), limit: 1, ...(level && { level }) }, cluster.context()))
+        .achieved;
     expect([list().level, list().replicas.length, list('ONE').level]).toEqual(['ALL', 3, 'ONE']);
   });
 
@@ -470,13 +503,30 @@ describe('[Q13] while the members change from a1, b1, c1 to b1, c1, d1', () => {
       cluster.network
         .call('a1', to, PATTERNS.peer, { hlc: 0, epoch: cluster.node('a1').members.mark, ...key, ...body }, context)
         .subscribe({ next: (reply) => settle(reply as PeerReply), error: (error: TriptychError) => settle(null, error) });
-    const ports: QuorumReadPorts = { self: nodeId('a1'), rows, clock: cluster.clock, ask, hasVote: () => true, hedgeDelayMs: () => 30, hedgeBudget: new TokenBucket({ perRequest: 1, burst: 10 }), detector: { isSurelyDown: () => false, isSilent: () => false, probeIfQuiet: () => {}, processStalled: () => {} } };
+    const ports: QuorumReadPorts = {
+      self: nodeId('a1'),
+      rows,
+      clock: cluster.clock,
+      ask,
+      hasVote: () => true,
+      hedgeDelayMs: () => 30,
+      hedgeBudget: new TokenBucket({ perRequest: 1, burst: 10 }),
+      detector: { isSurelyDown: () => false, isSilent: () => false, probeIfQuiet: () => {}, processStalled: () => {} },
+    };
     const [before, after] = [['a1', 'b1', 'c1'].map(nodeId), ['b1', 'c1', 'd1'].map(nodeId)];
     const placement = { others: ['b1', 'c1', 'd1'].map(nodeId), sets: [before!, after!], epoch: cluster.membership.epoch };
     let outcome: { error?: TriptychError; answer?: QuorumAnswer<string[]> } | null = null;
     const whole = { votes: 2, copies: 3, seen: CausalContext.EMPTY, isLinearizable: false, ...demand };
     const take = (): string[] => rows.page(favorites('ann'), 10).items.map(({ item }) => item);
-    new QuorumRead(ports, favorites('ann'), placement, whole, cluster.context(300), take, (settled) => (outcome = settled)).start();
+    new QuorumRead(
+      ports,
+      favorites('ann'),
+      placement,
+      whole,
+      cluster.context(300),
+      take,
+      (settled) => (outcome = settled),
+    ).start();
     cluster.clock.runUntil(() => outcome !== null, 1_000);
     return outcome!;
   }

@@ -16,7 +16,11 @@ function scene(settle: SettleReply) {
   const clock = new SimClock();
   const sent: { request: PeerRequest; reply: Subject<PeerReply> }[] = [];
   const lessons: (() => void)[] = [];
-  const fence = { mark: 2, reconcile: (_peer: unknown, _epoch: number, mayTeach: boolean, done: (isTaught: boolean) => void) => void lessons.push(() => done(mayTeach)) };
+  const fence = {
+    mark: 2,
+    reconcile: (_peer: unknown, _epoch: number, mayTeach: boolean, done: (isTaught: boolean) => void) =>
+      void lessons.push(() => done(mayTeach)),
+  };
   const calls = new PeerCalls({
     view: { peers: [B1] },
     transport: { call: (_to, request) => sent[sent.push({ request, reply: new Subject() }) - 1]!.reply, isDown: () => false },
@@ -26,7 +30,13 @@ function scene(settle: SettleReply) {
     detector: () => ({ requestSent() {}, replyReceived() {}, connectionFailed() {} }),
     fence: () => fence,
   });
-  const call = calls.ask(B1, { table: 'favorites', row: 'ann' }, { kind: 'apply', delta: new Uint8Array(1) }, backgroundCall(clock, 'test', 1_000), settle);
+  const call = calls.ask(
+    B1,
+    { table: 'favorites', row: 'ann' },
+    { kind: 'apply', delta: new Uint8Array(1) },
+    backgroundCall(clock, 'test', 1_000),
+    settle,
+  );
   return { clock, sent, lessons, fence, call };
 }
 

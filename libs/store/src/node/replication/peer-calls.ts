@@ -6,7 +6,14 @@ import { Subscriber, type Subscription } from 'rxjs';
 import type { CallContext, ErrorCode, NodeId, RowKey, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
-import type { PeerMessage, PeerReply, PeerRequest, PeerRequestBody, PeerTransport, RowRequestBody } from '../../ports/transport.js';
+import type {
+  PeerMessage,
+  PeerReply,
+  PeerRequest,
+  PeerRequestBody,
+  PeerTransport,
+  RowRequestBody,
+} from '../../ports/transport.js';
 import type { SendToPeer, SettleReply } from '../ask-peer.js';
 import type { ClusterMembers } from '../membership/cluster-members.js';
 import type { ClusterView } from '../membership/cluster-view.js';
@@ -28,12 +35,33 @@ export interface PeerCallsPorts {
 type Kind = PeerRequestBody['kind'];
 
 const FENCED: ReadonlySet<Kind> = new Set<Kind>(['apply', 'keep', 'hints', 'digest', 'pull', 'push', 'tree', 'leaves', 'slots']);
-const CONNECTION_FAILURES: ReadonlySet<ErrorCode> = new Set(['WIRE_UNREACHABLE', 'WIRE_CONNECTION_LOST', 'WIRE_HANDSHAKE_REFUSED']);
+const CONNECTION_FAILURES: ReadonlySet<ErrorCode> = new Set([
+  'WIRE_UNREACHABLE',
+  'WIRE_CONNECTION_LOST',
+  'WIRE_HANDSHAKE_REFUSED',
+]);
 
 export const isFenced = ({ kind }: { readonly kind: Kind }): boolean => FENCED.has(kind);
 
 export class PeerCalls {
-  readonly #counts: Record<Kind, number> = { apply: 0, keep: 0, hints: 0, digest: 0, pull: 0, push: 0, tree: 0, leaves: 0, ping: 0, slots: 0, witness: 0, gossip: 0, learn: 0, promise: 0, accept: 0, progress: 0 };
+  readonly #counts: Record<Kind, number> = {
+    apply: 0,
+    keep: 0,
+    hints: 0,
+    digest: 0,
+    pull: 0,
+    push: 0,
+    tree: 0,
+    leaves: 0,
+    ping: 0,
+    slots: 0,
+    witness: 0,
+    gossip: 0,
+    learn: 0,
+    promise: 0,
+    accept: 0,
+    progress: 0,
+  };
 
   constructor(private readonly ports: PeerCallsPorts) {}
 
@@ -49,20 +77,30 @@ export class PeerCalls {
     this.#start(to, this.#stamped(message), context, settle, isFenced(message) ? 'first' : null);
 
   /** Sends a request whatever the peer's epoch is: for the fence itself, and for requests that do not need it. */
-  readonly sendUnfenced = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription => this.#start(to, this.#stamped(message), context, settle, null);
+  readonly sendUnfenced = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription =>
+    this.#start(to, this.#stamped(message), context, settle, null);
 
-  readonly #sendAgain: SendToPeer = (to, message, context, settle) => this.#start(to, this.#stamped(message), context, settle, 'again');
+  readonly #sendAgain: SendToPeer = (to, message, context, settle) =>
+    this.#start(to, this.#stamped(message), context, settle, 'again');
 
   #stamped(message: PeerMessage): PeerRequest {
     return { ...message, hlc: this.ports.hlc.last, epoch: this.ports.fence().mark };
   }
 
-  #start(to: NodeId, request: PeerRequest, context: CallContext, settle: SettleReply, fenced: FencedAttempt | null): Subscription {
+  #start(
+    to: NodeId,
+    request: PeerRequest,
+    context: CallContext,
+    settle: SettleReply,
+    fenced: FencedAttempt | null,
+  ): Subscription {
     const { transport, latencies, detector } = this.ports;
     this.#counts[request.kind]++;
     const timing = request.kind === 'digest' ? latencies.requestSent(to) : null;
     detector().requestSent(to);
-    return transport.call(to, request, context).subscribe(new PeerCall(this.ports, to, request, context, settle, timing, fenced, this.#sendAgain));
+    return transport
+      .call(to, request, context)
+      .subscribe(new PeerCall(this.ports, to, request, context, settle, timing, fenced, this.#sendAgain));
   }
 }
 
@@ -104,7 +142,11 @@ class PeerCall extends Subscriber<PeerReply> {
   }
 
   protected override _error(thrown: unknown): void {
-    const { ports: { detector, fence }, to, timing } = this;
+    const {
+      ports: { detector, fence },
+      to,
+      timing,
+    } = this;
     const error = asStoreError(thrown);
     if (CONNECTION_FAILURES.has(error.code)) {
       timing?.dropped();

@@ -114,7 +114,15 @@ export class QuorumRead<T> {
     this.#timers.push(this.ports.clock.after(leftMs, () => this.#end({ error: this.#timedOut() })));
     if (this.#votes > 1) this.ports.hedgeBudget.earn();
     this.#begin();
-    if (!this.#isDone) this.#timers.push(watchSilence(this.ports, this.placement.others, () => this.#others, (node) => this.#fellSilent(node)));
+    if (!this.#isDone)
+      this.#timers.push(
+        watchSilence(
+          this.ports,
+          this.placement.others,
+          () => this.#others,
+          (node) => this.#fellSilent(node),
+        ),
+      );
   }
 
   cancel(): void {
@@ -248,7 +256,18 @@ export class QuorumRead<T> {
       return this.#begin();
     }
     const replicas = [this.ports.self, ...voters];
-    this.#end({ answer: { value, row, replicas, votes: this.#votes, versions: this.#versions, isSessionAhead, repaired: this.#repaired, hedged: this.#hedged } });
+    this.#end({
+      answer: {
+        value,
+        row,
+        replicas,
+        votes: this.#votes,
+        versions: this.#versions,
+        isSessionAhead,
+        repaired: this.#repaired,
+        hedged: this.#hedged,
+      },
+    });
   }
 
   #end(settled: Settled<T>): void {
@@ -259,7 +278,12 @@ export class QuorumRead<T> {
 
   #unavailable(): TriptychError {
     const [needed, { alive }] = [this.#votes, this.#quorum];
-    if (this.#isSessionAhead) return new TriptychError('STORE_SESSION_AHEAD', `the session has seen more than the reachable replicas hold: ${needed} must vote and ${alive} can`, { needed, alive });
+    if (this.#isSessionAhead)
+      return new TriptychError(
+        'STORE_SESSION_AHEAD',
+        `the session has seen more than the reachable replicas hold: ${needed} must vote and ${alive} can`,
+        { needed, alive },
+      );
     return new TriptychError('STORE_QUORUM_UNAVAILABLE', `${needed} replicas must vote and ${alive} can`, { needed, alive });
   }
 
@@ -267,8 +291,14 @@ export class QuorumRead<T> {
     const [required, answered] = [this.#votes, this.#quorum.votes];
     if (this.#isSessionAhead) return this.#unavailable();
     if (this.#isContended) {
-      return new TriptychError('STORE_LINEARIZE_TIMEOUT', `${answered} replicas answered but never held the same state`, { required, answered });
+      return new TriptychError('STORE_LINEARIZE_TIMEOUT', `${answered} replicas answered but never held the same state`, {
+        required,
+        answered,
+      });
     }
-    return new TriptychError('STORE_READ_TIMEOUT', `${required} replicas must answer in time and ${answered} did`, { required, answered });
+    return new TriptychError('STORE_READ_TIMEOUT', `${required} replicas must answer in time and ${answered} did`, {
+      required,
+      answered,
+    });
   }
 }

@@ -68,10 +68,14 @@ export class QuorumWrite {
     const nowMs = clock.monotonicMs();
     const timeoutMs = Math.min(this.context.deadlineMs - nowMs, LONGEST_WRITE_MS);
     const context = timeoutMs < LONGEST_WRITE_MS ? this.context : { ...this.context, deadlineMs: nowMs + timeoutMs };
-    this.#cancelDeadline = clock.after(timeoutMs, () => this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) }));
+    this.#cancelDeadline = clock.after(timeoutMs, () =>
+      this.#end({ error: this.#failure('STORE_WRITE_TIMEOUT', { timeoutMs: Math.round(timeoutMs) }) }),
+    );
     const bytes = this.deltas.map((delta) => encodeDelta(delta));
     const message: RowRequestBody =
-      bytes.length === 1 ? { kind: 'apply', delta: bytes[0]! } : { kind: 'push', difference: encodeDifference({ kind: 'deltas', deltas: this.deltas, isPartial: false }) };
+      bytes.length === 1
+        ? { kind: 'apply', delta: bytes[0]! }
+        : { kind: 'push', difference: encodeDifference({ kind: 'deltas', deltas: this.deltas, isPartial: false }) };
     if (this.spares !== null) {
       this.#sloppy = new SloppyQuorum(ask, this.key, bytes[0]!, context, this.spares);
       this.#cancelStandIns = clock.after(STAND_IN_AFTER_MS, () => this.#quorum.missing.forEach((node) => this.#standIn(node)));
@@ -87,7 +91,12 @@ export class QuorumWrite {
     // A silent replica counts as failed, but may still acknowledge.
     if (!this.#isDone) {
       const waitedFor = (): NodeId[] => this.#quorum.missing.filter((node) => node !== self);
-      this.#cancelWatch = watchSilence(this.ports, this.placement.others, waitedFor, (node) => this.#isDone || this.#answered(node, false));
+      this.#cancelWatch = watchSilence(
+        this.ports,
+        this.placement.others,
+        waitedFor,
+        (node) => this.#isDone || this.#answered(node, false),
+      );
     }
     rows.applyAll(this.key, this.deltas, (error) => this.#answered(self, error === undefined && !this.#isOwnCopyLost));
   }
@@ -128,10 +137,10 @@ export class QuorumWrite {
 
   #failure(code: 'STORE_WRITE_TIMEOUT' | 'STORE_WRITE_UNCERTAIN', details: { timeoutMs?: number } = {}): TriptychError {
     const acknowledged = this.#quorum.votes;
-    return new TriptychError(code, `${this.required} replicas must acknowledge and ${acknowledged} did; the write may still take effect`, {
-      required: this.required,
-      acknowledged,
-      ...details,
-    });
+    return new TriptychError(
+      code,
+      `${this.required} replicas must acknowledge and ${acknowledged} did; the write may still take effect`,
+      { required: this.required, acknowledged, ...details },
+    );
   }
 }

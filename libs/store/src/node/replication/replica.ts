@@ -60,7 +60,11 @@ export class Replica {
         return;
       }
       case 'hints':
-        if (!this.witness.mayAcknowledge) return answer(null, new TriptychError('STORE_NOT_SYNCED', 'this node acknowledges nothing until its peers know its data directory'));
+        if (!this.witness.mayAcknowledge)
+          return answer(
+            null,
+            new TriptychError('STORE_NOT_SYNCED', 'this node acknowledges nothing until its peers know its data directory'),
+          );
         return this.#takeHints(request.hints, (refused) => answer({ kind: 'taken', refused }));
       case 'digest': {
         const vote = !this.rows.header(request).isDamaged && this.slotSync.hasVote(request);
@@ -83,7 +87,11 @@ export class Replica {
         const pushed: Settle = (error) => {
           if (error !== undefined) return answer(null, error);
           const header = this.rows.header(request);
-          answer({ kind: 'pushed', vote: !header.isDamaged && this.slotSync.hasVote(request), knowledge: encodeKnowledge(header) });
+          answer({
+            kind: 'pushed',
+            vote: !header.isDamaged && this.slotSync.hasVote(request),
+            knowledge: encodeKnowledge(header),
+          });
         };
         return this.rows.applyDifference(request, decodeDifference(request.difference), pushed);
       }

@@ -2,7 +2,16 @@
  * Checks a client's request before it has any effect. Errors: REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, LEVEL_NOT_ALLOWED,
  * STORE_VALUE_TOO_LARGE.
  */
-import { ITEMS_AT_ONCE_MAX, ID_PATTERN, TriptychError, type ConsistencyLevel, type ListRequest, type NewItem, type PrepareRequest, type RowRequest } from '@app/contracts';
+import {
+  ITEMS_AT_ONCE_MAX,
+  ID_PATTERN,
+  TriptychError,
+  type ConsistencyLevel,
+  type ListRequest,
+  type NewItem,
+  type PrepareRequest,
+  type RowRequest,
+} from '@app/contracts';
 import type { Clock } from '@app/time';
 import { MAX_PHYSICAL_MS, type HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
 import { decodeSeen, NOTHING_SEEN, type SeenRow } from '../../core/causality/seen-row.js';
@@ -36,7 +45,8 @@ export function readTermsOf(request: RowRequest, ports: TermsPorts): Terms {
 
 export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
   const terms = termsOf(request, ports);
-  if (terms.level === 'ANY') refuseLevel(terms.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
+  if (terms.level === 'ANY')
+    refuseLevel(terms.schema.sloppy !== true, `ANY needs a table that allows sloppy quorums; ${request.table} does not`);
   return terms;
 }
 
@@ -56,11 +66,16 @@ export function refuseLevel(isRefused: boolean, message: string): void {
   if (isRefused) throw new TriptychError('LEVEL_NOT_ALLOWED', message);
 }
 
-export function check(condition: unknown, message: string, code: 'REQUEST_INVALID' | 'STORE_VALUE_TOO_LARGE' = 'REQUEST_INVALID'): void {
+export function check(
+  condition: unknown,
+  message: string,
+  code: 'REQUEST_INVALID' | 'STORE_VALUE_TOO_LARGE' = 'REQUEST_INVALID',
+): void {
   if (!condition) throw new TriptychError(code, message);
 }
 
-export const checkItem = (item: string): void => check(typeof item === 'string' && ID_PATTERN.test(item), 'an item name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+export const checkItem = (item: string): void =>
+  check(typeof item === 'string' && ID_PATTERN.test(item), 'an item name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
 
 function checkValue(value: Uint8Array): void {
   check(value instanceof Uint8Array, 'a value is bytes');
@@ -68,21 +83,32 @@ function checkValue(value: Uint8Array): void {
 }
 
 /** @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
-export function checkNewItem({ value, writtenAtMs }: { readonly value: Uint8Array; readonly writtenAtMs: number | undefined }): void {
+export function checkNewItem({
+  value,
+  writtenAtMs,
+}: {
+  readonly value: Uint8Array;
+  readonly writtenAtMs: number | undefined;
+}): void {
   checkValue(value);
-  const isDate = writtenAtMs === undefined || (Number.isInteger(writtenAtMs) && writtenAtMs >= 0 && writtenAtMs <= MAX_PHYSICAL_MS);
+  const isDate =
+    writtenAtMs === undefined || (Number.isInteger(writtenAtMs) && writtenAtMs >= 0 && writtenAtMs <= MAX_PHYSICAL_MS);
   check(isDate, 'writtenAtMs must be a whole number of milliseconds since 1970');
 }
 
 /** @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
 export function checkNewItems(items: readonly NewItem[]): void {
-  check(Array.isArray(items) && items.every((each) => typeof each === 'object' && each !== null), 'items must be a list of items with their values');
+  check(
+    Array.isArray(items) && items.every((each) => typeof each === 'object' && each !== null),
+    'items must be a list of items with their values',
+  );
   checkItems(items.map(({ item }) => item));
   for (const { value, writtenAtMs } of items) checkNewItem({ value, writtenAtMs });
 }
 
 export function checkItems(items: readonly string[]): void {
-  const isSound = Array.isArray(items) && items.length >= 1 && items.length <= ITEMS_AT_ONCE_MAX && new Set(items).size === items.length;
+  const isSound =
+    Array.isArray(items) && items.length >= 1 && items.length <= ITEMS_AT_ONCE_MAX && new Set(items).size === items.length;
   check(isSound, `a request names 1 to ${ITEMS_AT_ONCE_MAX} items, each once`);
   items.forEach(checkItem);
 }
@@ -93,7 +119,10 @@ export function filterOf({ where, table }: ListRequest, schema: TableSchema): ((
   if (where === undefined) return undefined;
   check(schema.attributes === true, `table ${table} cannot be filtered by attributes`);
   const conditions = typeof where === 'object' && where !== null ? Object.values(where) : [];
-  const isSound = conditions.length >= 1 && conditions.length <= WHERE_MAX_CONDITIONS && conditions.every((wanted) => typeof wanted === 'string');
+  const isSound =
+    conditions.length >= 1 &&
+    conditions.length <= WHERE_MAX_CONDITIONS &&
+    conditions.every((wanted) => typeof wanted === 'string');
   check(isSound, `where takes 1 to ${WHERE_MAX_CONDITIONS} attributes, each with a string`);
   return (value) => matches(value, where);
 }

@@ -17,14 +17,16 @@ const ended = <T>(cluster: TestCluster, operation: Pending<T>): T => {
   return operation.result;
 };
 
-const set = (cluster: TestCluster, value: string, via: string, level: 'ONE' | 'QUORUM' = 'QUORUM') => cluster.add('ann', 'x', { value, via, level });
+const set = (cluster: TestCluster, value: string, via: string, level: 'ONE' | 'QUORUM' = 'QUORUM') =>
+  cluster.add('ann', 'x', { value, via, level });
 
 function valueAt(cluster: TestCluster, via: string, level: 'ONE' | 'QUORUM' = 'QUORUM'): string | null {
   const found = cluster.get('ann', 'x', { via, level });
   return found && Buffer.from(found.value).toString();
 }
 
-const valuesAt = (cluster: TestCluster, level: 'ONE' | 'QUORUM'): (string | null)[] => cluster.nodes.map((via) => valueAt(cluster, via, level));
+const valuesAt = (cluster: TestCluster, level: 'ONE' | 'QUORUM'): (string | null)[] =>
+  cluster.nodes.map((via) => valueAt(cluster, via, level));
 
 /** Prepares a set and applies it at these replicas only, without telling its caller. */
 function setAt(cluster: TestCluster, value: string, reaching: readonly string[]): void {
@@ -93,7 +95,10 @@ describe('[L10] a table whose adds set a value', () => {
   it('two concurrent sets in two zones become one value everywhere, even after each zone showed its own for a while', () => {
     const cluster = testCluster({ settings: LATEST });
     set(cluster, 'before', 'c1');
-    const deltas = ['a1', 'b1'].map((via) => ({ via, delta: ended(cluster, cluster.prepare('ann', 'x', addOf({ value: via }), { via })).delta! }));
+    const deltas = ['a1', 'b1'].map((via) => ({
+      via,
+      delta: ended(cluster, cluster.prepare('ann', 'x', addOf({ value: via }), { via })).delta!,
+    }));
     cluster.network.hold = ({ from, to }) => from !== to;
     const commits = deltas.map(({ via, delta }) => cluster.commit('ann', delta, { via, level: 'ONE' }));
     for (const commit of commits) ended(cluster, commit);

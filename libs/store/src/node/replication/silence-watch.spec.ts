@@ -12,10 +12,23 @@ function scene() {
   const [silent, doubted, found, stalls] = [new Set<NodeId>(), new Set<NodeId>(), [] as string[], [] as number[]];
   /** How late timers run, ms. */
   const late = { ms: 0 };
-  const slowClock = { wallMs: () => clock.wallMs(), monotonicMs: () => clock.monotonicMs(), after: (delayMs: number, task: () => void) => clock.after(delayMs + late.ms, task) };
-  const detector = { isSilent: (node: NodeId) => silent.has(node), probeIfQuiet: (node: NodeId) => void doubted.add(node), processStalled: (lateMs: number) => void stalls.push(lateMs) };
+  const slowClock = {
+    wallMs: () => clock.wallMs(),
+    monotonicMs: () => clock.monotonicMs(),
+    after: (delayMs: number, task: () => void) => clock.after(delayMs + late.ms, task),
+  };
+  const detector = {
+    isSilent: (node: NodeId) => silent.has(node),
+    probeIfQuiet: (node: NodeId) => void doubted.add(node),
+    processStalled: (lateMs: number) => void stalls.push(lateMs),
+  };
   const ports = { clock: slowClock, detector };
-  const cancel = watchSilence(ports, [B1, C1], () => [B1, C1], (node) => found.push(`${node} at ${clock.monotonicMs()}`));
+  const cancel = watchSilence(
+    ports,
+    [B1, C1],
+    () => [B1, C1],
+    (node) => found.push(`${node} at ${clock.monotonicMs()}`),
+  );
   return { clock, silent, doubted, found, stalls, late, cancel };
 }
 
@@ -25,7 +38,10 @@ it('checks after 42 ms and then every 20 ms until it is cancelled', () => {
   clock.advance(41);
   expect([...doubted, ...found]).toEqual([]);
   clock.advance(21);
-  expect([[...doubted], found]).toEqual([[B1, C1], ['c1 at 42', 'c1 at 62']]);
+  expect([[...doubted], found]).toEqual([
+    [B1, C1],
+    ['c1 at 42', 'c1 at 62'],
+  ]);
   cancel();
   clock.advance(1_000);
   expect([found.length, clock.pending]).toEqual([2, 0]);

@@ -53,7 +53,9 @@ describe('[L6] a sloppy quorum', () => {
     here.cluster.crash(here.replicas[2]!);
     expect(add(here, 'QUORUM').achieved).toMatchObject({ sloppy: false });
     here.cluster.advance(1_000);
-    expect(here.cluster.nodes.filter((name) => here.cluster.isUp(name) && here.cluster.node(name).stats().asked.keep > 1)).toEqual([]);
+    expect(
+      here.cluster.nodes.filter((name) => here.cluster.isUp(name) && here.cluster.node(name).stats().asked.keep > 1),
+    ).toEqual([]);
   });
 
   it('stands in for a replica that does not answer, well before the deadline; a late answer still counts', () => {
@@ -108,7 +110,8 @@ describe('[L6] a sloppy quorum', () => {
     const { cluster, replicas, spares } = small;
     for (const name of replicas.slice(1)) cluster.crash(name);
     const acknowledged: string[] = [];
-    for (let film = 0; film < 40; film++) if (codeOf(() => add(small, 'QUORUM', `film-${film}`)) === 'none') acknowledged.push(`film-${film}`);
+    for (let film = 0; film < 40; film++)
+      if (codeOf(() => add(small, 'QUORUM', `film-${film}`)) === 'none') acknowledged.push(`film-${film}`);
     expect(acknowledged.length).toBeGreaterThan(3);
     expect(acknowledged.length).toBeLessThan(40);
     // Stand-ins die and come back, and the replica that had all writes is gone: what counted is still there.
@@ -131,7 +134,10 @@ describe('[L6] a sloppy quorum', () => {
     cluster.advance(300);
     expect([first.state, again.state]).toEqual(['waiting', 'waiting']);
     for (const name of spares) cluster.disk(name).resume();
-    expect([ended(cluster, first), ended(cluster, again)]).toMatchObject([{ achieved: { sloppy: true } }, { achieved: { sloppy: true } }]);
+    expect([ended(cluster, first), ended(cluster, again)]).toMatchObject([
+      { achieved: { sloppy: true } },
+      { achieved: { sloppy: true } },
+    ]);
   });
 });
 
@@ -157,6 +163,8 @@ describe('[L7] ANY', () => {
 
   it('cannot be prepared at a node that is not a replica, which mints no dots', () => {
     const { cluster, spares } = scene();
-    expect(cluster.prepare('ann', 'x', addOf(), { via: spares[0]!, level: 'ANY' }).error).toMatchObject({ code: 'STORE_NOT_REPLICA' });
+    expect(cluster.prepare('ann', 'x', addOf(), { via: spares[0]!, level: 'ANY' }).error).toMatchObject({
+      code: 'STORE_NOT_REPLICA',
+    });
   });
 });

@@ -12,7 +12,8 @@ import type { AskPeer } from '../ask-peer.js';
 
 const STRICT: ReadonlySet<ConsistencyLevel> = new Set<ConsistencyLevel>(['SESSION', 'ALL', 'LINEARIZABLE']);
 
-export const mayBeSloppy = (schema: TableSchema, level: ConsistencyLevel): boolean => schema.sloppy === true && !STRICT.has(level);
+export const mayBeSloppy = (schema: TableSchema, level: ConsistencyLevel): boolean =>
+  schema.sloppy === true && !STRICT.has(level);
 
 export class SloppyQuorum {
   readonly #spares: NodeId[];

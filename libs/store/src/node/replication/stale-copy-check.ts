@@ -24,9 +24,17 @@ const WAIT_MS = 100;
  * Calls `settle` once, possibly before it returns, and never after it is cancelled. Waits for at most half of the time that is left.
  * @param quorum replicas that must agree, in each set of the placement
  */
-export function checkStaleCopy(ports: StaleCopyPorts, key: RowKey, { sets, others }: RowPlacement, quorum: number, context: CallContext, settle: (isStale: boolean) => void): Cancel {
+export function checkStaleCopy(
+  ports: StaleCopyPorts,
+  key: RowKey,
+  { sets, others }: RowPlacement,
+  quorum: number,
+  context: CallContext,
+  settle: (isStale: boolean) => void,
+): Cancel {
   const { rows, clock, detector } = ports;
-  const isQuorum = (nodes: readonly NodeId[]): boolean => sets.every((set) => set.filter((node) => nodes.includes(node)).length >= quorum);
+  const isQuorum = (nodes: readonly NodeId[]): boolean =>
+    sets.every((set) => set.filter((node) => nodes.includes(node)).length >= quorum);
   const up = others.filter((node) => !detector.isDown(node));
   if (!isQuorum(up)) {
     settle(false);
@@ -34,7 +42,9 @@ export function checkStaleCopy(ports: StaleCopyPorts, key: RowKey, { sets, other
   }
   const own = rows.digest(key);
   const digests = new Map<NodeId, Uint8Array>();
-  const waiting = new Subscription(clock.after(Math.min(WAIT_MS, (context.deadlineMs - clock.monotonicMs()) / 2), () => end(false)));
+  const waiting = new Subscription(
+    clock.after(Math.min(WAIT_MS, (context.deadlineMs - clock.monotonicMs()) / 2), () => end(false)),
+  );
   const end = (isStale: boolean): void => {
     if (waiting.closed) return;
     waiting.unsubscribe();

@@ -4,7 +4,15 @@ import { FirstPageCache } from './first-page-cache.js';
 import type { Page } from './row-records.js';
 
 const header = (): RowHeader => ({ ...EMPTY_HEADER });
-const pageOf = (count: number): Page => ({ items: Array.from({ length: count }, (_, index) => ({ item: `film-${index}`, position: 'p', value: Uint8Array.of(1), writtenAtMs: 1 })), more: false });
+const pageOf = (count: number): Page => ({
+  items: Array.from({ length: count }, (_, index) => ({
+    item: `film-${index}`,
+    position: 'p',
+    value: Uint8Array.of(1),
+    writtenAtMs: 1,
+  })),
+  more: false,
+});
 
 /** A cache, and how many pages were read from the row. */
 class Counted {

@@ -9,14 +9,30 @@ describe('a row as one replica holds it', () => {
     for (const film of ['heat', 'alien', 'ran']) cluster.add('ann', film);
     cluster.remove('ann', 'alien');
     cluster.clock.advance(1_000);
-    const [one, ...others] = cluster.nodes.map((name) => cluster.node(name).heldRow(ANN)).filter(({ itemCount }) => itemCount > 0);
+    const [one, ...others] = cluster.nodes
+      .map((name) => cluster.node(name).heldRow(ANN))
+      .filter(({ itemCount }) => itemCount > 0);
     expect(others).toEqual([one, one]);
-    expect(one!).toMatchObject({ vote: true, damaged: false, itemCount: 2, void: [], digest: expect.stringMatching(/^[0-9a-f]{32}$/) });
+    expect(one!).toMatchObject({
+      vote: true,
+      damaged: false,
+      itemCount: 2,
+      void: [],
+      digest: expect.stringMatching(/^[0-9a-f]{32}$/),
+    });
     expect(one!.items.map(({ item }) => item)).toEqual(['heat', 'ran']);
     // Three adds and a remove: four operations, including those of the removed film.
     expect(one!.context.reduce((sum, { from, to }) => sum + to - from + 1, 0)).toBe(4);
     for (const { versions } of one!.items) {
-      expect(versions).toEqual([{ facet: 'cell', dot: expect.stringMatching(/^[0-9a-f]{16}:\d+$/), atMs: expect.any(Number), superseded: [], value: expect.any(String) }]);
+      expect(versions).toEqual([
+        {
+          facet: 'cell',
+          dot: expect.stringMatching(/^[0-9a-f]{16}:\d+$/),
+          atMs: expect.any(Number),
+          superseded: [],
+          value: expect.any(String),
+        },
+      ]);
     }
   });
 

@@ -28,7 +28,9 @@ export function heldRow(rows: RowStore, key: RowKey, hasVote: boolean): HeldRow 
 const intervalsOf = (context: CausalContext): ContextInterval[] => [...context.intervals()];
 
 const itemsOf = (rows: RowStore, key: RowKey): HeldItem[] =>
-  rows.page(key, ITEMS_MAX).items.map(({ item, position }) => ({ item, position, versions: rows.versions(key, item).map(versionOf) }));
+  rows
+    .page(key, ITEMS_MAX)
+    .items.map(({ item, position }) => ({ item, position, versions: rows.versions(key, item).map(versionOf) }));
 
 function versionOf(delta: LiveDelta): HeldVersion {
   return {

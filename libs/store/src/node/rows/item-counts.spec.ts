@@ -18,8 +18,19 @@ import { SimDisk } from '../../testing/sim-disk.js';
 import { ItemCounts, ITEMS_MAX } from './item-counts.js';
 import { RowStore } from './row-store.js';
 
-const member = (node: string, zone: string): RingMember => ({ node: nodeId(node), zone: zoneId(zone), region: 'r', host: node, port: 1, weight: 1 });
-const ringOf = (...names: string[]): TokenRing => new TokenRing(names.map((name) => member(name, `zone-${name[0]}`)), 3);
+const member = (node: string, zone: string): RingMember => ({
+  node: nodeId(node),
+  zone: zoneId(zone),
+  region: 'r',
+  host: node,
+  port: 1,
+  weight: 1,
+});
+const ringOf = (...names: string[]): TokenRing =>
+  new TokenRing(
+    names.map((name) => member(name, `zone-${name[0]}`)),
+    3,
+  );
 const SIX = ringOf('a1', 'a2', 'b1', 'b2', 'c1', 'c2');
 const user = (number: number): RowKey => ({ table: 'favorites', row: `user-${number}` });
 const writer = (name = 9): MemoryRow => new MemoryRow(actorIdFrom(new Uint8Array(8).fill(name)));
@@ -42,7 +53,13 @@ class Counted {
     this.engine = openMemoryEngine({ disk: this.disk, clusterId: 'c', nodeId: 'n' });
     const onChange = (key: RowKey, _before: unknown, _after: unknown, gains: ReadonlyMap<string, number>): void =>
       this.counts.rowChanged(key, leafOf(tokenOf(key.table, key.row)), gains);
-    this.rows = new RowStore(this.engine.engine, new RowHasher(new Uint8Array(16)), () => 'latest', () => this.counts.recount(), onChange);
+    this.rows = new RowStore(
+      this.engine.engine,
+      new RowHasher(new Uint8Array(16)),
+      () => 'latest',
+      () => this.counts.recount(),
+      onChange,
+    );
     this.counts = this.#made();
   }
 
@@ -55,7 +72,14 @@ class Counted {
 
   #made(): ItemCounts {
     const hasVoteForAll = (slots: Uint8Array): boolean => this.isSure(slots);
-    return new ItemCounts({ rows: this.rows, clock: this.clock, self: this.self, ring: () => this.ring, isCounted: (table) => table === 'favorites', hasVoteForAll });
+    return new ItemCounts({
+      rows: this.rows,
+      clock: this.clock,
+      self: this.self,
+      ring: () => this.ring,
+      isCounted: (table) => table === 'favorites',
+      hasVoteForAll,
+    });
   }
 
   ready(): void {
@@ -80,52 +104,68 @@ const isHeld = (ring: TokenRing, self: NodeId, { table, row }: RowKey): boolean 
 describe('[N1] the counts of a node', () => {
   it('equal those made from the records after any adds, removes, moves, merges, damage and restarts, at any point of a rebuild', () => {
     fc.assert(
-      fc.property(fc.array(fc.tuple(fc.nat(29), fc.constantFrom('x', 'y', 'z'), fc.constantFrom('add', 'remove', 'move', 'merge', 'wait', 'rot', 'restart')), { maxLength: 60 }), (acts) => {
-        const counted = new Counted();
-        const rows = Array.from({ length: 30 }, (_, number) => writer(number + 1));
-        const foreign = writer(99);
-        for (const [number, item, act] of acts) {
-          const row = rows[number]!;
-          if (act === 'add') counted.apply(user(number), row.add(item));
-          else if (act === 'remove') counted.apply(user(number), row.remove(item));
-          else if (act === 'move') counted.apply(user(number), row.move(item, 'm'));
-          else if (act === 'wait') counted.clock.advance(3);
-          else if (act === 'restart') {
-            counted.settle();
-            counted.disk.crash();
-            counted.counts.stop();
-            counted.open();
-          } else if (act === 'merge') {
-            counted.settle();
-            const other = new MemoryRow(actorIdFrom(new Uint8Array(8).fill(77)));
-            other.apply(foreign.add(item));
-            counted.rows.applyDifference(user(number), { kind: 'snapshot', snapshot: other.snapshotFor(NOTHING_KNOWN) }, () => {});
-          } else {
-            counted.settle();
-            const key = new RowKeys('favorites', user(number).row).item(item);
-            if (counted.engine.engine.get(key) === undefined) continue;
-            counted.engine.tables.live!.rot(key);
-            expect(() => counted.rows.item(user(number), item)).toThrow('damaged');
-            counted.settle();
-            counted.rows.clearDamage(user(number), () => {});
+      fc.property(
+        fc.array(
+          fc.tuple(
+            fc.nat(29),
+            fc.constantFrom('x', 'y', 'z'),
+            fc.constantFrom('add', 'remove', 'move', 'merge', 'wait', 'rot', 'restart'),
+          ),
+          { maxLength: 60 },
+        ),
+        (acts) => {
+          const counted = new Counted();
+          const rows = Array.from({ length: 30 }, (_, number) => writer(number + 1));
+          const foreign = writer(99);
+          for (const [number, item, act] of acts) {
+            const row = rows[number]!;
+            if (act === 'add') counted.apply(user(number), row.add(item));
+            else if (act === 'remove') counted.apply(user(number), row.remove(item));
+            else if (act === 'move') counted.apply(user(number), row.move(item, 'm'));
+            else if (act === 'wait') counted.clock.advance(3);
+            else if (act === 'restart') {
+              counted.settle();
+              counted.disk.crash();
+              counted.counts.stop();
+              counted.open();
+            } else if (act === 'merge') {
+              counted.settle();
+              const other = new MemoryRow(actorIdFrom(new Uint8Array(8).fill(77)));
+              other.apply(foreign.add(item));
+              counted.rows.applyDifference(
+                user(number),
+                { kind: 'snapshot', snapshot: other.snapshotFor(NOTHING_KNOWN) },
+                () => {},
+              );
+            } else {
+              counted.settle();
+              const key = new RowKeys('favorites', user(number).row).item(item);
+              if (counted.engine.engine.get(key) === undefined) continue;
+              counted.engine.tables.live!.rot(key);
+              expect(() => counted.rows.item(user(number), item)).toThrow('damaged');
+              counted.settle();
+              counted.rows.clearDamage(user(number), () => {});
+            }
           }
-        }
-        counted.clock.advance(130_000);
-        counted.ready();
-        const fresh = counted.recounted();
-        const held = [...Array(30).keys()].map(user).filter((key) => isHeld(SIX, counted.self, key));
-        for (const item of ['x', 'y', 'z']) {
-          expect(counted.total(item)).toBe(counted.total(item, fresh));
-          expect(counted.total(item)).toBe(held.filter((key) => counted.rows.itemNames(key).includes(item)).length);
-        }
-      }),
+          counted.clock.advance(130_000);
+          counted.ready();
+          const fresh = counted.recounted();
+          const held = [...Array(30).keys()].map(user).filter((key) => isHeld(SIX, counted.self, key));
+          for (const item of ['x', 'y', 'z']) {
+            expect(counted.total(item)).toBe(counted.total(item, fresh));
+            expect(counted.total(item)).toBe(held.filter((key) => counted.rows.itemNames(key).includes(item)).length);
+          }
+        },
+      ),
       { numRuns: 30 },
     );
   });
 
   it('cover durable state, in the tables and slots to be counted only', () => {
     const counted = new Counted();
-    const [ours, theirs] = [true, false].map((held) => [...Array(50).keys()].map(user).find((key) => isHeld(SIX, counted.self, key) === held)!);
+    const [ours, theirs] = [true, false].map((held) =>
+      [...Array(50).keys()].map(user).find((key) => isHeld(SIX, counted.self, key) === held)!,
+    );
     counted.apply(ours!, writer().add('x'));
     expect(counted.total('x')).toBe(0);
     counted.apply(theirs!, writer().add('x'));
@@ -146,7 +186,15 @@ describe('[N1] the counts of a node', () => {
     for (const { nodes, slots, count } of sets) {
       const set = cut.sets.findIndex((each) => each.nodes.join() === nodes.join());
       expect(cut.sets[set]!.slots).toBe(slots);
-      expect(count).toBe([...Array(200).keys()].map(user).filter(({ table, row }) => SIX.replicas(tokenOf(table, row)).map(({ node }) => node).sort().join() === nodes.join()).length);
+      expect(count).toBe(
+        [...Array(200).keys()].map(user).filter(
+          ({ table, row }) =>
+            SIX.replicas(tokenOf(table, row))
+              .map(({ node }) => node)
+              .sort()
+              .join() === nodes.join(),
+        ).length,
+      );
     }
     const first = cut.setOfSlot.findIndex((set) => cut.sets[set]!.nodes.includes(counted.self));
     counted.isSure = (slots) => slots[first] !== 1;
@@ -192,7 +240,14 @@ describe('[N1] the counts of a node', () => {
     expect(counted.counts.answer({ table: 'favorites', item: 'other' }).sets).not.toEqual([]);
     counted.counts.rowChanged(key, leaf, new Map([['other', 1]]));
     expect(counted.counts.answer({ table: 'favorites', item: 'other' }).sets).toEqual([]);
-    counted.counts.rowChanged(key, leaf, new Map([['film-7', -1], ['other', -1]]));
+    counted.counts.rowChanged(
+      key,
+      leaf,
+      new Map([
+        ['film-7', -1],
+        ['other', -1],
+      ]),
+    );
     counted.counts.rowChanged(key, leaf, new Map([['film-7', 1]]));
     expect(counted.counts.answer({ table: 'favorites', item: 'film-7' }).sets).toEqual([]);
     expect(counted.total('film-8')).toBe(1);

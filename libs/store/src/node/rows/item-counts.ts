@@ -80,7 +80,8 @@ export class ItemCounts {
   }
 
   answer({ table, item }: CountRequest): CountReply {
-    if (!this.ports.isCounted(table)) throw new TriptychError('REQUEST_INVALID', `items of table ${String(table)} are not counted`);
+    if (!this.ports.isCounted(table))
+      throw new TriptychError('REQUEST_INVALID', `items of table ${String(table)} are not counted`);
     return this.#answering?.answer(table, item, this.ports.hasVoteForAll) ?? { ring: '', sets: [] };
   }
 
@@ -101,7 +102,9 @@ export class ItemCounts {
     let itemCount = 0;
     try {
       page = rows.rowsOfLeaves(building.countedTo, this.#rowsAtOnce);
-      const found = page.rows.filter(({ key }) => isCounted(key.table)).map((each) => ({ ...each, names: rows.itemNames(each.key) }));
+      const found = page.rows
+        .filter(({ key }) => isCounted(key.table))
+        .map((each) => ({ ...each, names: rows.itemNames(each.key) }));
       for (const { key, leaf, names } of found) {
         itemCount += names.length;
         for (const name of names) building.add(key.table, name, leaf, 1);

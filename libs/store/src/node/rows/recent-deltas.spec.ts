@@ -4,7 +4,13 @@ import { type Delta, encodeDelta, decodeDelta } from '../../core/row/delta.js';
 import { RecentDeltas } from './recent-deltas.js';
 
 const dot = (counter: number) => ({ actor: actorIdFrom(new Uint8Array(8)), counter });
-const add = (counter: number, value = Buffer.from(`value ${counter}`)): Delta => ({ item: 'x', dot: dot(counter), hlc: 1, supersedes: [], version: { facet: 'cell', position: 'a', value } });
+const add = (counter: number, value = Buffer.from(`value ${counter}`)): Delta => ({
+  item: 'x',
+  dot: dot(counter),
+  hlc: 1,
+  supersedes: [],
+  version: { facet: 'cell', position: 'a', value },
+});
 const removal = (counter: number): Delta => ({ item: 'x', dot: dot(counter), hlc: 1, supersedes: [dot(1)], version: null });
 const counters = (deltas: readonly Delta[]) => deltas.map((delta) => delta.dot.counter);
 

@@ -71,7 +71,7 @@ export class RecentDeltas {
     let count = 0;
     for (const { log, lastOf } of [this.#young, this.#old]) {
       const bytes = log.finish();
-      for (let start = lastOf.get(rowId) ?? NO_EARLIER; start !== NO_EARLIER && count++ < ROW_MAX_COUNT; ) {
+      for (let start = lastOf.get(rowId) ?? NO_EARLIER; start !== NO_EARLIER && count++ < ROW_MAX_COUNT;) {
         const reader = new ByteReader(bytes, start);
         start = reader.varint();
         yield decodeDelta(reader.bytes());

@@ -65,7 +65,14 @@ export class RowBatch {
   }
 
   finish({ context, voided }: RowKnowledge, isDamaged: boolean): RowHeader {
-    const header: RowHeader = { context, voided, versionsHash: this.#versionsHash, itemCount: this.#itemCount, isDamaged, isInline: false };
+    const header: RowHeader = {
+      context,
+      voided,
+      versionsHash: this.#versionsHash,
+      itemCount: this.#itemCount,
+      isDamaged,
+      isInline: false,
+    };
     const key = keysOf(this.key).header();
     if (this.inline !== null) {
       const { inlineRowBytes } = this.ports;
@@ -87,14 +94,16 @@ export class RowBatch {
   #splitIntoRecords(inline: InlineItems): void {
     this.inline = null;
     for (const [item, versions] of inline.all()) if (!this.items.has(item)) this.items.set(item, versions);
-    for (const [item, versions] of this.items) this.#records.set(item, { versions, before: null, shown: showItem(versions, this.#siblings) });
+    for (const [item, versions] of this.items)
+      this.#records.set(item, { versions, before: null, shown: showItem(versions, this.#siblings) });
   }
 
   #writeItem(item: string, { versions, before, shown }: ItemRecords): void {
     const { mutations } = this;
     const keys = keysOf(this.key);
     mutations.push({ key: keys.item(item), value: versions.length === 0 ? null : encodeItem(versions) });
-    if (before !== null && before.position !== shown?.position) mutations.push({ key: keys.order(before.position, item), value: null });
+    if (before !== null && before.position !== shown?.position)
+      mutations.push({ key: keys.order(before.position, item), value: null });
     if (shown !== null && (shown.position !== before?.position || shown.cell !== before.cell)) {
       mutations.push({ key: keys.order(shown.position, item), value: encodeOrderEntry(shown) });
     }

@@ -46,7 +46,9 @@ export class RowDifferences {
     const known = new Map(recent.map((delta) => [dotText(delta.dot), delta]));
     const dots = [...missing.dots()].map(dotText);
     // A version is its own delta, but the dot does not say which item has it, so all are searched.
-    if (!dots.every((dot) => known.has(dot))) for (const versions of this.records.items(key).values()) for (const version of versions) known.set(dotText(version.dot), version);
+    if (!dots.every((dot) => known.has(dot)))
+      for (const versions of this.records.items(key).values())
+        for (const version of versions) known.set(dotText(version.dot), version);
     const deltas = dots.map((dot) => known.get(dot));
     if (!deltas.every((delta) => delta !== undefined)) return null;
     const versionsOf = (item: string): readonly LiveDelta[] => this.records.versions(key, item);
@@ -80,7 +82,8 @@ export class RowDifferences {
       }
     }
     // If an item's record had vanished without a trace, the receiver would take the item for removed.
-    if (items !== itemCount) throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, its header counts ${itemCount}`);
+    if (items !== itemCount)
+      throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, its header counts ${itemCount}`);
     const base = { context: peer.context, voided: peer.voided };
     return { kind: 'snapshot', snapshot: { base, context, voided, live: CausalContext.of(live), versions } };
   }

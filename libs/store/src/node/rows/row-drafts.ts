@@ -100,4 +100,5 @@ export class RowDrafts {
   }
 }
 
-export const writeRefused = (why: string, cause?: Error): TriptychError => new TriptychError('STORE_READ_ONLY', why, {}, { cause });
+export const writeRefused = (why: string, cause?: Error): TriptychError =>
+  new TriptychError('STORE_READ_ONLY', why, {}, { cause });

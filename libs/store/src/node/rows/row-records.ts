@@ -56,7 +56,8 @@ export class RowRecords {
       throw new TriptychError('STORE_RECORD_CORRUPT', 'the row has records but no header');
     });
     // This entry is written with the row's first record. A small row has no other trace besides that record.
-    if (this.engine.get(tokenIndexKey(key)) !== undefined) throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');
+    if (this.engine.get(tokenIndexKey(key)) !== undefined)
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');
     return EMPTY_HEADER;
   }
 
@@ -94,7 +95,8 @@ export class RowRecords {
   /** The last items, the last one first. */
   lastPage(key: RowKey, limit: number): Page {
     const inline = this.#shownInlineItems(key);
-    if (inline === null) return { ...this.#scannedPage(key, limit, { ...keysOf(key).orderAfter(), reverse: true }), fromEnd: true };
+    if (inline === null)
+      return { ...this.#scannedPage(key, limit, { ...keysOf(key).orderAfter(), reverse: true }), fromEnd: true };
     return { items: inline.slice(-limit).reverse(), more: inline.length > limit, fromEnd: true };
   }
 
@@ -126,7 +128,7 @@ export class RowRecords {
   filteredPage(key: RowKey, limit: number, after: Place | undefined, wanted: (value: Uint8Array) => boolean): Page {
     const items: Item[] = [];
     let lookedTo = after;
-    for (let left = EXAMINED_MAX; ; ) {
+    for (let left = EXAMINED_MAX; ;) {
       const page = this.page(key, Math.min(EXAMINED_AT_ONCE, left), lookedTo);
       for (const [index, item] of page.items.entries()) {
         if (wanted(item.value)) items.push(item);
@@ -153,7 +155,8 @@ export class RowRecords {
   neighbour(key: RowKey, at: Place, direction: 'before' | 'after'): Place | null {
     const inline = this.#shownInlineItems(key);
     if (inline !== null) {
-      const isBeyond = (item: Item): boolean => (direction === 'after' ? comparePlaces(item, at) > 0 : comparePlaces(item, at) < 0);
+      const isBeyond = (item: Item): boolean =>
+        direction === 'after' ? comparePlaces(item, at) > 0 : comparePlaces(item, at) < 0;
       const next = direction === 'after' ? inline.find(isBeyond) : inline.findLast(isBeyond);
       return next === undefined ? null : { position: next.position, item: next.item };
     }
@@ -205,7 +208,8 @@ export class RowRecords {
       if (known !== undefined) this.#checked.add(known);
       return inline;
     }
-    if (known?.context.isEmpty === false) throw new TriptychError('STORE_RECORD_CORRUPT', 'the row was read before and its record is gone');
+    if (known?.context.isEmpty === false)
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'the row was read before and its record is gone');
     return null;
   }
 
@@ -250,15 +254,25 @@ export function unlessCorrupt<T>(read: () => T, otherwise: T): T {
 }
 
 export const notSynced = (key: RowKey): TriptychError =>
-  new TriptychError('STORE_NOT_SYNCED', `this replica of row ${key.row} of ${key.table} has no vote until it is synced`, { table: key.table, row: key.row });
+  new TriptychError('STORE_NOT_SYNCED', `this replica of row ${key.row} of ${key.table} has no vote until it is synced`, {
+    table: key.table,
+    row: key.row,
+  });
 
-export const tableUnknown = (table: string): TriptychError => new TriptychError('STORE_TABLE_UNKNOWN', `this node has no table ${table}`, { table });
+export const tableUnknown = (table: string): TriptychError =>
+  new TriptychError('STORE_TABLE_UNKNOWN', `this node has no table ${table}`, { table });
 
 export const rowNameInvalid = (): TriptychError =>
-  new TriptychError('REQUEST_INVALID', 'a row name has at least one character, all from U+0001 to U+00FF (Latin-1): encode other names, for example with encodeURIComponent');
+  new TriptychError(
+    'REQUEST_INVALID',
+    'a row name has at least one character, all from U+0001 to U+00FF (Latin-1): encode other names, for example with encodeURIComponent',
+  );
 
 export const rowDamaged = (key: RowKey): TriptychError =>
-  new TriptychError('STORE_ROW_DAMAGED', `row ${key.row} of ${key.table} is damaged here and is being rebuilt`, { table: key.table, row: key.row });
+  new TriptychError('STORE_ROW_DAMAGED', `row ${key.row} of ${key.table} is damaged here and is being rebuilt`, {
+    table: key.table,
+    row: key.row,
+  });
 
 function requireIntact(bytes: Uint8Array | null): Uint8Array {
   if (bytes === null) throw new TriptychError('STORE_RECORD_CORRUPT', 'a record of the row fails its checksum');

@@ -42,7 +42,15 @@ class Scheduled {
 
   open(inlineRowBytes: number): void {
     this.opened = openMemoryEngine({ disk: this.#disk, clusterId: 'c', nodeId: 'n' });
-    this.rows = new RowStore(this.opened.engine, hasher, () => 'latest', () => {}, undefined, undefined, inlineRowBytes);
+    this.rows = new RowStore(
+      this.opened.engine,
+      hasher,
+      () => 'latest',
+      () => {},
+      undefined,
+      undefined,
+      inlineRowBytes,
+    );
   }
 
   write(kind: 'add' | 'remove' | 'move', item: string, number: number): void {
@@ -96,7 +104,13 @@ class Scheduled {
   scrubbed(): RowFinding['kind'] {
     for (let round = 0; round < 3; round++) {
       const isGone = this.keys().length === 0 && this.opened.engine.get(tokenIndexKey(KEY)) !== undefined;
-      const { kind } = isGone ? ({ kind: 'damaged' } as const) : new RowCheck({ engine: this.opened.engine, hasher, siblingRuleOf: () => 'latest' }, KEY, { records: 0, bytes: 0, failingRecords: 0 }).step(Infinity)!;
+      const { kind } = isGone
+        ? ({ kind: 'damaged' } as const)
+        : new RowCheck({ engine: this.opened.engine, hasher, siblingRuleOf: () => 'latest' }, KEY, {
+            records: 0,
+            bytes: 0,
+            failingRecords: 0,
+          }).step(Infinity)!;
       if (kind === 'intact') return kind;
       if (kind === 'damaged') this.rows.markDamaged(KEY);
       else this.rows.rewriteIndexes(KEY, () => {});
@@ -109,8 +123,12 @@ class Scheduled {
 const EVENTS = ['again', 'time', 'quiet', 'read', 'page', 'rot', 'gone', 'indexes', 'merge', 'drop', 'power'] as const;
 
 it('[T2] [F8] a row claims what its records hold, and equals the result of all operations once it is repaired', () => {
-  const event = (kinds: readonly string[]) => fc.record({ kind: fc.constantFrom(...kinds), item: fc.constantFrom(...ITEMS), number: fc.nat(60) });
-  const step = fc.oneof({ weight: 2, arbitrary: event(['add', 'add', 'remove', 'move']) }, { weight: 1, arbitrary: event(EVENTS) });
+  const event = (kinds: readonly string[]) =>
+    fc.record({ kind: fc.constantFrom(...kinds), item: fc.constantFrom(...ITEMS), number: fc.nat(60) });
+  const step = fc.oneof(
+    { weight: 2, arbitrary: event(['add', 'add', 'remove', 'move']) },
+    { weight: 1, arbitrary: event(EVENTS) },
+  );
   fc.assert(
     fc.property(fc.array(step, { maxLength: 40 }), fc.nat(), fc.constantFrom(...FORMS), (steps, seed, inlineRowBytes) => {
       const at = new Scheduled(seed, inlineRowBytes);
@@ -125,7 +143,12 @@ it('[T2] [F8] a row claims what its records hold, and equals the result of all o
       at.clock.advance(200);
       expect(at.scrubbed()).toBe('intact');
       const claimed = at.rows.header(KEY);
-      const { isInline, itemCount, isDamaged } = new RowStore(at.opened.engine, hasher, () => 'latest', () => {}).header(KEY);
+      const { isInline, itemCount, isDamaged } = new RowStore(
+        at.opened.engine,
+        hasher,
+        () => 'latest',
+        () => {},
+      ).header(KEY);
       expect([claimed.isInline, claimed.itemCount, claimed.isDamaged]).toEqual([isInline, itemCount, isDamaged]);
       at.merge();
       if (isDamaged) at.rows.clearDamage(KEY, () => {});

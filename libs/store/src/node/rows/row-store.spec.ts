@@ -39,7 +39,15 @@ class Held {
 
   open(): void {
     this.engine = openMemoryEngine({ disk: this.disk, clusterId: 'c', nodeId: 'n' });
-    this.rows = new RowStore(this.engine.engine, new RowHasher(new Uint8Array(16)), () => 'latest', (key) => this.damaged.push(key), undefined, undefined, this.inlineRowBytes);
+    this.rows = new RowStore(
+      this.engine.engine,
+      new RowHasher(new Uint8Array(16)),
+      () => 'latest',
+      (key) => this.damaged.push(key),
+      undefined,
+      undefined,
+      this.inlineRowBytes,
+    );
   }
 
   /** Runs one write to completion. */
@@ -126,36 +134,47 @@ describe('[T1] readers see durable state only', () => {
 
 describe('[T2] a small row is one record, and a larger one is split', () => {
   it('equals the same row in memory after any operations, in items, context and counts', () => {
-    const step = fc.record({ kind: fc.constantFrom('add', 'remove', 'move', 'deliver'), item: fc.constantFrom('x', 'y', 'z'), which: fc.nat(20) });
+    const step = fc.record({
+      kind: fc.constantFrom('add', 'remove', 'move', 'deliver'),
+      item: fc.constantFrom('x', 'y', 'z'),
+      which: fc.nat(20),
+    });
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 25 }), fc.nat(), fc.constantFrom(INLINE_ROW_BYTES, 180, 0), (steps, seed, inlineRowBytes) => {
-        const held = new Held(seed, inlineRowBytes);
-        const mirror = writer(1);
-        const elsewhere = writer(2);
-        const deltas: Delta[] = [];
-        let places = 0;
-        for (const { kind, item, which } of steps) {
-          if (kind === 'add') deltas.push(elsewhere.add(item, `p${places++}`));
-          else if (kind === 'remove') deltas.push(elsewhere.remove(item));
-          else if (kind === 'move') deltas.push(elsewhere.move(item, `p${places++}`));
-          const delta = deltas[which % Math.max(1, deltas.length)];
-          if (delta === undefined) continue;
-          mirror.apply(delta);
-          held.rows.apply(KEY, delta, () => {});
-        }
-        expect(held.settled((settle) => held.rows.applyAll(KEY, deltas.slice(0, 1), settle))).toBeUndefined();
-        for (const delta of deltas.slice(0, 1)) mirror.apply(delta);
-        expect(held.context()).toEqual(mirror.context());
-        const live = [...new Set(['x', 'y', 'z'])].flatMap((item) => held.rows.latestVersions(KEY, item).map((version) => dotText(version.dot))).sort();
-        expect(live).toEqual(mirror.live());
-        expect(held.rows.header(KEY).itemCount).toBe(held.names().length);
-        expect(held.rows.itemNames(KEY)).toEqual(held.names());
-        // The hash updated by XOR must equal the hash of the versions present.
-        const rebuilt = new Held();
-        rebuilt.settled((settle) => rebuilt.rows.merge(KEY, mirror.snapshotFor(NOTHING_KNOWN), settle));
-        expect(hex(rebuilt.rows.digest(KEY))).toBe(hex(held.rows.digest(KEY)));
-        expect(rebuilt.names()).toEqual(held.names());
-      }),
+      fc.property(
+        fc.array(step, { maxLength: 25 }),
+        fc.nat(),
+        fc.constantFrom(INLINE_ROW_BYTES, 180, 0),
+        (steps, seed, inlineRowBytes) => {
+          const held = new Held(seed, inlineRowBytes);
+          const mirror = writer(1);
+          const elsewhere = writer(2);
+          const deltas: Delta[] = [];
+          let places = 0;
+          for (const { kind, item, which } of steps) {
+            if (kind === 'add') deltas.push(elsewhere.add(item, `p${places++}`));
+            else if (kind === 'remove') deltas.push(elsewhere.remove(item));
+            else if (kind === 'move') deltas.push(elsewhere.move(item, `p${places++}`));
+            const delta = deltas[which % Math.max(1, deltas.length)];
+            if (delta === undefined) continue;
+            mirror.apply(delta);
+            held.rows.apply(KEY, delta, () => {});
+          }
+          expect(held.settled((settle) => held.rows.applyAll(KEY, deltas.slice(0, 1), settle))).toBeUndefined();
+          for (const delta of deltas.slice(0, 1)) mirror.apply(delta);
+          expect(held.context()).toEqual(mirror.context());
+          const live = [...new Set(['x', 'y', 'z'])]
+            .flatMap((item) => held.rows.latestVersions(KEY, item).map((version) => dotText(version.dot)))
+            .sort();
+          expect(live).toEqual(mirror.live());
+          expect(held.rows.header(KEY).itemCount).toBe(held.names().length);
+          expect(held.rows.itemNames(KEY)).toEqual(held.names());
+          // The hash updated by XOR must equal the hash of the versions present.
+          const rebuilt = new Held();
+          rebuilt.settled((settle) => rebuilt.rows.merge(KEY, mirror.snapshotFor(NOTHING_KNOWN), settle));
+          expect(hex(rebuilt.rows.digest(KEY))).toBe(hex(held.rows.digest(KEY)));
+          expect(rebuilt.names()).toEqual(held.names());
+        },
+      ),
       { numRuns: 180 },
     );
   });
@@ -175,7 +194,10 @@ describe('[T2] a small row is one record, and a larger one is split', () => {
     expect(seen).toEqual(Array.from({ length: 25 }, (_, i) => `x${24 - i}`));
   });
 
-  it.each([['small', INLINE_ROW_BYTES], ['split', 0]])('returns the last items of a %s row, the last one first', (_, inlineRowBytes) => {
+  it.each([
+    ['small', INLINE_ROW_BYTES],
+    ['split', 0],
+  ])('returns the last items of a %s row, the last one first', (_, inlineRowBytes) => {
     const held = new Held(1, inlineRowBytes);
     const source = writer();
     expect(held.rows.lastPage(KEY, 2)).toEqual({ items: [], more: false, fromEnd: true });
@@ -234,7 +256,13 @@ describe('[T2] a small row is one record, and a larger one is split', () => {
     const held = new Held();
     const add = (counter: number, item: string): Delta => {
       const value = new Uint8Array(64 * 1024).fill(counter);
-      return { item, dot: { actor: actorIdFrom(new Uint8Array(8).fill(9)), counter }, hlc: counter, supersedes: [], version: { facet: 'cell', position: `m${counter}`, value } };
+      return {
+        item,
+        dot: { actor: actorIdFrom(new Uint8Array(8).fill(9)), counter },
+        hlc: counter,
+        supersedes: [],
+        version: { facet: 'cell', position: `m${counter}`, value },
+      };
     };
     const siblings = Array.from({ length: 15 }, (_, index) => add(index + 1, 'heat'));
     for (const delta of siblings) held.apply(delta);
@@ -252,7 +280,10 @@ describe('[T2] a small row is one record, and a larger one is split', () => {
     held.disk.slow(1_000);
     const maker = writer();
     const outcomes: (string | undefined)[] = [];
-    for (let row = 0; row < 8_200; row++) held.rows.apply({ table: 'favorites', row: `user-${row}` }, maker.add('heat', `m${row}`), (error) => outcomes.push((error as TriptychError | undefined)?.code));
+    for (let row = 0; row < 8_200; row++)
+      held.rows.apply({ table: 'favorites', row: `user-${row}` }, maker.add('heat', `m${row}`), (error) =>
+        outcomes.push((error as TriptychError | undefined)?.code),
+      );
     expect(outcomes).toEqual(Array.from({ length: 8 }, () => 'STORE_READ_ONLY'));
     clock.advance(60_000);
     expect(outcomes).toHaveLength(8_200);
@@ -270,7 +301,10 @@ describe('[T2] a small row is one record, and a larger one is split', () => {
 describe('[R1] the difference between two replicas', () => {
   const through = (from: Held, to: Held): void => {
     const difference = from.rows.difference(KEY, to.rows.header(KEY));
-    if (difference !== null) expect(to.settled((settle) => to.rows.applyDifference(KEY, decodeDifference(encodeDifference(difference)), settle))).toBeUndefined();
+    if (difference !== null)
+      expect(
+        to.settled((settle) => to.rows.applyDifference(KEY, decodeDifference(encodeDifference(difference)), settle)),
+      ).toBeUndefined();
   };
 
   it('consists of whole operations, removals included, while those are remembered', () => {
@@ -357,7 +391,11 @@ describe('[F8] a damaged record', () => {
     expect(held.rows.header(KEY).isDamaged).toBe(true);
     // The row claims what its intact versions prove: neither the lost add nor the removal.
     expect(held.context()).toHaveLength(1);
-    for (const read of [() => held.rows.page(KEY, 10), () => held.rows.item(KEY, 'y'), () => held.rows.difference(KEY, NOTHING_KNOWN)]) {
+    for (const read of [
+      () => held.rows.page(KEY, 10),
+      () => held.rows.item(KEY, 'y'),
+      () => held.rows.difference(KEY, NOTHING_KNOWN),
+    ]) {
       expect(read).toThrow(expect.objectContaining({ code: 'STORE_ROW_DAMAGED' }));
     }
   });
@@ -489,7 +527,10 @@ describe('[F8] a damaged record', () => {
     for (const item of ['z', 'w', 'v']) held.apply(source.remove(item));
     const records = (): string[] => {
       const keys: string[] = [];
-      held.engine.engine.scan(keysOf(KEY).all(), (key) => void keys.push(Buffer.from(key).toString('latin1').slice('favorites\0ann\0'.length)));
+      held.engine.engine.scan(
+        keysOf(KEY).all(),
+        (key) => void keys.push(Buffer.from(key).toString('latin1').slice('favorites\0ann\0'.length)),
+      );
       return keys;
     };
     expect(records()).toEqual(['h', 'ix', 'iy', 'oy\0y', 'ox\0x'].sort());

@@ -344,7 +344,12 @@ export class RowStore {
       this.#drafts.release(key, draft);
       return settle(writeRefused(`${this.#drafts.writesInFlight} writes are already waiting for the disk`));
     }
-    const batch = new RowBatch(key, this.#batchPorts, draft, isEmpty(before) ? [{ key: tokenIndexKey(key), value: NO_BYTES }] : []);
+    const batch = new RowBatch(
+      key,
+      this.#batchPorts,
+      draft,
+      isEmpty(before) ? [{ key: tokenIndexKey(key), value: NO_BYTES }] : [],
+    );
     for (const [item, versions] of change.items) batch.changeItem(item, change.held.get(item)!, versions);
     let header: RowHeader;
     try {
@@ -395,7 +400,8 @@ export class RowStore {
     // The mark may not be on disk yet, so this header must be the last to be evicted.
     if (header.isDamaged) this.#headers.delete(id);
     this.#headers.set(id, header);
-    if (this.#headers.size > CACHED_HEADERS) this.#headers.delete((this.#oldestHeaders ??= this.#headers.keys()).next().value as string);
+    if (this.#headers.size > CACHED_HEADERS)
+      this.#headers.delete((this.#oldestHeaders ??= this.#headers.keys()).next().value as string);
   }
 
   /**
@@ -412,14 +418,24 @@ export class RowStore {
     for (const [item, versions] of draft.items) items.set(item, versions);
     // Split items stay split: some may be on their way to disk, and a single record would leave them behind.
     const inline = isInline && draft.inline !== null ? InlineItems.NONE : null;
-    const batch = new RowBatch(key, this.#batchPorts, { header: EMPTY_HEADER, inline }, [...gone, { key: tokenIndexKey(key), value: NO_BYTES }]);
+    const batch = new RowBatch(key, this.#batchPorts, { header: EMPTY_HEADER, inline }, [
+      ...gone,
+      { key: tokenIndexKey(key), value: NO_BYTES },
+    ]);
     for (const [item, versions] of items) batch.changeItem(item, NO_VERSIONS, versions);
     const header = batch.finish(knowledgeOfIntact([...items.values()].flat()), true);
     this.#recent.forget(id);
     this.#cacheHeader(id, header);
     draft.header = header; // it counts at once, so its own write changes nothing
     draft.damageCount++;
-    this.#drafts.write(key, draft, header, batch.mutations, { items: batch.items, inline: batch.inline, gains: NO_GAINS }, () => {});
+    this.#drafts.write(
+      key,
+      draft,
+      header,
+      batch.mutations,
+      { items: batch.items, inline: batch.inline, gains: NO_GAINS },
+      () => {},
+    );
     this.onDamage(key, true);
     return draft;
   }

@@ -15,7 +15,8 @@ class Listener {
 
   next(event: WatchEvent): void {
     this.seen = event.seen;
-    if (event.kind === 'full') this.heard.push(`full ${event.items.map(({ item }) => item).join(' ')}${event.more ? ' ...' : ''}`.trim());
+    if (event.kind === 'full')
+      this.heard.push(`full ${event.items.map(({ item }) => item).join(' ')}${event.more ? ' ...' : ''}`.trim());
     else if (event.changes.length === 0) this.beats++;
     else this.heard.push(event.changes.map(({ kind, item }) => `${kind} ${item}`).join(' + '));
   }
@@ -41,7 +42,14 @@ function withLoneAdd(): TestCluster {
   const cluster = testCluster();
   cluster.add('ada', 'a');
   cluster.isolate('a1');
-  const lone = cluster.run(cluster.node('a1').prepare({ ...favorites('ada'), item: 'lone', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' }, cluster.context()));
+  const lone = cluster.run(
+    cluster
+      .node('a1')
+      .prepare(
+        { ...favorites('ada'), item: 'lone', operation: { kind: 'add', value: new Uint8Array(0) }, level: 'ONE' },
+        cluster.context(),
+      ),
+  );
   cluster.commit('ada', lone.delta!, { via: 'a1', level: 'ONE' });
   cluster.advance(50);
   return cluster;
@@ -100,7 +108,11 @@ describe('a watch of a row', () => {
     const cluster = testCluster();
     const listener = listen(cluster, 'a1');
     listener.take();
-    const { delta } = cluster.run(cluster.node('a1').prepare({ ...favorites('ada'), item: 'a', operation: { kind: 'add', value: new Uint8Array(0) } }, cluster.context()));
+    const { delta } = cluster.run(
+      cluster
+        .node('a1')
+        .prepare({ ...favorites('ada'), item: 'a', operation: { kind: 'add', value: new Uint8Array(0) } }, cluster.context()),
+    );
     cluster.disk('a1').stall();
     cluster.commit('ada', delta!, { via: 'a1' });
     cluster.advance(200);
@@ -261,7 +273,10 @@ describe('a watch of a row', () => {
     const cluster = testCluster();
     const slow = new Grants();
     const listener = new Listener();
-    listener.subscription = cluster.node('a1').watch(favorites('ada'), cluster.context(), slow.spend(listener)).subscribe(listener);
+    listener.subscription = cluster
+      .node('a1')
+      .watch(favorites('ada'), cluster.context(), slow.spend(listener))
+      .subscribe(listener);
     cluster.advance(20);
     expect(listener.heard).toEqual([]);
     slow.grant(1);
@@ -297,7 +312,10 @@ describe('a watch of a row', () => {
     for (let film = 0; film < 20; film++) cluster.add('ada', `film-${film}`, { value: 'v'.repeat(100) });
     const slow = new Grants();
     const listener = new Listener();
-    listener.subscription = cluster.node('a1').watch(favorites('ada'), cluster.context(), slow.spend(listener)).subscribe(listener);
+    listener.subscription = cluster
+      .node('a1')
+      .watch(favorites('ada'), cluster.context(), slow.spend(listener))
+      .subscribe(listener);
     slow.grant(2);
     cluster.advance(20);
     expect(listener.heard).toHaveLength(2);
@@ -345,9 +363,15 @@ describe('a watch of a row', () => {
       const seen = random.pick([undefined, seens[user], ahead[user]]);
       const slow = random.fraction() < 0.2 ? { credit: random.below(2), whenCredit: () => {} } : undefined;
       const request = { ...favorites(`user-${user}`), ...(seen && { seen }) };
-      open.push(cluster.node('a1').watch(request, cluster.context(), slow).subscribe({ next: () => watched++, error: () => {} }));
+      open.push(
+        cluster
+          .node('a1')
+          .watch(request, cluster.context(), slow)
+          .subscribe({ next: () => watched++, error: () => {} }),
+      );
       if (random.fraction() < 0.05) cluster.advance(random.fraction() * 2);
-      while (open.length > 100 || random.fraction() < 0.45) open.splice(random.below(Math.max(1, open.length)), 1)[0]?.unsubscribe();
+      while (open.length > 100 || random.fraction() < 0.45)
+        open.splice(random.below(Math.max(1, open.length)), 1)[0]?.unsubscribe();
     }
     expect(watched).toBeGreaterThan(1_000);
     expect(cluster.node('a1').stats().watches.watches).toBeGreaterThan(0);

@@ -48,7 +48,12 @@ export interface RowWatchLimits extends WholeRowLimits {
   readonly watchesPerRow: number;
 }
 
-export const ROW_WATCH_LIMITS: RowWatchLimits = { watchesPerNode: 20_000, watchesPerRow: 200, partBytes: 256 * 1024, partsMax: 32 };
+export const ROW_WATCH_LIMITS: RowWatchLimits = {
+  watchesPerNode: 20_000,
+  watchesPerRow: 200,
+  partBytes: 256 * 1024,
+  partsMax: 32,
+};
 
 export interface RowWatchStats {
   readonly watches: number;
@@ -95,7 +100,16 @@ export class RowWatches {
       const key = { table, row };
       const context = seen === undefined ? null : decodeRequestSeen(seen).context;
       const sessionSeen = atLeast === undefined ? null : decodeRequestSeen(atLeast);
-      const watch: Watch = { key, subscriber, demand, seen: context, sessionSeen, wasSentSinceBeat: false, catchingUp: null, whole: null };
+      const watch: Watch = {
+        key,
+        subscriber,
+        demand,
+        seen: context,
+        sessionSeen,
+        wasSentSinceBeat: false,
+        catchingUp: null,
+        whole: null,
+      };
       this.#addWatch(watch);
       return () => this.#removeWatch(watch);
     });
@@ -184,7 +198,8 @@ export class RowWatches {
       const { context } = this.ports.rows.header(watch.key);
       const { sessionSeen } = watch;
       watch.sessionSeen = null;
-      const isBehindSession = sessionSeen !== null && (sessionSeen.forgotten !== 'nothing' || !context.covers(sessionSeen.context));
+      const isBehindSession =
+        sessionSeen !== null && (sessionSeen.forgotten !== 'nothing' || !context.covers(sessionSeen.context));
       if (isBehindSession) return this.#catchUp(watch, sessionSeen.context);
       if (watch.seen === null) return this.#sendWholeRow(watch, context);
       if (watch.wasSentSinceBeat && watch.seen === context) return 0;

@@ -9,10 +9,15 @@ const LIMIT_MAX = 1_000;
  * Those that this node has, in the order of their tokens. A page looks at `limit` rows of all tables, so it can have fewer, or none, before
  * the end. @throws TriptychError REQUEST_INVALID
  */
-export function scanRows(rows: Pick<RowStore, 'rowsByToken' | 'digest'>, { table, fromSlot, toSlot, after, limit }: ScanRequest): ScanReply {
-  const isRange = Number.isInteger(fromSlot) && Number.isInteger(toSlot) && fromSlot >= 0 && fromSlot < toSlot && toSlot <= SLOT_COUNT;
+export function scanRows(
+  rows: Pick<RowStore, 'rowsByToken' | 'digest'>,
+  { table, fromSlot, toSlot, after, limit }: ScanRequest,
+): ScanReply {
+  const isRange =
+    Number.isInteger(fromSlot) && Number.isInteger(toSlot) && fromSlot >= 0 && fromSlot < toSlot && toSlot <= SLOT_COUNT;
   if (!isRange) throw new TriptychError('REQUEST_INVALID', `a scan covers slots from 0 to ${SLOT_COUNT}`);
-  if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX) throw new TriptychError('REQUEST_INVALID', `limit is 1 to ${LIMIT_MAX}`);
+  if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX)
+    throw new TriptychError('REQUEST_INVALID', `limit is 1 to ${LIMIT_MAX}`);
   const keys: RowKey[] = [];
   let more = false;
   rows.rowsByToken(after ?? firstTokenOfSlot(fromSlot), firstTokenOfSlot(toSlot), (key) => {

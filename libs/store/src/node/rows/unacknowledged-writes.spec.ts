@@ -4,7 +4,10 @@ import { CausalContext } from '../../core/causality/causal-context.js';
 import { UnacknowledgedWrites } from './unacknowledged-writes.js';
 
 const actor = actorIdFrom(Uint8Array.of(1, 2, 3, 4, 5, 6, 7, 8));
-const [first, second] = [1, 2].map((counter) => ({ actor, counter })) as [{ actor: typeof actor; counter: number }, { actor: typeof actor; counter: number }];
+const [first, second] = [1, 2].map((counter) => ({ actor, counter })) as [
+  { actor: typeof actor; counter: number },
+  { actor: typeof actor; counter: number },
+];
 
 const rowOf = (row: string) => ({ table: 'favorites', row });
 const [ann, bob] = [rowOf('ann'), rowOf('bob')];

@@ -18,15 +18,20 @@ export interface WatchRefusalPorts {
   readonly hasVote: (key: RowKey) => boolean;
 }
 
-export function watchRefusal(key: RowKey, { view, rows, engine, tables, waitingTables, isDown, hasVote }: WatchRefusalPorts): TriptychError | null {
+export function watchRefusal(
+  key: RowKey,
+  { view, rows, engine, tables, waitingTables, isDown, hasVote }: WatchRefusalPorts,
+): TriptychError | null {
   if (!tables.has(key.table)) return new TriptychError('REQUEST_INVALID', `unknown table ${String(key.table)}`);
   if (waitingTables.has(key.table)) return tableWaiting(key.table);
   if (!isRowName(key.row)) return rowNameInvalid();
   const placement = view.placementOf(key);
   const { self } = view;
-  if (placement === null) return new TriptychError('STORE_NOT_REPLICA', `${self} is no replica of row ${key.row}`, { node: self });
+  if (placement === null)
+    return new TriptychError('STORE_NOT_REPLICA', `${self} is no replica of row ${key.row}`, { node: self });
   // Its copy stays as it is: listeners would wait for changes in vain.
-  if (engine.state !== 'open') return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so it misses all changes`, { node: self });
+  if (engine.state !== 'open')
+    return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so it misses all changes`, { node: self });
   if (rows.header(key).isDamaged) return rowDamaged(key);
   if (!hasVote(key)) return notSynced(key);
   const needed = replicasRequired('QUORUM', view.replicationFactor);

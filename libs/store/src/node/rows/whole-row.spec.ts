@@ -28,15 +28,29 @@ class Watched {
 
   constructor() {
     const { engine } = openMemoryEngine({ disk: new SimDisk(this.clock, new SeededRandom(1)), clusterId: 'c', nodeId: 'n' });
-    this.rows = new RowStore(engine, new RowHasher(new Uint8Array(16)), () => 'latest', () => {}, (key) => this.watches.rowChanged(key));
+    this.rows = new RowStore(
+      engine,
+      new RowHasher(new Uint8Array(16)),
+      () => 'latest',
+      () => {},
+      (key) => this.watches.rowChanged(key),
+    );
     const page: RowStore['page'] = (...asked) => {
       const read = this.rows.page(...asked);
       this.handled += read.items.length;
       return read;
     };
-    const rows = { header: (key: RowKey) => this.rows.header(key), page, changesSince: (...asked: Parameters<RowStore['changesSince']>) => this.rows.changesSince(...asked) };
+    const rows = {
+      header: (key: RowKey) => this.rows.header(key),
+      page,
+      changesSince: (...asked: Parameters<RowStore['changesSince']>) => this.rows.changesSince(...asked),
+    };
     // Turns that take some time, so that writes come to disk between them.
-    const clock: Clock = { wallMs: () => this.clock.wallMs(), monotonicMs: () => this.clock.monotonicMs(), after: (delayMs, task) => this.clock.after(Math.max(TURN_MS, delayMs), task) };
+    const clock: Clock = {
+      wallMs: () => this.clock.wallMs(),
+      monotonicMs: () => this.clock.monotonicMs(),
+      after: (delayMs, task) => this.clock.after(Math.max(TURN_MS, delayMs), task),
+    };
     this.watches = new RowWatches({ rows, clock, refusal: () => null, readAtQuorum: () => NEVER });
     this.write(Array.from({ length: FILMS }, (_, film) => this.writer.add(`film-${String(film).padStart(4, '0')}`)));
     this.clock.advance(100);
@@ -56,7 +70,9 @@ class Watched {
     let hasMore = false;
     this.watches.watch(KEY, { credit: Infinity, whenCredit: () => {} }).subscribe((event: WatchEvent) => {
       if (event.kind === 'changes') {
-        for (const { kind, item } of event.changes) if (kind === 'removed') known.delete(item); else known.add(item);
+        for (const { kind, item } of event.changes)
+          if (kind === 'removed') known.delete(item);
+          else known.add(item);
         this.handled += event.changes.length;
         return;
       }

@@ -64,7 +64,8 @@ export class WholeRow {
       this.#lastPartBytes += bytes;
       this.#bytes += bytes;
     }
-    if (this.#bytes > partBytes * partsMax) throw new TriptychError('WATCH_LIMIT', 'the row is too large to watch', { bytes: this.#bytes });
+    if (this.#bytes > partBytes * partsMax)
+      throw new TriptychError('WATCH_LIMIT', 'the row is too large to watch', { bytes: this.#bytes });
   }
 
   #beginPart(): void {

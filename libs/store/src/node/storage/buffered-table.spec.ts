@@ -43,7 +43,9 @@ function scanned(table: OrderedTable, range: KeyRange, limit = Infinity): string
 
 const anyKey = fc.array(fc.constantFrom(0, 1, 128, 255), { minLength: 1, maxLength: 2 }).map((bytes) => Uint8Array.from(bytes));
 const anyStep = fc.record({
-  mutations: fc.array(fc.record({ key: anyKey, value: fc.option(fc.uint8Array({ maxLength: 12 }), { freq: 3 }) }), { maxLength: 5 }),
+  mutations: fc.array(fc.record({ key: anyKey, value: fc.option(fc.uint8Array({ maxLength: 12 }), { freq: 3 }) }), {
+    maxLength: 5,
+  }),
   isFull: fc.constantFrom(false, false, false, true),
   key: anyKey,
   range: fc.record({ start: anyKey, end: anyKey, reverse: fc.boolean() }),
@@ -53,28 +55,35 @@ const anyStep = fc.record({
 it('a buffered table shows exactly what was applied, also while the table refuses to take it', () => {
   let refusals = 0;
   fc.assert(
-    fc.property(fc.integer({ min: 1, max: 16 }), fc.integer({ min: 0, max: 200 }), fc.array(anyStep, { maxLength: 40, size: 'max' }), (count, bytes, steps) => {
-      const [inner, expected] = [new CountedTable(), new CountedTable()];
-      const table = new BufferedTable(inner, { mutations: count, bytes });
-      for (const { mutations, isFull, key, range, limit } of steps) {
-        inner.isFull = isFull;
-        const lent = structuredClone(mutations);
-        try {
-          table.apply(lent);
-          expected.apply(mutations);
-        } catch (error) {
-          expect(error).toBe(FULL);
-          refusals++;
+    fc.property(
+      fc.integer({ min: 1, max: 16 }),
+      fc.integer({ min: 0, max: 200 }),
+      fc.array(anyStep, { maxLength: 40, size: 'max' }),
+      (count, bytes, steps) => {
+        const [inner, expected] = [new CountedTable(), new CountedTable()];
+        const table = new BufferedTable(inner, { mutations: count, bytes });
+        for (const { mutations, isFull, key, range, limit } of steps) {
+          inner.isFull = isFull;
+          const lent = structuredClone(mutations);
+          try {
+            table.apply(lent);
+            expected.apply(mutations);
+          } catch (error) {
+            expect(error).toBe(FULL);
+            refusals++;
+          }
+          for (const mutation of lent) for (const part of [mutation.key, mutation.value]) part?.fill(7);
+          expect(hex(table.get(key))).toBe(hex(expected.get(key)));
+          expect(scanned(table, range, limit)).toEqual(scanned(expected, range, limit));
+          expect(scanned(table, { ...ALL, reverse: range.reverse })).toEqual(
+            scanned(expected, { ...ALL, reverse: range.reverse }),
+          );
         }
-        for (const mutation of lent) for (const part of [mutation.key, mutation.value]) part?.fill(7);
-        expect(hex(table.get(key))).toBe(hex(expected.get(key)));
-        expect(scanned(table, range, limit)).toEqual(scanned(expected, range, limit));
-        expect(scanned(table, { ...ALL, reverse: range.reverse })).toEqual(scanned(expected, { ...ALL, reverse: range.reverse }));
-      }
-      inner.isFull = false;
-      table.close(9, () => {});
-      expect([inner.closedAt, scanned(inner, ALL)]).toEqual([9, scanned(expected, ALL)]);
-    }),
+        inner.isFull = false;
+        table.close(9, () => {});
+        expect([inner.closedAt, scanned(inner, ALL)]).toEqual([9, scanned(expected, ALL)]);
+      },
+    ),
     { seed: 1, numRuns: 200 },
   );
   expect(refusals).toBeGreaterThan(50);

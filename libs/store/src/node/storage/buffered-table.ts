@@ -108,7 +108,8 @@ export class BufferedTable implements OrderedTable {
   /** In the order of the scan. */
   #bufferedIn({ start, end, reverse }: KeyRange): Mutation[] {
     const found: Mutation[] = [];
-    for (const mutation of this.#slots) if (mutation !== null && compareKeys(mutation.key, start) >= 0 && compareKeys(mutation.key, end) < 0) found.push(mutation);
+    for (const mutation of this.#slots)
+      if (mutation !== null && compareKeys(mutation.key, start) >= 0 && compareKeys(mutation.key, end) < 0) found.push(mutation);
     return found.sort((a, b) => (reverse === true ? compareKeys(b.key, a.key) : compareKeys(a.key, b.key)));
   }
 }

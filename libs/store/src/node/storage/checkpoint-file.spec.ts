@@ -2,7 +2,15 @@ import { SeededRandom, SimClock } from '@app/time';
 import fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { zstdCompressor } from '../../adapters/zstd-compressor.js';
-import { decodeFrame, decodeGroup, encodeFrame, FILE_HEADER_BYTES, GroupWriter, unseal, type WriteBatch } from '../../core/codec/log-record.js';
+import {
+  decodeFrame,
+  decodeGroup,
+  encodeFrame,
+  FILE_HEADER_BYTES,
+  GroupWriter,
+  unseal,
+  type WriteBatch,
+} from '../../core/codec/log-record.js';
 import type { Disk } from '../../ports/disk.js';
 import { MemoryTable } from '../../testing/memory-table.js';
 import { SimDisk } from '../../testing/sim-disk.js';
@@ -46,8 +54,21 @@ describe('a checkpoint', () => {
     const outcome: Outcome = { done: false };
     const atTurnEnd = (task: () => void) => void clock.after(0, task);
     const onDamage = (keys: readonly Uint8Array[]) => void damagedKeys.push(...keys.map((key) => Buffer.from(key).toString()));
-    new CheckpointWriter({ disk, compressor: zstdCompressor, table, name: NAME, pieceBytes, reserveBytes, durableLsn: () => durableLsn, whenSynced: (synced) => synced(), onDamage, wallMs: () => clock.wallMs(), atTurnEnd }, (error, groupBytes) =>
-      Object.assign(outcome, { error, done: true, groupBytes }),
+    new CheckpointWriter(
+      {
+        disk,
+        compressor: zstdCompressor,
+        table,
+        name: NAME,
+        pieceBytes,
+        reserveBytes,
+        durableLsn: () => durableLsn,
+        whenSynced: (synced) => synced(),
+        onDamage,
+        wallMs: () => clock.wallMs(),
+        atTurnEnd,
+      },
+      (error, groupBytes) => Object.assign(outcome, { error, done: true, groupBytes }),
     );
     return outcome;
   }
@@ -126,7 +147,10 @@ describe('a checkpoint', () => {
 
   it('[S14] with records that cannot be compressed can be read as well', () => {
     const random = new SeededRandom(2);
-    const records = Array.from({ length: 4 }, (_, i) => ({ key: Buffer.from(`key${i}`), value: Buffer.from(random.bytes(1024 * 1024)) }));
+    const records = Array.from({ length: 4 }, (_, i) => ({
+      key: Buffer.from(`key${i}`),
+      value: Buffer.from(random.bytes(1024 * 1024)),
+    }));
     apply(records);
     const outcome = write(512 * 1024);
     clock.advance(1000);
@@ -181,7 +205,10 @@ describe('a checkpoint', () => {
     const head = bytes.subarray(0, FILE_HEADER_BYTES);
     const tail = bytes.subarray(FILE_HEADER_BYTES + byteLength);
     const bomb = 64 * 1024 * 1024;
-    const twoGroups = Buffer.concat([zstdCompressor.expand(compressed, groupBytes)!, zstdCompressor.expand(compressed, groupBytes)!]);
+    const twoGroups = Buffer.concat([
+      zstdCompressor.expand(compressed, groupBytes)!,
+      zstdCompressor.expand(compressed, groupBytes)!,
+    ]);
     const frames = {
       'no group': encodeFrame(9, zstdCompressor.compress(Buffer.from('no group!'))),
       'not compressed': encodeFrame(groupBytes, zstdCompressor.expand(compressed, groupBytes)!),

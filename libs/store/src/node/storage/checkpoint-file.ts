@@ -12,7 +12,19 @@
  * when it is written to (lmdb 3.5.6), and a plain copy carries free lists that nobody can check.
  */
 import { TriptychError } from '@app/contracts';
-import { decodeFileHeader, decodeFrame, decodeGroup, encodeFileHeader, encodeFrame, FILE_HEADER_BYTES, findGroup, GroupWriter, unseal, type Group, type Mutation } from '../../core/codec/log-record.js';
+import {
+  decodeFileHeader,
+  decodeFrame,
+  decodeGroup,
+  encodeFileHeader,
+  encodeFrame,
+  FILE_HEADER_BYTES,
+  findGroup,
+  GroupWriter,
+  unseal,
+  type Group,
+  type Mutation,
+} from '../../core/codec/log-record.js';
 import type { Compressor } from '../../ports/compressor.js';
 import type { Disk, ReadableFiles } from '../../ports/disk.js';
 import type { OrderedTable } from '../../ports/ordered-table.js';
@@ -59,7 +71,10 @@ export class CheckpointWriter {
   #isStopped = false;
 
   /** `done` is called once, always asynchronously, and never after `stop`. */
-  constructor(private readonly source: CheckpointSource, private readonly done: CheckpointWritten) {
+  constructor(
+    private readonly source: CheckpointSource,
+    private readonly done: CheckpointWritten,
+  ) {
     source.disk.remove(source.name); // from an earlier attempt
     this.#append(encodeFileHeader('checkpoint', source.durableLsn()), () => this.#walk());
   }
@@ -98,7 +113,10 @@ export class CheckpointWriter {
 
   #end(): void {
     if (this.#damagedCount > 0) {
-      return this.done(new TriptychError('STORE_RECORD_CORRUPT', `${this.#damagedCount} records fail their checksum`), this.#groupBytes);
+      return this.done(
+        new TriptychError('STORE_RECORD_CORRUPT', `${this.#damagedCount} records fail their checksum`),
+        this.#groupBytes,
+      );
     }
     // A checkpoint must never be ahead of the log that is replayed over it.
     this.source.whenSynced(() => {
@@ -124,7 +142,8 @@ export class CheckpointWriter {
     this.source.disk.append(this.source.name, bytes, (error) => {
       if (this.#isStopped) return;
       if (error !== undefined) this.done(error, this.#groupBytes);
-      else if (!hasRoomFor(this.source.disk, this.source.reserveBytes)) this.done(new Error('the disk has no room for a checkpoint'), this.#groupBytes);
+      else if (!hasRoomFor(this.source.disk, this.source.reserveBytes))
+        this.done(new Error('the disk has no room for a checkpoint'), this.#groupBytes);
       else if (this.#sizeBytes - this.#syncedBytes >= SYNC_BYTES) this.#sync(then);
       else then();
     });
@@ -164,7 +183,11 @@ export interface CheckpointFiles {
  * Hands the records, still sealed, to `visit` group by group. Yields after every few groups.
  * @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged; STORE_FAILED for a newer version
  */
-export function* readCheckpoint({ disk, compressor }: CheckpointFiles, name: string, visit: (records: readonly Mutation[]) => void): Generator<void, CheckpointContent> {
+export function* readCheckpoint(
+  { disk, compressor }: CheckpointFiles,
+  name: string,
+  visit: (records: readonly Mutation[]) => void,
+): Generator<void, CheckpointContent> {
   const sizeBytes = disk.sizeBytes(name);
   const lsn = decodeFileHeader('checkpoint', disk.read(name, 0, FILE_HEADER_BYTES));
   if (lsn === null) throw damaged(name, 0);

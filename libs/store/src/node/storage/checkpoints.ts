@@ -127,17 +127,20 @@ export class Checkpoints {
     const reserveBytes = this.#reserveBytes;
     if (!hasRoomFor(this.source.disk, this.#newestBytes + reserveBytes)) return failed(false);
     this.log.endSegment();
-    const writer = new CheckpointWriter({ ...this.source, name, pieceBytes: this.policy.pieceBytes, reserveBytes }, (error, groupBytes) => {
-      this.#stopRunning = null;
-      if (error === undefined) {
-        this.#retain({ name, lsn, groupBytes });
-        this.#scheduleAfter(beganAtBytes);
-      } else {
-        const hasRoom = hasRoomFor(this.source.disk, reserveBytes);
-        this.source.disk.remove(name);
-        failed(hasRoom);
-      }
-    });
+    const writer = new CheckpointWriter(
+      { ...this.source, name, pieceBytes: this.policy.pieceBytes, reserveBytes },
+      (error, groupBytes) => {
+        this.#stopRunning = null;
+        if (error === undefined) {
+          this.#retain({ name, lsn, groupBytes });
+          this.#scheduleAfter(beganAtBytes);
+        } else {
+          const hasRoom = hasRoomFor(this.source.disk, reserveBytes);
+          this.source.disk.remove(name);
+          failed(hasRoom);
+        }
+      },
+    );
     this.#stopRunning = () => {
       writer.stop();
       this.source.disk.remove(name);

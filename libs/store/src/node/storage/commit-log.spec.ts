@@ -29,7 +29,8 @@ describe('the commit log', () => {
     });
   }
   const batch = (key: string, bytes = 1): WriteBatch => [{ key: Buffer.from(key), value: Buffer.alloc(bytes) }];
-  const append = (key: string, bytes?: number) => log.append(batch(key, bytes), (error) => events.push(`${key} ${error === undefined ? 'settled' : 'refused'}`));
+  const append = (key: string, bytes?: number) =>
+    log.append(batch(key, bytes), (error) => events.push(`${key} ${error === undefined ? 'settled' : 'refused'}`));
 
   beforeEach(() => {
     clock = new SimClock();
@@ -72,7 +73,8 @@ describe('the commit log', () => {
   });
 
   it('lets batches that need no sync collect, but delays neither full groups nor batches that need one', () => {
-    const appendPeriodic = (key: string, bytes?: number) => log.append(batch(key, bytes), () => events.push(`${key} settled`), 'periodic');
+    const appendPeriodic = (key: string, bytes?: number) =>
+      log.append(batch(key, bytes), () => events.push(`${key} settled`), 'periodic');
     appendPeriodic('a');
     clock.advance(1);
     appendPeriodic('b');

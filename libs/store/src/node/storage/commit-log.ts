@@ -12,7 +12,14 @@
  * would wrongly succeed, since the kernel marks the pages clean after an error (fsyncgate).
  */
 import { assert, TriptychError } from '@app/contracts';
-import { decodeGroup, encodeFileHeader, FILE_HEADER_BYTES, GroupWriter, type Mutation, type WriteBatch } from '../../core/codec/log-record.js';
+import {
+  decodeGroup,
+  encodeFileHeader,
+  FILE_HEADER_BYTES,
+  GroupWriter,
+  type Mutation,
+  type WriteBatch,
+} from '../../core/codec/log-record.js';
 import type { Cancel, Clock } from '@app/time';
 import type { Durability } from '../../ports/storage-engine.js';
 import type { Disk, Settled } from '../../ports/disk.js';

@@ -61,14 +61,16 @@ export function markCleanStop(disk: Disk, owner: DirectoryOwner, lsn: number): v
 /** Durably marks an open directory as one that releases without features must refuse. */
 export function raiseFormat(disk: Disk): void {
   const identity = readIdentity(disk);
-  if (identity !== null && identity.format < FORMAT_WITH_FEATURES) writeIdentity(disk, { ...identity, format: FORMAT_WITH_FEATURES });
+  if (identity !== null && identity.format < FORMAT_WITH_FEATURES)
+    writeIdentity(disk, { ...identity, format: FORMAT_WITH_FEATURES });
 }
 
 function readIdentity(disk: Disk): Identity | null {
   const names = disk.list();
   if (!names.includes(IDENTITY_FILE)) {
     // An empty node would take part in the restored cluster.
-    if (names.includes(RESTORING)) throw refused('restoring', 'a backup is being restored into it, or the restore was interrupted: repeat it');
+    if (names.includes(RESTORING))
+      throw refused('restoring', 'a backup is being restored into it, or the restore was interrupted: repeat it');
     if (names.some((name) => name.startsWith('log-') || name.startsWith('checkpoint-'))) {
       throw refused('not-a-data-directory', `it holds a log but no ${IDENTITY_FILE}`);
     }
@@ -85,7 +87,10 @@ function readIdentity(disk: Disk): Identity | null {
 
 function checkOwner(found: Identity, owner: DirectoryOwner): void {
   if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_FEATURES)) {
-    throw refused('other-format', `it has format ${found.format}, this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_FEATURES}`);
+    throw refused(
+      'other-format',
+      `it has format ${found.format}, this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_FEATURES}`,
+    );
   }
   if (found.clusterId !== owner.clusterId) {
     throw refused('other-cluster', `it belongs to cluster ${found.clusterId}, not ${owner.clusterId}`);
@@ -95,7 +100,10 @@ function checkOwner(found: Identity, owner: DirectoryOwner): void {
 
 function writeIdentity(disk: Disk, identity: Identity): void {
   const { format, clusterId, nodeId, fingerprint, cleanStopLsn, periodic } = identity;
-  disk.replace(IDENTITY_FILE, Buffer.from(`${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, ...(periodic && { periodic }) })}\n`));
+  disk.replace(
+    IDENTITY_FILE,
+    Buffer.from(`${JSON.stringify({ format, clusterId, nodeId, fingerprint, cleanStopLsn, ...(periodic && { periodic }) })}\n`),
+  );
 }
 
 function refused(reason: string, what: string): TriptychError {

@@ -74,24 +74,27 @@ describe('[W9] while a disk is failing', () => {
     expect(cluster.list('bob', { via: 'b1' })).toEqual(['x']);
   });
 
-  it.each(['failing sync', 'full disk'] as const)('[F10] %s: a write prepared at its node reuses no dot in flight to that disk', (how) => {
-    const cluster = testCluster({ seed: 4 });
-    cluster.add('ann', 'x', { via: 'a1' });
-    cluster.advance(3_000);
-    const adding = cluster.prepare('ann', 'y', addOf(), { via: 'a1' });
-    cluster.advance(50);
-    const add = adding.result.delta!;
-    const removing = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }); // reads at a quorum, which takes a moment
-    if (how === 'failing sync') cluster.failSyncs('a1');
-    else cluster.fillDisk('a1');
-    const added = cluster.commit('ann', add, { via: 'a1' });
-    cluster.advance(50);
-    expect([cluster.engine('a1').state, added.state, removing.state]).toEqual(['failed', 'done', 'done']);
-    const removed = cluster.commit('ann', removing.result.delta!, { via: 'b1' });
-    cluster.advance(50);
-    expect(removed.state).toBe('done');
-    for (const via of ['b1', 'c1']) expect(cluster.list('ann', { via })).toEqual(['y']);
-  });
+  it.each(['failing sync', 'full disk'] as const)(
+    '[F10] %s: a write prepared at its node reuses no dot in flight to that disk',
+    (how) => {
+      const cluster = testCluster({ seed: 4 });
+      cluster.add('ann', 'x', { via: 'a1' });
+      cluster.advance(3_000);
+      const adding = cluster.prepare('ann', 'y', addOf(), { via: 'a1' });
+      cluster.advance(50);
+      const add = adding.result.delta!;
+      const removing = cluster.prepare('ann', 'x', { kind: 'remove' }, { via: 'a1' }); // reads at a quorum, which takes a moment
+      if (how === 'failing sync') cluster.failSyncs('a1');
+      else cluster.fillDisk('a1');
+      const added = cluster.commit('ann', add, { via: 'a1' });
+      cluster.advance(50);
+      expect([cluster.engine('a1').state, added.state, removing.state]).toEqual(['failed', 'done', 'done']);
+      const removed = cluster.commit('ann', removing.result.delta!, { via: 'b1' });
+      cluster.advance(50);
+      expect(removed.state).toBe('done');
+      for (const via of ['b1', 'c1']) expect(cluster.list('ann', { via })).toEqual(['y']);
+    },
+  );
 
   it('the others do not go on repairing it in vain', () => {
     const cluster = failed('full disk');
@@ -120,18 +123,24 @@ describe('[W9] while a disk is failing', () => {
 it.each([
   ['membership', 'membership'],
   ['directory', 'n\0directory'],
-])('[W1] a node whose record of its %s has rotted starts after a clean stop, as the member that it was and with its vote', (_, name) => {
-  const cluster = testCluster({ seed: 4 });
-  cluster.setWeight('b1', 2); // the founding membership would no longer be right
-  cluster.add('ann', 'x', { via: 'a1' });
-  cluster.advance(3_000);
-  const { membership, witness } = cluster.node('a1').stats();
-  cluster.table('a1').rot(nodeKey(name));
-  cluster.shutDown('a1');
-  cluster.advance(500);
-  cluster.start('a1');
-  cluster.advance(3_000);
-  const after = cluster.node('a1').stats();
-  expect([after.membership, after.witness]).toMatchObject([{ epoch: membership.epoch, isInDoubt: false }, { standing: 'healthy', directory: { id: witness.directory.id } }]);
-  expect(cluster.list('ann', { via: 'a1', level: 'ONE' })).toEqual(['x']);
-});
+])(
+  '[W1] a node whose record of its %s has rotted starts after a clean stop, as the member that it was and with its vote',
+  (_, name) => {
+    const cluster = testCluster({ seed: 4 });
+    cluster.setWeight('b1', 2); // the founding membership would no longer be right
+    cluster.add('ann', 'x', { via: 'a1' });
+    cluster.advance(3_000);
+    const { membership, witness } = cluster.node('a1').stats();
+    cluster.table('a1').rot(nodeKey(name));
+    cluster.shutDown('a1');
+    cluster.advance(500);
+    cluster.start('a1');
+    cluster.advance(3_000);
+    const after = cluster.node('a1').stats();
+    expect([after.membership, after.witness]).toMatchObject([
+      { epoch: membership.epoch, isInDoubt: false },
+      { standing: 'healthy', directory: { id: witness.directory.id } },
+    ]);
+    expect(cluster.list('ann', { via: 'a1', level: 'ONE' })).toEqual(['x']);
+  },
+);

@@ -13,7 +13,9 @@ import type { EngineSettings } from './log-engine.js';
 import { LONGEST_WRITE_MS } from '../replication/quorum-write.js';
 
 const SYNC_MS = 8_000;
-const PERIODIC_FAVORITES = TABLES.map((table) => (table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table));
+const PERIODIC_FAVORITES = TABLES.map((table) =>
+  table.name === 'favorites' ? { ...table, durability: 'periodic' as const } : table,
+);
 
 describe('[S13] a periodic batch', () => {
   let clock: SimClock;
@@ -26,7 +28,11 @@ describe('[S13] a periodic batch', () => {
   const key = (name: string): Uint8Array => Buffer.from(name);
   function write(name: string, durability: Durability): { at: number | null; error: Error | undefined } {
     const outcome: { at: number | null; error: Error | undefined } = { at: null, error: undefined };
-    engine().write([{ key: key(name), value: Buffer.from(name) }], (error) => Object.assign(outcome, { at: clock.monotonicMs(), error }), durability);
+    engine().write(
+      [{ key: key(name), value: Buffer.from(name) }],
+      (error) => Object.assign(outcome, { at: clock.monotonicMs(), error }),
+      durability,
+    );
     return outcome;
   }
   const holds = (name: string): boolean => engine().get(key(name)) !== undefined;
@@ -139,9 +145,13 @@ describe('[S13] a periodic batch', () => {
           const name = `${run}-${i}`;
           names.push(name);
           const durability = random.fraction() < 0.8 ? 'periodic' : 'commit';
-          engine().write([{ key: key(name), value: Buffer.alloc(random.below(200)) }], (error) => {
-            if (error === undefined && durability === 'commit') committed.push(name);
-          }, durability);
+          engine().write(
+            [{ key: key(name), value: Buffer.alloc(random.below(200)) }],
+            (error) => {
+              if (error === undefined && durability === 'commit') committed.push(name);
+            },
+            durability,
+          );
           clock.advance(random.fraction() * 20);
         }
         const toldLsn = engine().durableLsn;
@@ -164,7 +174,12 @@ it('[S13] no checkpoint is ahead of the log that is replayed over it', () => {
     const clock = new SimClock();
     const disk = new SimDisk(clock, random);
     const open = (): OpenedMemoryEngine =>
-      openMemoryEngine({ disk, clusterId: 'c', nodeId: 'n', settings: { cutsTail: true, checkpoint: { minLogBytes: 2_000, sizeShare: 0.1, pieceBytes: 300 } } });
+      openMemoryEngine({
+        disk,
+        clusterId: 'c',
+        nodeId: 'n',
+        settings: { cutsTail: true, checkpoint: { minLogBytes: 2_000, sizeShare: 0.1, pieceBytes: 300 } },
+      });
     const { engine } = open();
     for (let i = 0; i < 100; i++) {
       engine.write([{ key: Buffer.from(`k${i % 20}`), value: Buffer.alloc(100, i) }], () => {}, 'periodic');
@@ -178,7 +193,8 @@ it('[S13] no checkpoint is ahead of the log that is replayed over it', () => {
 });
 
 describe('[W8] a periodic table', () => {
-  const cluster = (seed = 1): TestCluster => testCluster({ seed, settings: { tables: PERIODIC_FAVORITES }, engine: { cutsTail: true } });
+  const cluster = (seed = 1): TestCluster =>
+    testCluster({ seed, settings: { tables: PERIODIC_FAVORITES }, engine: { cutsTail: true } });
   const vote = (at: TestCluster, table: string): string =>
     codeOf(() => at.run(at.node('a1').list({ table, row: 'ann', limit: 10, level: 'ONE' }, at.context())));
 

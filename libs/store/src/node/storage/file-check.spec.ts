@@ -7,7 +7,9 @@ import type { FileDamage } from '../../ports/storage-engine.js';
 function opened(): { clock: SimClock; disk: SimDisk; open: () => OpenedMemoryEngine['engine'] } {
   const clock = new SimClock();
   const disk = new SimDisk(clock, new SeededRandom(1));
-  const open = () => openMemoryEngine({ disk, clusterId: 'c', nodeId: 'n', settings: { segmentBytes: 100, checkpoint: { minLogBytes: 1_500 } } }).engine;
+  const open = () =>
+    openMemoryEngine({ disk, clusterId: 'c', nodeId: 'n', settings: { segmentBytes: 100, checkpoint: { minLogBytes: 1_500 } } })
+      .engine;
   return { clock, disk, open };
 }
 
@@ -41,7 +43,10 @@ describe('[V3] the file check', () => {
       engine.write(record(number), () => {});
       clock.advance(2);
     }
-    const closed = disk.names().filter((name) => /^(log|checkpoint)-/.test(name)).sort();
+    const closed = disk
+      .names()
+      .filter((name) => /^(log|checkpoint)-/.test(name))
+      .sort();
     closed.pop(); // the segment being written
     expect(closed.some((name) => name.startsWith('checkpoint'))).toBe(true);
     for (const name of closed) {

@@ -25,7 +25,8 @@ export function* checkFiles({ disk, compressor, checkpoints, segments }: Checked
       if (isNeeded()) damage.push({ file: name, reason: (error as Error).message });
     }
   };
-  for (const name of checkpoints()) yield* check(name, () => checkpoints().includes(name), readThroughCheckpoint({ disk, compressor }, name));
+  for (const name of checkpoints())
+    yield* check(name, () => checkpoints().includes(name), readThroughCheckpoint({ disk, compressor }, name));
   for (const name of segments()) yield* check(name, () => segments().includes(name), readThroughSegment(disk, name));
   return damage;
 }
@@ -36,12 +37,16 @@ function* readThroughCheckpoint(files: CheckpointFiles, name: string): Generator
 }
 
 /** Visits all groups of a closed segment. Returns its last LSN. @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged */
-export function* readThroughSegment(disk: ReadableFiles, name: string, visit: (group: Group) => void = () => {}): Generator<number, number> {
+export function* readThroughSegment(
+  disk: ReadableFiles,
+  name: string,
+  visit: (group: Group) => void = () => {},
+): Generator<number, number> {
   const sizeBytes = disk.sizeBytes(name);
   const header = decodeFileHeader('log', disk.read(name, 0, FILE_HEADER_BYTES));
   if (header === null) throw damaged(name, 0);
   let expectedLsn = header;
-  for (let offset = FILE_HEADER_BYTES; offset < sizeBytes; ) {
+  for (let offset = FILE_HEADER_BYTES; offset < sizeBytes;) {
     let piece = disk.read(name, offset, PIECE_BYTES);
     if (decodeGroup(piece, 0) === null) piece = disk.read(name, offset); // a group larger than a piece, or damage
     let end = 0;

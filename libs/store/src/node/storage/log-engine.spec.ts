@@ -61,7 +61,8 @@ function simulate(seed: number, coverage: Coverage, prepare: (disk: SimDisk) => 
         });
       }
       clock.advance(random.fraction() * 2);
-      if (engine.durableLsn !== acknowledged) throw new Error(`seed ${seed}: ${engine.durableLsn} durable, ${acknowledged} acknowledged`);
+      if (engine.durableLsn !== acknowledged)
+        throw new Error(`seed ${seed}: ${engine.durableLsn} durable, ${acknowledged} acknowledged`);
       if (random.fraction() < 0.005) {
         disk.failSyncs(new Error('EIO: i/o error'));
         coverage.failedSyncs++;
@@ -81,7 +82,11 @@ function simulate(seed: number, coverage: Coverage, prepare: (disk: SimDisk) => 
     disk.slow(1);
     // One rotten file at a time: the engine does not promise to survive a second one before the first is found.
     if (engine.stats().checkpoints >= 2 && end > 0.15 && random.fraction() < 0.3) {
-      const newest = disk.names().filter((name) => name.startsWith('checkpoint-')).sort().at(-1);
+      const newest = disk
+        .names()
+        .filter((name) => name.startsWith('checkpoint-'))
+        .sort()
+        .at(-1);
       if (newest !== undefined && disk.file(newest).length > 0) {
         disk.flipBit(newest, random.below(disk.file(newest).length), random.below(8));
         coverage.rottenCheckpoints++;
@@ -117,7 +122,16 @@ function resultOf(batches: readonly WriteBatch[]): Record<string, string> {
 }
 
 function newCoverage(): Coverage {
-  return { acknowledged: 0, torn: 0, lostUnacknowledged: 0, keptUnacknowledged: 0, cleanStops: 0, checkpoints: 0, rottenCheckpoints: 0, failedSyncs: 0 };
+  return {
+    acknowledged: 0,
+    torn: 0,
+    lostUnacknowledged: 0,
+    keptUnacknowledged: 0,
+    cleanStops: 0,
+    checkpoints: 0,
+    rottenCheckpoints: 0,
+    failedSyncs: 0,
+  };
 }
 
 describe('a storage engine under power cuts', () => {
@@ -188,7 +202,11 @@ describe('a storage engine under power cuts', () => {
   it('[S10] starts no checkpoint that would fill the disk, and leaves no half-written one when the disk fails', () => {
     const clock = new SimClock();
     const disk = new SimDisk(clock, new SeededRandom(5));
-    const { engine } = openMemoryEngine({ disk, ...OWNER, settings: { ...SETTINGS, checkpoint: { minLogBytes: 10_000, sizeShare: 0, pieceBytes: 1 } } });
+    const { engine } = openMemoryEngine({
+      disk,
+      ...OWNER,
+      settings: { ...SETTINGS, checkpoint: { minLogBytes: 10_000, sizeShare: 0, pieceBytes: 1 } },
+    });
     const checkpoints = (): string[] => disk.names().filter((name) => name.startsWith('checkpoint-'));
     const write = (): void => {
       engine.write([{ key: Buffer.from(`key${engine.durableLsn}`), value: Buffer.alloc(100) }], () => {});
@@ -217,7 +235,13 @@ describe('a storage engine under power cuts', () => {
     }
     clock.advance(100);
     const content = contentOf(engine);
-    disk.rot(disk.names().filter((name) => name.startsWith('checkpoint-')).sort().at(-1)!);
+    disk.rot(
+      disk
+        .names()
+        .filter((name) => name.startsWith('checkpoint-'))
+        .sort()
+        .at(-1)!,
+    );
     engine.close(() => {});
     clock.advance(100);
     const stopped = open();
@@ -230,7 +254,8 @@ describe('a storage engine under power cuts', () => {
   it('[S10] finds room for a checkpoint on a disk that has it, however much was overwritten since the start or the last checkpoint', () => {
     const clock = new SimClock();
     const disk = new SimDisk(clock, new SeededRandom(5));
-    const open = (checkpoint = SETTINGS.checkpoint) => openMemoryEngine({ disk, ...OWNER, settings: { ...SETTINGS, checkpoint } }).engine;
+    const open = (checkpoint = SETTINGS.checkpoint) =>
+      openMemoryEngine({ disk, ...OWNER, settings: { ...SETTINGS, checkpoint } }).engine;
     const usedBytes = (): number => disk.names().reduce((sum, name) => sum + disk.file(name).length, 0);
     let engine = open();
     const overwrite = (times: number): void => {
@@ -263,7 +288,11 @@ describe('a storage engine under power cuts', () => {
     const disk = new SimDisk(clock, random);
     const open = () => openMemoryEngine({ disk, ...OWNER, settings: SETTINGS }).engine;
     const engine = open();
-    const checkpoints = (): string[] => disk.names().filter((name) => name.startsWith('checkpoint-')).sort();
+    const checkpoints = (): string[] =>
+      disk
+        .names()
+        .filter((name) => name.startsWith('checkpoint-'))
+        .sort();
     const write = (): void => {
       engine.write([{ key: Buffer.from(`key${engine.durableLsn % 50}`), value: random.bytes(100) }], () => {});
       clock.advance(1);
@@ -296,7 +325,11 @@ describe('a storage engine under power cuts', () => {
       const random = new SeededRandom(5);
       const disk = new SimDisk(clock, random);
       disk.limitTo(diskBytes);
-      const { engine } = openMemoryEngine({ disk, ...OWNER, settings: { ...SETTINGS, checkpoint: { minLogBytes: 4_000, sizeShare: 4, pieceBytes: 500 } } });
+      const { engine } = openMemoryEngine({
+        disk,
+        ...OWNER,
+        settings: { ...SETTINGS, checkpoint: { minLogBytes: 4_000, sizeShare: 4, pieceBytes: 500 } },
+      });
       for (let bytes = 0; bytes < 20 * intervalBytes; bytes += 140) {
         engine.write([{ key: Buffer.from(`key${engine.durableLsn % 50}`), value: random.bytes(100) }], () => {});
         clock.advance(1);
@@ -321,7 +354,10 @@ describe('a storage engine under power cuts', () => {
     const take = (): string[] => {
       engine.takeCheckpoint();
       clock.advance(100);
-      return disk.names().filter((name) => name.startsWith('checkpoint-')).sort();
+      return disk
+        .names()
+        .filter((name) => name.startsWith('checkpoint-'))
+        .sort();
     };
     const write = (): void => {
       engine.write([{ key: Buffer.from('key'), value: Buffer.alloc(100) }], () => {});
@@ -384,7 +420,11 @@ describe('a storage engine under power cuts', () => {
     expect(engine.durableLsn).toBe(written);
     expect(engine.stats().checkpointLsn).toBeLessThan(written);
     disk.crash();
-    const last = disk.names().filter((name) => name.startsWith('log-')).sort().at(-1)!;
+    const last = disk
+      .names()
+      .filter((name) => name.startsWith('log-'))
+      .sort()
+      .at(-1)!;
     disk.flipBit(last, disk.file(last).length - 1);
     expect(open).toThrow(/the log ends at batch .* a checkpoint holds batch/);
   });
@@ -400,7 +440,10 @@ describe('a storage engine under power cuts', () => {
     };
     engine.write([{ key: Buffer.from('key'), value: Buffer.alloc(1) }], () => {});
     clock.advance(100);
-    expect(engine).toMatchObject({ state: 'failed', failure: { code: 'STORE_FAILED', cause: { code: 'STORE_RECORD_CORRUPT', cause: { code: 28 } } } });
+    expect(engine).toMatchObject({
+      state: 'failed',
+      failure: { code: 'STORE_FAILED', cause: { code: 'STORE_RECORD_CORRUPT', cause: { code: 28 } } },
+    });
     disk.crash();
     expect(open().engine.get(Buffer.from('key'))).toEqual(Buffer.alloc(1));
   });

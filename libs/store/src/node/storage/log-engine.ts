@@ -13,7 +13,16 @@ import { START_RECORDS } from '../../core/row/row-keys.js';
 import type { Compressor } from '../../ports/compressor.js';
 import { type Disk, isUnreadable, type Settled } from '../../ports/disk.js';
 import type { OrderedTable, TableFiles } from '../../ports/ordered-table.js';
-import { MAX_KEY_BYTES, MAX_VALUE_BYTES, type Durability, type EngineStats, type FileDamage, type KeyRange, type Recovery, type StorageEngine } from '../../ports/storage-engine.js';
+import {
+  MAX_KEY_BYTES,
+  MAX_VALUE_BYTES,
+  type Durability,
+  type EngineStats,
+  type FileDamage,
+  type KeyRange,
+  type Recovery,
+  type StorageEngine,
+} from '../../ports/storage-engine.js';
 import { readCheckpoint, type CheckpointFiles } from './checkpoint-file.js';
 import { Checkpoints, listCheckpoints, removeOtherCheckpoints, type Checkpoint, type CheckpointPolicy } from './checkpoints.js';
 import { CommitLog, type Segment } from './commit-log.js';
@@ -86,7 +95,11 @@ interface RecoveredState extends LogReplay {
   readonly checkpoints: readonly Checkpoint[];
 }
 
-function openAfterCleanStop({ tables }: EngineOptions, { segments, checkpoints }: StoredFiles, lsn: number): RecoveredState | null {
+function openAfterCleanStop(
+  { tables }: EngineOptions,
+  { segments, checkpoints }: StoredFiles,
+  lsn: number,
+): RecoveredState | null {
   if ((segments.at(-1)?.firstLsn ?? 0) > lsn + 1) return null;
   try {
     const table = tables.openLive(lsn);
@@ -105,7 +118,11 @@ function hasStartRecords(table: OrderedTable): boolean {
   return isIntact;
 }
 
-function recover({ disk, compressor, tables }: EngineOptions, { segments, checkpoints }: StoredFiles, cutsTail: boolean): RecoveredState {
+function recover(
+  { disk, compressor, tables }: EngineOptions,
+  { segments, checkpoints }: StoredFiles,
+  cutsTail: boolean,
+): RecoveredState {
   const refusals: string[] = [];
   for (const [index, candidate] of [...checkpoints, null].entries()) {
     const lsn = candidate?.lsn ?? 0;
@@ -124,7 +141,10 @@ function recover({ disk, compressor, tables }: EngineOptions, { segments, checkp
       const replay = replayInto(table, disk, segments, lsn, cutsTail);
       const neededLsn = Math.max(throughLsn, checkpoints[0]?.lsn ?? 0);
       if (replay.durableLsn < neededLsn) {
-        throw new TriptychError('STORE_RECORD_CORRUPT', `the log ends at batch ${replay.durableLsn}, a checkpoint holds batch ${neededLsn}`);
+        throw new TriptychError(
+          'STORE_RECORD_CORRUPT',
+          `the log ends at batch ${replay.durableLsn}, a checkpoint holds batch ${neededLsn}`,
+        );
       }
       return { table, ...replay, checkpoints: checkpoints.slice(index) };
     } catch (error) {
@@ -154,10 +174,16 @@ function replayInto(table: OrderedTable, disk: Disk, segments: readonly Segment[
     if (chunk.length > 0) table.apply(chunk);
     chunk = [];
   };
-  const replay = replayLog(disk, segments, lsn, (mutations) => {
-    for (const mutation of mutations) chunk.push(mutation);
-    if (chunk.length >= REPLAY_CHUNK) apply();
-  }, cutsTail);
+  const replay = replayLog(
+    disk,
+    segments,
+    lsn,
+    (mutations) => {
+      for (const mutation of mutations) chunk.push(mutation);
+      if (chunk.length >= REPLAY_CHUNK) apply();
+    },
+    cutsTail,
+  );
   apply();
   return replay;
 }
@@ -217,7 +243,13 @@ class LogEngine implements StorageEngine {
       wallMs: () => clock.wallMs(),
       atTurnEnd,
     };
-    this.#checkpoints = new Checkpoints(source, this.#log, { ...DEFAULT_SETTINGS.checkpoint, ...settings.checkpoint }, found.checkpoints, backlogBytes);
+    this.#checkpoints = new Checkpoints(
+      source,
+      this.#log,
+      { ...DEFAULT_SETTINGS.checkpoint, ...settings.checkpoint },
+      found.checkpoints,
+      backlogBytes,
+    );
   }
 
   get durableLsn(): number {
@@ -288,7 +320,12 @@ class LogEngine implements StorageEngine {
   }
 
   checkFiles(): Generator<number, readonly FileDamage[]> {
-    return checkFiles({ disk: this.options.disk, compressor: this.options.compressor, checkpoints: () => this.#checkpoints.names, segments: () => this.#log.closedSegments });
+    return checkFiles({
+      disk: this.options.disk,
+      compressor: this.options.compressor,
+      checkpoints: () => this.#checkpoints.names,
+      segments: () => this.#log.closedSegments,
+    });
   }
 
   onDamage(repair: (keys: readonly Uint8Array[]) => void): void {
@@ -350,7 +387,12 @@ class LogEngine implements StorageEngine {
       return read();
     } catch (cause) {
       this.#corruptRecords++;
-      const error = new TriptychError('STORE_RECORD_CORRUPT', `the table cannot be read: ${(cause as Error).message}`, {}, { cause });
+      const error = new TriptychError(
+        'STORE_RECORD_CORRUPT',
+        `the table cannot be read: ${(cause as Error).message}`,
+        {},
+        { cause },
+      );
       this.#fail(error);
       throw error;
     }
@@ -361,7 +403,12 @@ class LogEngine implements StorageEngine {
     try {
       this.#table.apply(mutations);
     } catch (cause) {
-      throw new TriptychError('STORE_RECORD_CORRUPT', `the table refused a logged write: ${(cause as Error).message}`, {}, { cause });
+      throw new TriptychError(
+        'STORE_RECORD_CORRUPT',
+        `the table refused a logged write: ${(cause as Error).message}`,
+        {},
+        { cause },
+      );
     }
   }
 

@@ -16,7 +16,14 @@
  * those pages for clean, so syncing them again would prove nothing.
  */
 import { TriptychError } from '@app/contracts';
-import { decodeGroup, decodeFileHeader, FILE_HEADER_BYTES, findGroup, type Group, type Mutation } from '../../core/codec/log-record.js';
+import {
+  decodeGroup,
+  decodeFileHeader,
+  FILE_HEADER_BYTES,
+  findGroup,
+  type Group,
+  type Mutation,
+} from '../../core/codec/log-record.js';
 import type { Disk, ReadableFiles } from '../../ports/disk.js';
 import type { Recovery } from '../../ports/storage-engine.js';
 import type { Segment } from './commit-log.js';
@@ -40,7 +47,13 @@ export function reachesBackTo(lsn: number, segments: readonly Segment[]): boolea
  * Calls `apply` with every batch after `lsn`, in order, and cuts off the torn tail.
  * @throws TriptychError STORE_RECORD_CORRUPT, with file and offset, if acknowledged writes may be missing
  */
-export function replayLog(disk: Disk, segments: readonly Segment[], lsn: number, apply: (mutations: readonly Mutation[]) => void, cutsTail = false): LogReplay {
+export function replayLog(
+  disk: Disk,
+  segments: readonly Segment[],
+  lsn: number,
+  apply: (mutations: readonly Mutation[]) => void,
+  cutsTail = false,
+): LogReplay {
   let durableLsn = lsn;
   let replayedBatches = 0;
   let tornBytes = 0;
