@@ -1,4 +1,4 @@
-/** Sends one request to one peer. `settle` is called once, with the reply or with null and the error, and never after unsubscribing. */
+/** Called once with the peer's reply, or with null and the error. Never called after the caller has unsubscribed. */
 import type { Subscription } from 'rxjs';
 import type { CallContext, NodeId, RowKey, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -16,14 +16,17 @@ export type SendToPeer<Message extends PeerMessage = PeerMessage> = (
   settle: SettleReply,
 ) => Subscription;
 
-/** For work on rows that a node shares with its peers. */
+/** Dependencies of any component that exchanges rows with peers. */
 export interface RowPeerPorts {
   readonly rows: RowStore;
   readonly clock: Clock;
   readonly ask: AskPeer;
 }
 
-/** The context of a request that a mechanism makes by itself, and not for a client. @param name of the mechanism, for traces */
+/**
+ * Creates the call context for a background request, which no client is waiting for.
+ * @param name the calling component, as shown in traces
+ */
 export const backgroundCall = (clock: Clock, name: string, timeoutMs: number): CallContext => ({
   deadlineMs: clock.monotonicMs() + timeoutMs,
   traceId: name,

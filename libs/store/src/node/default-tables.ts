@@ -1,6 +1,6 @@
 /**
- * Code written before tables were the caller's choice names none, and gets those of the films product: `TABLES`, `schemaHash()`,
- * and a StoreNode without `tables`. New code passes its tables.
+ * The film tables, used by default in `schemaHash()` and in a StoreNode without `tables`. The default exists for code written
+ * before tables were configurable. New code should pass its own tables.
  */
 import { FILM_TABLES } from '@app/contracts';
 import { schemaHash as hashOf } from '../core/row/schema-hash.js';
@@ -8,5 +8,5 @@ import type { TableSchema } from '../core/row/table-schema.js';
 
 export const TABLES: readonly TableSchema[] = FILM_TABLES;
 
-/** 32 hex digits: equal where two processes agree about the tables, in whatever order. */
+/** Returns a hash of 32 hex digits, which is equal for equal sets of tables regardless of their order. */
 export const schemaHash = (tables: readonly TableSchema[] = TABLES): string => hashOf(tables);

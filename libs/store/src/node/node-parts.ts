@@ -1,6 +1,6 @@
 /**
- * Makes the parts of a store node and connects them. Some need each other, so a part that is made later is reached through a function. What a node
- * answers, and to whom, is in store-node.ts.
+ * Creates the components of a store node and wires them together. Some depend on each other, so a component that is created later
+ * is accessed through a function. Request handling is in store-node.ts.
  */
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
@@ -54,7 +54,7 @@ export interface StoreNodeOptions {
   readonly transport: PeerTransport;
   readonly clock: Clock;
   readonly random: Random;
-  /** Key of the row digests: 16 bytes, the same on all nodes of the cluster. */
+  /** Hash key for row digests: 16 bytes, identical on all nodes of the cluster. */
   readonly digestKey: Uint8Array;
   readonly tables?: readonly TableSchema[];
   readonly hedgeBudget?: TokenBucketPolicy;
@@ -65,12 +65,12 @@ export interface StoreNodeOptions {
   readonly slotSync?: SlotSyncSettings;
   readonly watches?: RowWatchLimits;
   readonly inlineRowBytes?: number;
-  /** The state of the data directory when it was opened. Default: a new one. */
+  /** The state of the data directory when it was opened. Default: a new directory. */
   readonly recovery?: Pick<Recovery, 'isNew' | 'cleanStop' | 'sameDirectory' | 'isCut' | 'wasPeriodic'>;
   readonly founding: Membership | null;
-  /** Nodes to ask for the membership, besides the members. */
+  /** Nodes to ask for the membership, in addition to the known members. */
   readonly seeds?: readonly NodeId[];
-  /** Called with the members, if known, at the start and whenever they change. */
+  /** Called with the members at startup (if they are known) and whenever they change. */
   readonly onMembers?: (members: readonly RingMember[]) => void;
 }
 
@@ -94,7 +94,7 @@ export interface StoreNodeStats {
 
 /** At most one read in twenty is hedged. The burst covers the reads that a slow replica delays before it is avoided. */
 const HEDGE_BUDGET: TokenBucketPolicy = { perRequest: 0.05, burst: 20 };
-/** Timeout of the read that brings a row up to date for its subscribers. */
+/** Timeout of the quorum read that brings a watched row up to date. */
 const OWN_READ_TIMEOUT_MS = 1_000;
 
 export class NodeParts {
@@ -119,7 +119,7 @@ export class NodeParts {
   readonly #calls: PeerCalls;
   readonly #tables: ReadonlyMap<string, TableSchema>;
 
-  /** @param list as the node answers it, for a row whose subscribers wait */
+  /** @param list the node's list operation, used to bring a watched row up to date */
   constructor(
     private readonly options: StoreNodeOptions,
     list: (request: ListRequest, context: CallContext) => Observable<ListReply>,
@@ -225,12 +225,12 @@ export class NodeParts {
         engine,
         askSlots: send,
         isDown,
-        // Without periodic tables, nothing says which tables used to be.
+        // If no table is periodic now, assume that any of them may have been in the previous run.
         wasPeriodic: (table) => !hasPeriodic || tables.get(table)?.durability === 'periodic',
         renewActor: () => minter.renewActor(),
         isDirectoryKnown: () => this.witness.isKnown,
         isTreeReady: () => this.#tree.isReady,
-        // The tree has nothing of damaged rows.
+        // The tree excludes damaged rows, so its hash is usable only when there are none.
         hashOver: (slots) => (this.#tree.isReady && this.rebuild.waitingCount === 0 ? this.#tree.over(slots).hash(0, 0) : null),
       },
       options.slotSync,

@@ -1,4 +1,4 @@
-/** What a backup must know of a node to decide whether a mark is a complete restore point (judge-mark.ts). */
+/** Reports the node state from which a backup decides whether a mark is a complete restore point (judge-mark.ts). */
 import type { BackupStanding, MarkAnswer } from '../../core/backup/backup-messages.js';
 import type { Mark } from '../../core/backup/mark.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
@@ -19,15 +19,18 @@ export function backupStanding(node: MarkedNode['node']): BackupStanding {
   } = node.stats();
   const { membership } = node.members;
   const isKnown = witness.standing !== 'unknown';
-  // During a change, the slots that the node is still fetching do not matter: the old replicas have their rows.
+  // Ignore slots that the node is still fetching during a membership change: the old replicas hold those rows.
   const hasSlots = membership !== null && node.hasVoteForAll(ringOf(members, membership.replicationFactor).slotsOf(node.id));
   const isComplete = isKnown && hasSlots && damagedRows === 0;
   return { isComplete, epoch, phase, members, next, mayHaveVoted: hasVoted || isInDoubt || !isKnown };
 }
 
-/** Writes a mark into the log of a node. @param settled called once the mark is on disk, in a segment that never changes again */
+/**
+ * Writes a mark to the node's log.
+ * @param settled called once the mark is durable in a closed segment
+ */
 export function markNode({ node, engine }: MarkedNode, mark: Mark, settled: (answer: MarkAnswer | Error) => void): void {
-  // Rows that the node fetches from now on may come after the mark in its log.
+  // Also check the state before the write, because rows fetched from now on may follow the mark in the log.
   const before = backupStanding(node);
   placeMark(engine, mark, (error, segment) => {
     if (error !== null) return settled(error);

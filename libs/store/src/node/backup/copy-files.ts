@@ -1,6 +1,6 @@
 /**
- * Copies checkpoints and closed segments of a node into a backup, and reads every copy back. They have checksums over all their content, so
- * reading them proves that they are whole. This runs beside the node, not in it: requests do not wait for a backup.
+ * Copies a node's checkpoints and closed log segments into a backup. The files are fully checksummed, so reading each copy back
+ * verifies it. Copying runs outside the node, so it never delays requests.
  */
 import { TriptychError } from '@app/contracts';
 import type { OfferedCheckpoint } from '../../core/backup/copy-plan.js';
@@ -25,16 +25,19 @@ export const isCheckpoint = (name: string): boolean => name.startsWith('checkpoi
 
 export interface CopiedLog {
   readonly throughLsn: number;
-  /** Of the first batch in the group that has the mark. */
+  /** LSN of the first batch in the group that contains the mark. */
   readonly markLsn: number;
-  /** The last batch of which the checkpoint may have something, so the log can be cut only after it. Null if none was copied. */
+  /** LSN of the last batch that the checkpoint may include. A replay cannot stop earlier. Null if no checkpoint was copied. */
   readonly checkpointLsn: number | null;
 }
 
 /**
- * Yields the size of each file once its copy is verified, and 0 after each piece of it, so that the caller can stop.
- * @param names in the order of a replay   @param mark the id of a mark that the last segment contains   @param after as for VerifiedCopies
- * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged here or at its source, STORE_FAILED if there is a gap; the system's error
+ * Copies and verifies files. Yields each file's size once it is verified, and 0 after each piece so that the caller can stop.
+ * @param names file names, in replay order
+ * @param mark the id of a mark in the last segment
+ * @param after the last LSN of the chain being extended; null for a new chain
+ * @throws TriptychError STORE_RECORD_CORRUPT if a source file or its copy is damaged, STORE_FAILED if the log has a gap; I/O
+ *   errors
  */
 export function* copyFiles(
   { from, to, compressor }: CopyPorts,
@@ -44,7 +47,7 @@ export function* copyFiles(
 ): Generator<number, CopiedLog> {
   const copies = new VerifiedCopies({ to, compressor }, mark, after);
   for (const name of names) {
-    // An interrupted backup leaves good copies.
+    // Reuse valid copies left by an interrupted backup.
     if (!(yield* isSame(from, to, name))) yield* copyFile(from, to, name);
     for (const _ of copies.verify(name)) yield 0;
     yield to.sizeBytes(name);
@@ -52,18 +55,21 @@ export function* copyFiles(
   return copies.log();
 }
 
-/** A node goes on trimming its log until all segments are open. */
+/** The node keeps trimming its log, so a segment can be deleted before the backup has opened it. */
 export const logTrimmed = (): TriptychError =>
   new TriptychError('STORE_FAILED', 'the node removed a part of its log before it could be copied: repeat the backup');
 
-/** Reads copies back, in the order of a replay. */
+/** Verifies copies by reading them back in replay order. */
 export class VerifiedCopies {
-  /** Null before the first segment of a new chain, which may begin before its checkpoint. */
+  /** Null until the first segment of a new chain has been read. That segment may start before the chain's checkpoint. */
   #throughLsn: number | null;
   #markLsn: number | null = null;
   #checkpointLsn: number | null = null;
 
-  /** @param mark the id of a mark that the last segment contains   @param after the last batch of the chain that goes on; null for a new one */
+  /**
+   * @param mark the id of a mark in the last segment
+   * @param after the last LSN of the chain being extended; null for a new chain
+   */
   constructor(
     private readonly ports: Pick<CopyPorts, 'to' | 'compressor'>,
     private readonly mark: string,
@@ -72,7 +78,10 @@ export class VerifiedCopies {
     this.#throughLsn = after;
   }
 
-  /** Yields after each part. @throws TriptychError STORE_RECORD_CORRUPT if the copy is damaged, STORE_FAILED if a segment is missing before it; the system's error */
+  /**
+   * Verifies one copy, yielding after each part.
+   * @throws TriptychError STORE_RECORD_CORRUPT if the copy is damaged, STORE_FAILED if an earlier segment is missing; I/O errors
+   */
   *verify(name: string): Generator<unknown, void> {
     const { to, compressor } = this.ports;
     if (isCheckpoint(name)) this.#checkpointLsn = (yield* readCheckpoint({ disk: to, compressor }, name, () => {})).throughLsn;
@@ -85,7 +94,7 @@ export class VerifiedCopies {
     }
   }
 
-  /** @throws TriptychError STORE_RECORD_CORRUPT if none of them has the mark */
+  /** @throws TriptychError STORE_RECORD_CORRUPT if no verified segment contains the mark */
   log(): CopiedLog {
     if (this.#markLsn === null || this.#throughLsn === null)
       throw new TriptychError('STORE_RECORD_CORRUPT', 'the segments copied do not contain the mark', { mark: this.mark });
@@ -93,7 +102,7 @@ export class VerifiedCopies {
   }
 }
 
-/** The complete checkpoints among the files, newest first. */
+/** Lists the complete checkpoints, newest first. */
 export function offeredCheckpoints(files: ReadableFiles): OfferedCheckpoint[] {
   return listCheckpoints(files).flatMap(({ name, lsn }) => {
     const end = readCheckpointEnd(files, name);
@@ -126,7 +135,7 @@ function* isSame(from: ReadableFiles, to: ReadableFiles, name: string): Generato
     }
     return true;
   } catch (error) {
-    // It was encrypted with another key, or is damaged.
+    // The existing copy is damaged or was encrypted with a different key.
     if (isCorruption(error)) return false;
     throw error;
   }

@@ -1,14 +1,14 @@
 /**
- * Decides whether the nodes that took a mark have every write that was acknowledged before it, also during a membership change.
+ * Decides whether the nodes that recorded a mark hold every write acknowledged before it, even during a membership change.
  *
- * The latest epoch among these nodes determines the members. In a joint epoch, the old members are used: every write also needs a
- * quorum of the old members (row model, F18), and they drop no rows before the change has ended. A majority of the old replicas
- * of each row is therefore enough, and a joining node is not needed.
+ * The members are taken from the latest epoch that these nodes report. In a joint epoch the old members are used, because every
+ * write needs a quorum of them (row model, F18) and they drop no rows until the change ends. A majority of each row's old
+ * replicas is therefore enough, and the joining node is not needed.
  *
- * This holds only if the change has not ended without these nodes knowing. A write in the next epoch needs only the new replicas,
- * so all old replicas that took the mark may have missed that write. A mark in a joint epoch therefore also needs proof that no
- * such write exists. A stable epoch needs no proof: a new replica must first sync from a majority of the old replicas, which then
- * know of the change.
+ * However, the change may have ended without these nodes knowing. A write in the next epoch needs only the new replicas, so all
+ * the old replicas that recorded the mark could have missed it. A mark in a joint epoch therefore also needs proof that no such
+ * write exists. A stable epoch needs no proof: a new replica must first sync from a majority of the old replicas, which tells
+ * them about the change.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import type { BackupStanding } from '../../core/backup/backup-messages.js';
@@ -21,17 +21,17 @@ export type MarkVerdict =
   | {
       readonly kind: 'complete';
       readonly epoch: number;
-      /** During a membership change, the old members. */
+      /** The members; during a membership change, the old members. */
       readonly members: readonly RingMember[];
-      /** The nodes that have every write that they acknowledged for their rows among `members`. */
+      /** The nodes that still hold every write they acknowledged for the rows that `members` assigns to them. */
       readonly complete: ReadonlySet<string>;
     }
   /** Too many replicas of some row are down or not up to date. */
   | { readonly kind: 'incomplete'; readonly missing: readonly NodeId[] }
-  /** The nodes are between two epochs, which usually takes less than a second. */
+  /** The nodes are moving to a new epoch, which usually takes less than a second. */
   | { readonly kind: 'between-epochs' };
 
-/** @param standings by node, of those that responded */
+/** @param standings the state of each node that responded, by node id */
 export function judgeMark(standings: ReadonlyMap<string, BackupStanding>, replicationFactor: number): MarkVerdict {
   const latest = latestOf(standings.values());
   if (latest === null) return { kind: 'between-epochs' };
@@ -48,14 +48,14 @@ export function judgeMark(standings: ReadonlyMap<string, BackupStanding>, replic
   return { kind: 'complete', epoch, members, complete };
 }
 
-/** The standing with the highest epoch; null if no node knows its cluster. */
+/** Returns the standing with the highest epoch, or null if no node knows its membership yet. */
 export function latestOf(standings: Iterable<BackupStanding>): BackupStanding | null {
   let latest: BackupStanding | null = null;
   for (const standing of standings) if (standing.epoch > (latest?.epoch ?? 0)) latest = standing;
   return latest;
 }
 
-/** Whether a write may have been acknowledged in the epoch after a joint one. */
+/** Returns whether a write may have been acknowledged in the epoch that follows this joint epoch. */
 function mayHaveEnded(
   { members, next }: BackupStanding,
   standings: ReadonlyMap<string, BackupStanding>,
@@ -67,7 +67,8 @@ function mayHaveEnded(
   if (2 * withoutVote.length >= members.length) return false;
   // A write in the next epoch needs a majority of the new replicas.
   if (next) return missingAmong(next, replicationFactor, complete) !== null;
-  // Earlier releases report neither. A change adds at most one node, so each majority of the new replicas has an old member.
+  // Older releases report neither their vote nor the new members. A change adds at most one node, so every majority of the new
+  // replicas includes an old member.
   return replicationFactor === 1 || rowHolders(members).some(({ node }) => !complete.has(node));
 }
 

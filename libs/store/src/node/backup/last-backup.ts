@@ -1,6 +1,6 @@
 /**
- * Stores the time of the last complete backup, which every backup reports to the nodes when it finishes. The backup process may
- * exit or never start, so only the nodes can tell monitoring that backups have stopped.
+ * Stores the time of the last complete backup, which each backup reports to the nodes when it finishes. The backup process may
+ * crash or never start, so only the nodes can tell monitoring that backups have stopped.
  */
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
@@ -11,7 +11,7 @@ const RECORD_KEY = nodeKey('n\0last-backup');
 const FORMAT = 1;
 
 /**
- * @param atMs the time of the restore point, ms since 1970
+ * @param atMs time of the restore point, in Unix milliseconds
  * @param settled called once the record is durable
  */
 export function recordLastBackup(engine: Pick<StorageEngine, 'write'>, atMs: number, settled: (error?: Error) => void): void {
@@ -21,12 +21,14 @@ export function recordLastBackup(engine: Pick<StorageEngine, 'write'>, atMs: num
   engine.write([{ key: RECORD_KEY, value: writer.finish() }], settled);
 }
 
-/** For the scrubber. A damaged record would make every checkpoint fail, and nothing in memory can replace it. */
+/**
+ * Called by the scrubber. A damaged record would make every checkpoint fail, and there is no in-memory copy to rewrite it from.
+ */
 export function dropLastBackupIfDamaged(engine: Pick<StorageEngine, 'get' | 'write'>): void {
   if (lastBackupMs(engine) === null) engine.write([{ key: RECORD_KEY, value: null }], () => {});
 }
 
-/** @returns ms since 1970; null if this node knows of no backup, or cannot read its record. The next backup writes it again. */
+/** Returns the time in Unix milliseconds, or null if the record is missing or unreadable. The next backup rewrites the record. */
 export function lastBackupMs(engine: Pick<StorageEngine, 'get'>): number | null {
   try {
     const bytes = engine.get(RECORD_KEY);

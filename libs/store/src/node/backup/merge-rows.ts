@@ -1,10 +1,10 @@
 /**
- * Merges the rows of one archived node into the replicas of a new cluster. What one node missed, another one has: after the rows of all
- * archived nodes, each replica has everything that was acknowledged before the mark.
+ * Merges the rows of one backed-up node into the replicas of a new cluster. A single node may have missed writes, but once all
+ * nodes have been merged, each replica holds every write acknowledged before the mark.
  *
- * Rows are merged whole, with their contexts, as repair does it. So a film that one node had removed is not brought back by another that had
- * not heard of it, nor by a device that repeats an old request later. Hints are applied too: where a write counted hints, they may be all
- * there is of it.
+ * As in repair, rows are merged whole, with their causal contexts. A removed film is therefore not brought back by a node that
+ * missed the removal, or by a device that later retries an old request. Hints are applied too, because they may be the only
+ * copies of a write that was acknowledged by a sloppy quorum.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
@@ -25,26 +25,28 @@ import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 import { isCorruption, keysOf, RowRecords, type RecordReader } from '../rows/row-records.js';
 import type { RowStore } from '../rows/row-store.js';
 
-/** More writes at once would fill the memory; RowStore refuses them far later. */
+/** Limits memory use. RowStore's own limit on pending writes is far higher. */
 const WRITES_AT_ONCE = 1_000;
-/** Yields to the caller after this many rows, even if they needed no write because other archived nodes had them too. */
+/** Yield to the caller after this many rows, even if none of them needed a write. */
 const ROWS_A_TURN = 1_000;
 const HINTS_AT_ONCE = 100;
 const END_OF_KEYS = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 
 export interface MergeCounts {
   rows: number;
-  /** Those of which records were damaged. What was intact has been merged. */
+  /** Rows with damaged records. Their intact records were merged. */
   damagedRows: number;
 }
 
 /**
- * Yields while it waits for writes, and returns once all are settled.
- * @param table what replayToMark has filled   @param replicasOf the new replicas of a row   @throws the first error of a write
+ * Merges all rows and hints. Yields while waiting for writes, and returns once all writes have settled.
+ * @param table the records rebuilt by replayToMark
+ * @param replicasOf returns a row's replicas in the new cluster
+ * @throws the first write error
  */
 export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => readonly RowStore[]): Generator<void, MergeCounts> {
   const reader = readerOf(table);
-  // How concurrent values are ranked does not matter here: all of them are merged.
+  // The sibling rule is irrelevant here, because all concurrent versions are merged.
   const records = new RowRecords(
     reader,
     () => 'latest',
@@ -84,7 +86,7 @@ export function* mergeRows(table: OrderedTable, replicasOf: (key: RowKey) => rea
   return counts;
 }
 
-/** Reads the row with its context; of a damaged one what is intact, with a context to match (row model, F8). */
+/** Reads a row and its context. For a damaged row, returns the intact versions and a context limited to them (row model, F8). */
 function wholeRow(records: RowRecords, key: RowKey): { snapshot: RowSnapshot; isDamaged: boolean } {
   try {
     const header = records.header(key);
@@ -105,8 +107,8 @@ function snapshotOf({ context, voided }: RowKnowledge, items: RowItems): RowSnap
 }
 
 /**
- * Sorted by table and name.
- * @param only the name of a table; default: all tables
+ * Yields row keys, sorted by table and row name.
+ * @param only restricts the scan to this table; default: all tables
  */
 export function* rowsIn(table: Pick<RecordReader, 'scan'>, only?: string): Generator<RowKey> {
   let from: Uint8Array = only === undefined ? ROWS_START : Buffer.from(`${only}\0`, 'latin1');
@@ -138,7 +140,7 @@ function* hintsIn(reader: RecordReader): Generator<Hint> {
   }
 }
 
-/** Like an engine, but without one: checks each record's checksum. */
+/** Reads a bare table as the storage engine would, verifying each record's checksum. */
 function readerOf(table: OrderedTable): RecordReader {
   return {
     get(key) {

@@ -2,8 +2,8 @@ import { markBatch, type Mark } from '../../core/backup/mark.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 
 /**
- * Writes a mark into the log of this node, and closes the segment that has it, so that it can be copied.
- * @param placed called once both are done, with the segment's file name; or with the error of the write
+ * Writes a mark to this node's log, then closes the segment so that it can be copied.
+ * @param placed called with the closed segment's file name, or with the write error
  */
 export function placeMark(
   engine: Pick<StorageEngine, 'write' | 'closeSegment'>,

@@ -1,6 +1,6 @@
 /**
- * Rebuilds the records of a node as they were at a mark, from the chain of files that a backup has of it (copy-plan.ts). It ends with the group that
- * has the mark. Other batches of that group were written at the same time, so they may be in or out.
+ * Rebuilds a node's records as of a mark, from that node's chain of backup files (copy-plan.ts). Replay ends with the group that
+ * contains the mark. The other batches in that group were concurrent with the mark, so including them is harmless.
  */
 import { TriptychError } from '@app/contracts';
 import { markIn } from '../../core/backup/mark.js';
@@ -15,9 +15,12 @@ import { isCheckpoint } from './copy-files.js';
 const CHUNK = 4096;
 
 /**
- * Yields after every few groups.
- * @param names all files of the chain, in order   @param mark its id   @param table empty   @param cut leaves out what it does not include
- * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, or if something is missing before the mark; the system's error
+ * Replays a chain of files into `table`, yielding every few groups.
+ * @param names all files of the chain, in order
+ * @param mark the id of the mark to stop at
+ * @param table an empty table
+ * @param cut if given, only the groups that it includes are applied
+ * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged or batches before the mark are missing; I/O errors
  */
 export function* replayToMark(
   files: CheckpointFiles,
@@ -34,7 +37,7 @@ export function* replayToMark(
     chunk = [];
   };
   const visit = ({ firstLsn, batchCount, wallMs, mutations }: Group): void => {
-    if (hasMark || firstLsn + batchCount <= nextLsn) return; // the checkpoint has it
+    if (hasMark || firstLsn + batchCount <= nextLsn) return; // past the mark, or already in the checkpoint
     if (firstLsn > nextLsn) throw incomplete(`batches ${nextLsn} to ${firstLsn - 1} are missing`);
     nextLsn = firstLsn + batchCount;
     const marks = mutations.map(markIn).filter((found) => found !== null);

@@ -1,4 +1,4 @@
-/** Finds every version of an item that the files of a chain contain, including those that a later write has removed or replaced. */
+/** Finds every item version in a chain of backup files, including versions that were later removed or replaced. */
 import type { RowKey } from '@app/contracts';
 import { unseal, type Mutation } from '../../core/codec/log-record.js';
 import type { LiveDelta } from '../../core/row/delta.js';
@@ -9,9 +9,10 @@ import { readThroughSegment } from '../storage/file-check.js';
 import { isCheckpoint } from './copy-files.js';
 
 /**
- * Yields after every few groups.
- * @param names of checkpoints and segments, in any order   @param visit may get a version many times
- * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged; the system's error
+ * Visits the versions, yielding every few groups.
+ * @param names checkpoint and segment files, in any order
+ * @param visit may be called more than once for the same version
+ * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged; I/O errors
  */
 export function* visitWrittenVersions(
   files: CheckpointFiles,
@@ -31,7 +32,7 @@ export function* visitWrittenVersions(
   }
 }
 
-/** Reads one record as if it were all that is left of its row. */
+/** Decodes one record by treating it as the only surviving record of its row. */
 function versionsIn(key: RowKey, recordKey: Uint8Array, sealed: Uint8Array): LiveDelta[] {
   const records = new RowRecords(
     { get: () => undefined, scan: (_, visit) => void visit(recordKey, unseal(recordKey, sealed)) },

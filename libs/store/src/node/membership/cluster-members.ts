@@ -1,10 +1,10 @@
 /**
- * A node's part in the membership of its cluster: its epoch and vote (epoch-keeper.ts), the decisions about the next epoch
+ * Combines a node's membership components: its epoch and vote (epoch-keeper.ts), consensus on the next epoch
  * (epoch-agreement.ts), gossip (gossip.ts) and membership changes (member-changes.ts).
  *
- * It also holds the **fence**: requests about rows are sent and answered within one epoch only. If the two nodes are in different epochs,
- * the one behind first adopts the later epoch, durably. So no request is acknowledged in a later epoch than its own, and two successive
- * epochs are safe side by side (row model, F18).
+ * It also implements the **epoch fence**: a row request is served only if both nodes are in the same epoch. If they are not, the
+ * node that is behind first adopts the later epoch durably. A request is therefore never acknowledged in a later epoch than it
+ * was sent in, and two successive epochs can safely coexist (row model, F18).
  */
 import { TriptychError, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -28,7 +28,7 @@ export interface ClusterMembersPorts {
   readonly random: Random;
   readonly founding: Membership | null;
   readonly seeds: readonly NodeId[];
-  /** The features that this node knows (features.ts). */
+  /** The features that this node supports (features.ts). */
   readonly features?: readonly string[];
   readonly send: SendToPeer;
   readonly isDown: (node: NodeId) => boolean;
@@ -36,7 +36,7 @@ export interface ClusterMembersPorts {
   /** See PeerTransport. */
   readonly connectTo: (member: RingMember) => Cancel;
   readonly syncProgress: () => SyncProgress;
-  /** Marks slots whose rows are not all here yet, durably and in one batch with `record`. */
+  /** Durably marks slots as unsynced, in the same batch as `record`. */
   readonly beginSync: (slots: readonly number[], record: Mutation, settled: (error?: Error) => void) => void;
   readonly onEpoch: (from: Membership | null, to: Membership) => void;
 }
@@ -66,7 +66,7 @@ export class ClusterMembers {
   readonly #activation: FeatureActivation;
   readonly #epochUpdates = new Map<NodeId, ((isTaught: boolean) => void)[]>();
 
-  /** @throws TriptychError REQUEST_INVALID if the cluster in the data directory was founded with another number of copies */
+  /** @throws TriptychError REQUEST_INVALID if the data directory belongs to a cluster with a different replication factor */
   constructor(private readonly ports: ClusterMembersPorts) {
     const {
       view,
@@ -125,7 +125,10 @@ export class ClusterMembers {
     this.#activation = new FeatureActivation({ ...shared, features, agreement: this.#agreement, gossip, isDown });
   }
 
-  /** @param by who requests the change   @param timeoutMs how long to wait for a majority */
+  /**
+   * @param by who requested the change
+   * @param timeoutMs how long to wait for a majority
+   */
   change(change: MemberChange, by: string, timeoutMs: number, settle: (answer: ChangeAnswer) => void): void {
     this.#changes.change(change, by, timeoutMs, settle);
   }
@@ -196,7 +199,9 @@ export class ClusterMembers {
     return this.#keeper.isEntering;
   }
 
-  /** This node's epoch as named in requests about rows. It includes a hash, since clusters founded separately use the same numbers. */
+  /**
+   * Identifies this node's epoch in row requests. Includes a hash, because separately bootstrapped clusters reuse epoch numbers.
+   */
   get mark(): number {
     return this.#keeper.known?.mark ?? 0;
   }
@@ -215,9 +220,10 @@ export class ClusterMembers {
   }
 
   /**
-   * After a peer refused a request for its epoch. A peer that is behind is sent this epoch. If this node is behind, it adopts the peer's
-   * before the request fails, so that the caller can start again.
-   * @param mayTeach false if the peer was just sent this epoch   @param done learns whether the peer is worth asking again
+   * Resolves an epoch mismatch after a peer has rejected a request. If the peer is behind, sends it this node's epoch. If this
+   * node is behind, it adopts the peer's epoch before the request fails, so that the caller can restart the operation.
+   * @param mayTeach false if this node has just sent its epoch to the peer
+   * @param done receives true if the peer has adopted this node's epoch, so the request can be retried
    */
   reconcile(peer: NodeId, theirEpoch: number, mayTeach: boolean, done: (isTaught: boolean) => void): void {
     if (theirEpoch > this.#keeper.epoch) this.#fetchEpoch(peer, () => done(false));

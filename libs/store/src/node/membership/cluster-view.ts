@@ -1,6 +1,6 @@
 /**
- * The cluster as one node sees it in its epoch. During a membership change a row has two sets of replicas, and every operation needs a
- * quorum of both (F18).
+ * One node's view of the cluster in its current epoch. During a membership change a row has two replica sets, and every operation
+ * needs a quorum of both (F18).
  */
 import {
   assert,
@@ -21,7 +21,7 @@ import { TokenRing } from '../../core/ring/token-ring.js';
 
 export interface RowPlacement {
   readonly others: readonly NodeId[];
-  /** The sets of replicas, this node included, of which a quorum is needed: two during a membership change (F18). */
+  /** The replica sets that must each reach a quorum, including this node. There are two during a membership change (F18). */
   readonly sets: readonly (readonly NodeId[])[];
   readonly epoch: number;
 }
@@ -34,7 +34,7 @@ export class ClusterView {
   #everyone: readonly NodeId[] = [];
   #peers: readonly NodeId[] = [];
   #witnesses: readonly NodeId[] = [];
-  /** Includes nodes that have left: their answers may still arrive. */
+  /** Includes nodes that have left, because their responses may still arrive. */
   readonly #zones = new Map<NodeId, ZoneId>();
   #sharedSlots: ReadonlyMap<NodeId, Uint8Array> | null = null;
   #gaining: readonly NodeId[] | null = null;
@@ -43,9 +43,10 @@ export class ClusterView {
   readonly #sources = new Map<number, readonly NodeId[] | null>();
 
   /**
-   * @param self this node as a member, present or future   @param replicationFactor copies of each row
-   * @param addresses configured addresses; they override those with which nodes joined
-   * @param witnessCount how many peers are told how far this node's log has come
+   * @param self this node, which may not have joined yet
+   * @param replicationFactor number of copies of each row
+   * @param addresses configured addresses, which override the addresses that nodes joined with
+   * @param witnessCount number of peers to which this node reports its log position
    */
   constructor(
     self: RingMember,
@@ -80,7 +81,7 @@ export class ClusterView {
     return this.#membership;
   }
 
-  /** During a change, those of both sets. */
+  /** All other members. During a membership change, includes both the old and the new members. */
   get peers(): readonly NodeId[] {
     return this.#peers;
   }
@@ -127,8 +128,9 @@ export class ClusterView {
   }
 
   /**
-   * Whom to sync a slot from, nearest first; null if this node has no copy of it. During a membership change these are the old
-   * replicas: a quorum of them has everything acknowledged, while the new ones are still fetching it.
+   * Returns the peers to sync a slot from, nearest first, or null if this node is not a replica of the slot. During a membership
+   * change only the old replicas are returned: a quorum of them holds every acknowledged write, while the new replicas are still
+   * fetching.
    */
   sourcesOf(slot: number): readonly NodeId[] | null {
     let sources = this.#sources.get(slot);
@@ -152,7 +154,7 @@ export class ClusterView {
     return (this.#ownSlots ??= slotsHeld(this.#rings, this.self));
   }
 
-  /** The peers that share slots with this node: 1 for each shared slot, else 0. */
+  /** For each peer that shares slots with this node, a mask with 1 for each shared slot. */
   get sharedSlots(): ReadonlyMap<NodeId, Uint8Array> {
     return (this.#sharedSlots ??= this.#findSharedSlots());
   }
@@ -163,7 +165,7 @@ export class ClusterView {
 
   describe(): RingReply {
     const { members = [] } = this.#membership ?? {};
-    // In a joint epoch clients see the old replicas: all of them still serve, and the new ones are not ready.
+    // In a joint epoch, clients are given the old members: these all still serve requests, and the new ones are not ready.
     return {
       clusterId: this.clusterId,
       epoch: this.epoch,
@@ -172,7 +174,7 @@ export class ClusterView {
     };
   }
 
-  /** Where the nodes and clients reach a member. */
+  /** Returns the address at which nodes and clients reach a member. */
   addressOf({ node, host, port }: RingMember): { readonly host: string; readonly port: number } {
     const configured = this.addresses.find((address) => address.node === node);
     return configured === undefined ? { host, port } : { host: configured.host, port: configured.port };
@@ -209,19 +211,19 @@ export class ClusterView {
 }
 
 /**
- * The slots that a node has in `to` but must sync when it comes from `from`, because it did not have them all the time. A node that
- * missed a whole change may have lost a slot and regained it, so it syncs all its slots.
+ * Returns the slots that a node must sync when it moves from epoch `from` to epoch `to`: those it holds in `to` but has not held
+ * continuously. A node that missed an entire change may have lost and regained any slot, so it syncs all its slots.
  */
 export function slotsGained(node: NodeId, from: Membership | null, to: Membership): number[] {
   const hasMissed = from === null || stableEpoch(to) - stableEpoch(from) > 2;
   const before = hasMissed ? [] : ringsOf(from);
   const after = ringsOf(to);
   const [held, wasHeld, isKept] = [slotsHeld(after, node), slotsHeld(before, node), slotsHeld(after.slice(0, 1), node)];
-  // A change in between may have been cancelled, so the node must also have held the slot in the epoch just before `to`.
+  // An intervening change may have been cancelled, so the node must also have held the slot in the epoch just before `to`.
   return slotsWhere((slot) => held[slot] === 1 && !(wasHeld[slot] === 1 && isKept[slot] === 1));
 }
 
-/** Members whose share differs by over 5% from their weight, because the zone rule leaves no choice (P9). */
+/** Returns the members whose share of the ring is forced by the zone rule to deviate from their weight by over 5% (P9). */
 export function imbalancesOf(membership: Membership | null): { node: NodeId; share: number; deviation: number }[] {
   if (membership === null) return [];
   return ringOf(membership.members, membership.replicationFactor)
@@ -229,7 +231,7 @@ export function imbalancesOf(membership: Membership | null): { node: NodeId; sha
     .map(({ member, share, deviation }) => ({ node: member.node, share, deviation }));
 }
 
-/** 1 for each slot of which the node has a copy in any of the rings. */
+/** Returns a mask with 1 for each slot that the node holds in any of the rings. */
 function slotsHeld(rings: readonly TokenRing[], node: NodeId): Uint8Array {
   const slots = new Uint8Array(SLOT_COUNT);
   for (const ring of rings) ring.slotsOf(node).forEach((isHeld, slot) => (slots[slot]! |= isHeld));
@@ -242,7 +244,7 @@ function slotsWhere(holds: (slot: number) => boolean): number[] {
   return slots;
 }
 
-/** The last epoch in which one set of members was alone. */
+/** Returns the number of the latest stable (non-joint) epoch. */
 const stableEpoch = ({ epoch, next }: Membership): number => (next === null ? epoch : epoch - 1);
 
 const ringsOf = ({ members, next, replicationFactor }: Membership): TokenRing[] =>
@@ -250,7 +252,7 @@ const ringsOf = ({ members, next, replicationFactor }: Membership): TokenRing[] 
 
 const NONE: ReadonlySet<NodeId> = new Set();
 
-/** Rings are cached: building one takes a moment, and all nodes of a simulated cluster need the same ones. */
+/** Rings are cached because they are slow to build, and all nodes of a simulated cluster need the same ones. */
 const RINGS_KEPT = 16;
 const rings = new Map<string, TokenRing>();
 

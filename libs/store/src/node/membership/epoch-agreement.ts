@@ -1,9 +1,9 @@
 /**
- * Decides the next epoch by single-decree Paxos among the members of the present one (epoch-vote.ts). The decision is adopted here and sent
- * to everybody; gossip reaches those who missed it.
+ * Decides the next epoch by single-decree Paxos among the members of the current epoch (epoch-vote.ts). The proposer adopts the
+ * decision and sends it to all members. Gossip reaches any that miss it.
  *
- * A proposer that gives up leaves nothing locked: the next one finishes its decision. A member that has accepted a value and hears of no
- * decision becomes that next proposer itself.
+ * A proposer that gives up leaves nothing locked, because the next proposer completes its decision. A member that has accepted a
+ * value and hears of no decision becomes the next proposer itself.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId } from '@app/contracts';
@@ -13,10 +13,12 @@ import { electorates, allMembers } from '../../core/membership/membership.js';
 import type { MemberReply, MemberRequestBody } from '../../ports/transport.js';
 import { knownFrom, type EpochKeeper, type KnownEpoch } from './epoch-keeper.js';
 
-/** Time limit of one attempt. A node that forgot its votes relies on it to know when earlier attempts are over. */
+/** Timeout of one attempt. A node that has lost its votes relies on this bound to know when earlier attempts have ended. */
 export const ATTEMPT_MS = 1_000;
 
-/** Sends one membership request. The reply is null if none came, and `error` says why; `settle` is not called after unsubscribing. */
+/**
+ * Sends one membership request. If it fails, `settle` receives null and the error. `settle` is not called after unsubscribing.
+ */
 export type AskMember = (
   to: NodeId,
   body: MemberRequestBody,
@@ -34,10 +36,10 @@ export interface EpochAgreementPorts {
 }
 
 export type Decision =
-  /** The next epoch has this value, which may be another proposer's. */
+  /** The next epoch was decided. Its value may come from another proposer. */
   | { readonly kind: 'decided'; readonly known: KnownEpoch }
   | { readonly kind: 'nothing' }
-  /** No majority answered. The value may still be decided later. */
+  /** No majority responded. The value may still be decided later. */
   | { readonly kind: 'failed'; readonly reason: string };
 
 export class EpochAgreement {
@@ -46,8 +48,9 @@ export class EpochAgreement {
   constructor(private readonly ports: EpochAgreementPorts) {}
 
   /**
-   * @param follows the present epoch   @param value the proposal; null to only finish what another proposer began
-   * @param timeoutMs when to give up; a decision may still come later
+   * @param follows the current epoch
+   * @param value the proposal; null to only complete another proposer's decision
+   * @param timeoutMs how long to keep trying; the value may still be decided afterwards
    */
   decide(follows: KnownEpoch, value: Uint8Array | null, timeoutMs: number, settle: (decision: Decision) => void): void {
     const attempt = new Attempt(this.ports, follows, value, timeoutMs, (decision) => {
@@ -80,7 +83,7 @@ const RETRY_MIN_MS = 100;
 const RETRY_MAX_MS = 800;
 
 class Attempt {
-  /** Null between attempts: answers that arrive then belong to an earlier one. */
+  /** Null between attempts, so that late responses to an earlier attempt are ignored. */
   #proposal: Proposal | null = null;
   #phase: 'promise' | 'accept' = 'promise';
   #round = 0;
@@ -93,7 +96,7 @@ class Attempt {
 
   constructor(
     private readonly ports: EpochAgreementPorts,
-    /** The present epoch. It is replaced if this node moves to the preferred founding. */
+    /** The current epoch. Replaced if this node switches to another bootstrap epoch (preferred-founding.ts). */
     private follows: KnownEpoch,
     private readonly value: Uint8Array | null,
     timeoutMs: number,
@@ -167,7 +170,7 @@ class Attempt {
 
   #countVote(proposal: Proposal, node: NodeId, answer: VoteAnswer): void {
     if (answer.kind === 'refused') this.#round = Math.max(this.#round, answer.promised?.round ?? 0);
-    // A proposer asks nobody to accept what it has not accepted itself: epoch-keeper.ts relies on it.
+    // A proposer must accept its own value before it asks others to. epoch-keeper.ts relies on this.
     if (node === this.ports.self && this.#phase === 'accept' && (answer.kind === 'refused' || answer.kind === 'elsewhere'))
       return this.#retry();
     if (answer.kind !== 'granted') return this.#refused(proposal, node, REFUSALS[answer.kind]);
@@ -202,7 +205,7 @@ class Attempt {
     });
   }
 
-  /** Tries again after a random pause that grows each time, so that two proposers do not stay in step. */
+  /** Retries with jittered exponential backoff, so that two proposers do not keep colliding. */
   #retry(): void {
     this.#dropAttempt();
     const { clock, random } = this.ports;

@@ -1,12 +1,12 @@
 /**
- * Keeps this node's epoch and its vote on the next one. Both are on disk before anybody is told. A node never returns to a lower
- * epoch and never takes a promise back, whatever restarts it goes through.
+ * Stores this node's epoch and its vote on the next epoch. Both are durable before they are reported, so a node never returns to
+ * a lower epoch or breaks a Paxos promise, even across restarts.
  *
- * A node with a lost or old disk (witness.ts finds out) may have forgotten a vote. It is then **in doubt** and does not vote until
- * every other member has said that it is in the same epoch and has accepted nothing there. A proposer accepts its own value before
- * it asks others to, so no decision can then be in progress that this node took part in. Promises do not count: that of a failed
- * attempt remains for the whole epoch. The node asks only once all attempts from before its restart must be over (gossip.ts). Until
- * its disk is known to be good or bad, it does not vote either.
+ * A node with a lost or old disk (detected by witness.ts) may have forgotten a vote. It is then **in doubt**, and abstains until
+ * every other member has confirmed that it is in the same epoch and has accepted no value. A proposer accepts its own value
+ * first, so this proves that no decision involving the forgotten vote is in progress. Promises are ignored in this check, because
+ * the promise from a failed attempt lasts for the whole epoch. The node asks only after all attempts from before its restart have
+ * timed out (gossip.ts). It also abstains until its disk has been checked.
  */
 import { TriptychError, type NodeId } from '@app/contracts';
 import {
@@ -30,7 +30,7 @@ export interface KnownEpoch {
   readonly membership: Membership;
   readonly bytes: Uint8Array;
   readonly hash: string;
-  /** Epoch and part of the hash: requests about rows name their epoch by it. */
+  /** The epoch number combined with part of the hash. Identifies the epoch in row requests. */
   readonly mark: number;
 }
 
@@ -38,10 +38,10 @@ export interface EpochKeeperPorts {
   readonly engine: StorageEngine;
   readonly self: NodeId;
   readonly founding: Membership | null;
-  /** The features that this node knows (features.ts). It enters no epoch that uses others. */
+  /** The features that this node supports (features.ts). It does not enter an epoch that uses any other feature. */
   readonly features?: readonly string[];
   readonly isDirectoryKnown: () => boolean;
-  /** Writes the record of a new epoch, in one batch with the list of slots that have yet to be synced. */
+  /** Writes the record of a new epoch in the same batch as the list of unsynced slots. */
   readonly store: (record: Mutation, from: Membership | null, to: Membership, settled: (error?: Error) => void) => void;
   readonly onAdopted: (from: Membership | null, to: Membership) => void;
 }
@@ -54,15 +54,15 @@ export class EpochKeeper {
   #known: KnownEpoch | null = null;
   #vote: Vote = NO_VOTE;
   #isInDoubt: boolean;
-  /** While in doubt: members of this epoch that have said they accepted nothing. */
+  /** While in doubt: the members of this epoch that have confirmed that they accepted no value. */
   readonly #withoutVote = new Set<NodeId>();
   #entering: KnownEpoch | null = null;
   #next: KnownEpoch | null = null;
   #waiting: { epoch: number; settle: (error?: Error) => void }[] = [];
-  /** Features of a later epoch that this node could not enter. */
+  /** The unsupported features that kept this node from entering a later epoch. */
   #unknownFeatures: readonly string[] = [];
 
-  /** @throws TriptychError STORE_FAILED if the directory uses features that this release does not know */
+  /** @throws TriptychError STORE_FAILED if the data directory uses features that this release does not support */
   constructor(private readonly ports: EpochKeeperPorts) {
     const { engine, founding } = ports;
     const stored = engine.get(MEMBERSHIP_KEY);
@@ -73,7 +73,7 @@ export class EpochKeeper {
       if (unknown.length > 0) throw lacks(unknown, 'data directory refused: it');
     } else if (founding !== null) {
       this.#known = knownFrom(encodeMembership(founding));
-      // Nothing waits for this write: until it is durable, the next start is given the same membership.
+      // There is no need to wait for this write: if it is lost, the next start receives the same initial membership.
       engine.write([{ key: MEMBERSHIP_KEY, value: this.#known.bytes }], () => {});
     }
     const vote = engine.get(VOTE_KEY);
@@ -117,14 +117,17 @@ export class EpochKeeper {
     );
   }
 
-  /** Votes cast before may be missing from the disk. */
+  /** Records that earlier votes may be missing from the disk. */
   enterDoubt(): void {
     this.#isInDoubt = true;
     this.#withoutVote.clear();
     this.ports.engine.write([{ key: DOUBT_KEY, value: new Uint8Array(1) }], () => {});
   }
 
-  /** Called with another member's answer to a question asked in this epoch. @param hasVoted whether it has accepted a value */
+  /**
+   * Records another member's response to a vote query sent in this epoch.
+   * @param hasVoted whether that member has accepted a value
+   */
   recordVoteStatus(from: NodeId, hasVoted: boolean): void {
     if (!this.#isInDoubt) return;
     if (hasVoted) this.#withoutVote.delete(from);
@@ -133,8 +136,9 @@ export class EpochKeeper {
   }
 
   /**
-   * Enters a decided epoch, or the preferred founding, unless the node is there or beyond. `settle` is called once that is durable; synchronously if it already is,
-   * and with an error if this release cannot read the epoch or lacks features that it uses.
+   * Enters a decided epoch or a preferred bootstrap epoch, unless the node is already in it or in a later one.
+   * @param settle called once the epoch is durable (synchronously if it already is), or with an error if this release cannot
+   *   decode the epoch or does not support its features
    */
   adopt(bytes: Uint8Array, settle: (error?: Error) => void): void {
     let known: KnownEpoch;
@@ -194,7 +198,7 @@ export class EpochKeeper {
       for (const { settle } of this.#waiting.splice(0)) settle(error);
     };
     try {
-      // Before the features are used, so that no older release takes their records for damage.
+      // Raise the format before any feature is used, so that an older release cannot mistake the new records for corruption.
       if (to.features !== undefined) this.ports.engine.raiseFormat();
     } catch (error) {
       return fail(error as Error);

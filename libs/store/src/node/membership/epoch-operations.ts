@@ -1,6 +1,6 @@
 /**
- * Restarts the client operations in progress when the epoch changes. An operation counts votes in the replica sets of one epoch, and a vote
- * from another epoch says nothing about those, so none is carried over. A COMMIT is sent again with the same bytes.
+ * Restarts in-flight client operations when the epoch changes. An operation counts votes against the replica sets of one epoch,
+ * so votes cannot carry over to the next. A restarted COMMIT sends the same bytes again.
  */
 import { Observable, type Subscriber, type Unsubscribable } from 'rxjs';
 import { type InFlightEntry, InFlightList } from '@app/time';
@@ -13,7 +13,10 @@ interface Restartable {
 export class EpochOperations {
   readonly #running = new InFlightList<Restartable>();
 
-  /** Cold. Unsubscribing cancels the call. @param begin called again, with a new call, in each new epoch */
+  /**
+   * Returns a cold Observable that runs the operation. Unsubscribing cancels it.
+   * @param begin starts the operation; called again with a new call in each new epoch
+   */
   run<T>(begin: (call: ClientCall<T>) => void, isCommit = false): Observable<T> {
     return new Observable<T>((subscriber) => {
       const operation = new Operation(this.#running, subscriber, begin, isCommit);

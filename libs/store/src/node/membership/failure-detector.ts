@@ -1,27 +1,28 @@
 /**
- * Decides which peers are up, from this node's own exchanges with them. It trusts no reports by others, so after a cut in one direction, or
- * between two nodes only, each node holds what is true for itself.
+ * Decides which peers are up, using only this node's own traffic with them. It ignores reports from other nodes, so each node's
+ * view stays accurate during a one-way or pairwise partition.
  *
- * - Every answer shows that a peer lives, errors included. Peers without other traffic are sent heartbeats: once a second each, or, if more
- *   than six are quiet, six a second in turn, so that the cost does not grow with the cluster. Peers with an open request are sent one at
- *   every beat.
- * - A peer is **suspect** if a request has been open for 750 ms and nothing was heard since, and **down** after 1,500 ms, or at once
- *   without a connection. Down is only an opinion: such a peer is asked last, and a quorum is judged by who answered.
- * - A peer is **silent** much sooner, when it is quiet for longer than usual (core/snitch/silence.ts). That passes no verdict on it, and
- *   only lets requests stop waiting.
- * - A peer that is down is probed at growing intervals of up to a second; if more than six are down, they share six probes a second. It is
- *   also probed at once when it calls us, or when a request needs it. Its first answer makes it up again. A call from it does not: it may
- *   be unable to hear us.
- * - **Self-doubt**: a late beat means that this process stood still. So all waits start again, and until the next beat a lost connection
- *   proves nothing. This is not repeated soon, or a process that keeps stalling would never notice a death.
+ * - Any response, even an error, shows that a peer is alive. An idle peer gets one heartbeat per second. If more than six peers
+ *   are idle, they take turns at six heartbeats per second, so the cost does not grow with the cluster. A peer with an
+ *   outstanding request gets a heartbeat on every beat.
+ * - A peer is **suspect** once a request has been outstanding for 750 ms with no response of any kind. It is **down** after 1,500
+ *   ms, or immediately if there is no connection. This is only advisory: a down peer is asked last, and quorums count actual
+ *   responses.
+ * - A peer is **silent** much sooner, once it has been quiet for longer than usual (core/snitch/silence.ts). This does not change
+ *   its state; it only lets requests stop waiting for it.
+ * - A down peer is probed with a backoff of up to one second. If more than six peers are down, they share six probes per second.
+ *   A peer is also probed immediately when it sends a request or when a request needs it. Its first response marks it up. A
+ *   request from it does not, because the peer may still be unable to hear this node.
+ * - **Self-doubt**: a late beat means that this process stalled. All waits then restart, and lost connections are ignored until
+ *   the next beat. This is rate-limited, because a process that keeps stalling would otherwise never detect a failure.
  *
- * With 72 nodes, a peer that dies without closing its connections may go unnoticed for 12 s, if nobody needs it. After a zone was cut off,
- * its peers are up again at once for reads, and within 4 s for writes, which leave hints until then.
+ * With 72 nodes, an idle peer that dies without closing its connections can go undetected for 12 s. When a partitioned zone
+ * returns, its peers are used immediately for reads and within 4 s for writes, which store hints until then.
  *
- * Refused: phi accrual (Hayashibara et al., 2004; Cassandra), which guesses the meaning of silence from the rhythm of one-way heartbeats.
- * Here silence is a request without an answer, slow peers are the snitch's task, and a wrong verdict costs only a detour. Also refused:
- * asking others to probe (SWIM), since a path that only they have does not help this coordinator. Source of the self-doubt: Lifeguard
- * (Dadgar et al., 2018).
+ * Phi accrual (Hayashibara et al., 2004; Cassandra) is not used. It infers failure from the timing of one-way heartbeats, whereas
+ * here silence means an unanswered request, the snitch handles slow peers, and a wrong verdict only reroutes a request. Indirect
+ * probes (SWIM) are not used either, because a path that only other nodes have is of no use to this coordinator. Self-doubt comes
+ * from Lifeguard (Dadgar et al., 2018).
  */
 import type { Subscription } from 'rxjs';
 import type { CallContext, NodeId } from '@app/contracts';
@@ -32,9 +33,9 @@ import { backgroundCall } from '../ask-peer.js';
 export interface FailureDetectorSettings {
   readonly beatMs: number;
   readonly heartbeatMs: number;
-  /** To all quiet peers together, and about as many probes to those that are down. */
+  /** Total rate for all idle peers. Down peers share about the same rate of probes. */
   readonly heartbeatsPerSecond: number;
-  /** How long a request may be open, with nothing heard, before its peer is suspect, and before it is down, ms. */
+  /** How long a request may go without any response before its peer is marked suspect, and before it is marked down. */
   readonly suspectAfterMs: number;
   readonly downAfterMs: number;
   readonly retryMinMs: number;
@@ -54,7 +55,7 @@ export const FAILURE_DETECTOR_SETTINGS: FailureDetectorSettings = {
 export interface FailureDetectorPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** In the order of their names, without this node. */
+  /** Sorted by name, excluding this node. */
   readonly peers: () => readonly NodeId[];
   readonly isUnconnected: (node: NodeId) => boolean;
   readonly ping: (node: NodeId, context: CallContext) => Subscription;
@@ -67,7 +68,7 @@ export type DownReason = 'unconnected' | 'silent';
 export interface PeerStanding {
   readonly state: 'up' | 'suspect' | 'down';
   readonly reason: DownReason | null;
-  /** Time in this state, ms; for a suspect, the time its request has been open. */
+  /** Time spent in this state. For a suspect peer, how long its request has been outstanding. */
   readonly forMs: number;
 }
 
@@ -87,13 +88,13 @@ interface Peer {
   cancelRetry: Cancel | null;
 }
 
-/** A beat this late means that the process stood still for too long to judge any peer, ms. */
+/** A beat this late means that the process stalled for too long to judge any peer. */
 const STALL_MS = 200;
 const PROBE_GAP_MS = 100;
 const PING_TIMEOUT_MS = 1_000;
-/** The usual silence assumed for a new peer. It is long, because either side has just started and is busy, ms. */
+/** Initial estimate of a peer's usual silence. It is generous because one side has just started and is busy. */
 const INITIAL_USUAL_SILENCE_MS = 500;
-/** A request may be refused for a peer that is down only if it was probed in vain within this time, ms. */
+/** A down peer may cause a request to be rejected only if a probe of that peer failed within this time. */
 const RECENT_PROBE_MS = 2_000;
 
 export class FailureDetector {
@@ -157,8 +158,8 @@ export class FailureDetector {
   }
 
   /**
-   * Whether a request may be refused for this peer: it is down and was probed in vain a moment ago. It is also probed again, for the next
-   * request.
+   * Returns whether the peer is down and a recent probe failed, which justifies rejecting a request. Also probes the peer again,
+   * for the benefit of the next request.
    */
   isSurelyDown(node: NodeId): boolean {
     if (!this.isDown(node) || this.#isDoubting) return false;
@@ -169,9 +170,10 @@ export class FailureDetector {
   }
 
   /**
-   * Whether the peer has been quiet for longer than usual, and has not answered a probe. If so many of the row's other replicas were lost
-   * earlier that they form no quorum without this node, the caller has nowhere else to go; then only a peer that is down counts.
-   * @param others all replicas of the row but this node
+   * Returns whether the peer has been quiet for longer than usual and has not responded to a probe. If earlier failures have left
+   * the row's other replicas unable to form a quorum without this node, the caller has no alternative coordinator. In that case
+   * the peer counts as silent only if it is down.
+   * @param others the row's replicas, excluding this node
    */
   isSilent(node: NodeId, others: readonly NodeId[]): boolean {
     const nowMs = this.ports.clock.monotonicMs();
@@ -246,7 +248,7 @@ export class FailureDetector {
     onBeat();
   }
 
-  /** The quiet peers to send a heartbeat now: all if they are few, otherwise the next ones by name. */
+  /** Selects the idle peers that get a heartbeat now: all of them if the budget allows, otherwise the next few by name. */
   #nextHeartbeats(quiet: readonly Peer[]): ReadonlySet<Peer> {
     const { beatMs, heartbeatsPerSecond } = this.settings;
     this.#heartbeatsLeft = Math.min(heartbeatsPerSecond, this.#heartbeatsLeft + (heartbeatsPerSecond * beatMs) / 1_000);
@@ -271,7 +273,7 @@ export class FailureDetector {
     const { beatMs, downAfterMs } = this.settings;
     const mayDoubt = nowMs - this.#doubtedAtMs > 2 * downAfterMs + lateMs;
     for (const peer of this.#peers.values()) {
-      // Time standing still is never waiting time, however often it happens.
+      // Time spent stalled never counts as waiting time, however often the process stalls.
       if (peer.silence.openSinceMs === null) continue;
       if (mayDoubt) peer.silence.restart(nowMs);
       else peer.silence.stoodStill(lateMs, nowMs);
@@ -287,7 +289,7 @@ export class FailureDetector {
   #markDown(peer: Peer, reason: DownReason): void {
     peer.reason = reason;
     peer.sinceMs = this.ports.clock.monotonicMs();
-    // A silent peer has already left a request unanswered; a lost connection may be back with the next one.
+    // A silent peer has already failed one request, whereas a lost connection may recover on the next attempt.
     peer.failures = reason === 'silent' ? 1 : 0;
     if (reason === 'silent') this.#probe(peer);
     else this.#scheduleProbe(peer);

@@ -1,10 +1,10 @@
 /**
- * Lets the cluster use a feature (features.ts) once every member knows it, by an epoch that lists it. Requests about rows stay within one
- * epoch, so no node that uses a feature meets one that does not.
+ * Activates a feature (features.ts) once every member supports it, by deciding an epoch that lists the feature. Row requests
+ * never cross epochs, so a node that uses a feature never exchanges rows with one that does not.
  *
- * Normally the first member that is up proposes the epoch, when every other member has just told it directly that it knows the feature.
- * A member that returns to an older release at that very moment is left out of the new epoch: it serves nothing until it runs a
- * release that knows the feature, and says so in its status.
+ * Normally the first live member proposes the epoch, right after every other member has confirmed its support directly. A member
+ * that is rolled back at that exact moment cannot enter the new epoch. It reports this in its status, and serves nothing until it
+ * is upgraded again.
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
@@ -18,30 +18,30 @@ export interface FeatureActivationPorts extends Omit<EpochAgreementPorts, 'onAdo
   readonly agreement: Pick<EpochAgreement, 'decide'>;
   readonly gossip: Pick<Gossip, 'adopted' | 'reportOf' | 'exchangeWith'>;
   readonly isDown: (node: NodeId) => boolean;
-  /** The features that this node knows. */
+  /** The features that this node supports. */
   readonly features: readonly string[];
 }
 
 export interface FeatureStatus {
-  /** In use: no release without them can join the cluster or open its data. */
+  /** Features in use. A release that lacks any of them cannot join the cluster or open its data. */
   readonly active: readonly string[];
-  /** Known to this node but not in use yet, with the members that lack them, are down, or have not answered it yet. */
+  /** Supported but inactive features, each with the members that lack it, are down, or have not responded yet. */
   readonly waiting: readonly { readonly feature: string; readonly for: readonly NodeId[] }[];
-  /** In use in a later epoch, which this node cannot enter because its release lacks them. */
+  /** Features that this release lacks and that keep this node from entering a later epoch. */
   readonly unknown: readonly string[];
 }
 
 const CHECK_EVERY_MS = 500;
-/** Members that have not all answered by then are asked again. */
+/** All members are asked again if they have not all responded within this time. */
 const ANSWERS_WITHIN_MS = 2_000;
 const PROPOSE_TIMEOUT_MS = 5_000;
-/** The chance per check that a member tries out of turn, in case the first one is up to others only: about every 25 s. */
+/** Probability per check that a member proposes out of turn (about every 25 s), in case the first live member is unable to. */
 const OUT_OF_TURN_PROBABILITY = 0.02;
 
 export class FeatureActivation {
   readonly #cancelChecks: Cancel;
   #isProposing = false;
-  /** The epoch in which all members were last asked what they know, and when. Only answers since then count. */
+  /** The epoch and time at which all members were last asked for their features. Only later responses count. */
   #asked: { readonly epoch: number; readonly atMs: number } | null = null;
   #hasToldAll = false;
 
@@ -82,7 +82,7 @@ export class FeatureActivation {
     const waiting = this.#notInUse(known);
     if (waiting.length === 0 || !members.some(({ node }) => node === self)) return;
     if (!this.#hasToldAll) {
-      // After a start, so that the last node to be upgraded is not waited for until gossip happens to reach it.
+      // Contact every member once after startup, so that activation need not wait for gossip to reach the last upgraded node.
       this.#hasToldAll = true;
       for (const { node } of members) if (node !== self) gossip.exchangeWith(node);
     }
@@ -95,7 +95,7 @@ export class FeatureActivation {
     const others = allMembers(known.membership).flatMap(({ node }) => (node === self ? [] : [node]));
     const hasRefused = (feature: string): boolean =>
       others.some((node) => gossip.reportOf(node)?.features.includes(feature) === false);
-    // A member that lacks it needs no question: gossip tells when that changes.
+    // Do not poll for a feature that a member is known to lack. Gossip will report the upgrade.
     const possible = waiting.filter((feature) => !hasRefused(feature));
     if (possible.length === 0) return;
     const { epoch } = known.membership;
@@ -109,7 +109,7 @@ export class FeatureActivation {
       const report = gossip.reportOf(node);
       return report?.epoch === epoch && report.atMs >= asked.atMs;
     };
-    // As for any other change, all members must have left the epoch before.
+    // As with any other change, all members must have left the previous epoch.
     if (!others.every((node) => hasAnswered(node) && gossip.adopted.has(node))) return;
     this.#asked = null;
     this.#isProposing = true;

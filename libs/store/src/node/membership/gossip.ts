@@ -1,10 +1,12 @@
 /**
- * Spreads epochs. Once a second each node exchanges digests with another one at random: its epoch, and which members are known to be in it.
- * A node that is behind is sent the membership. Gossip decides nothing else: a node that does not answer stays a member.
+ * Propagates epochs. Once per second, each node exchanges a digest with a random peer. The digest holds the node's epoch and the
+ * members known to have adopted it. A node that is behind is sent the membership. Gossip never changes the membership: an
+ * unresponsive node remains a member.
  *
- * Besides the members, gossip contacts the **seeds** from the configuration. A node that knows no living member any more, or none yet,
- * finds its cluster through them; without seeds, two parts that do not know each other would never meet (a logical partition). Sources:
- * DeCandia et al., Dynamo (SOSP 2007), 4.8.1 and 4.8.2; Demers et al., Epidemic algorithms (1987), push and pull.
+ * Gossip also contacts the configured **seeds**, through which a node that knows no live member finds its cluster. Without seeds,
+ * two groups of nodes that do not know each other would never meet (a logical partition).
+ *
+ * Sources: DeCandia et al., Dynamo (SOSP 2007), 4.8.1 and 4.8.2; Demers et al., Epidemic algorithms (1987), push and pull.
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
@@ -18,14 +20,14 @@ import { mayPreferFounding } from './preferred-founding.js';
 export interface GossipPorts extends Omit<EpochAgreementPorts, 'keeper' | 'onAdoptedBy'> {
   readonly keeper: Pick<EpochKeeper, 'known' | 'vote' | 'isInDoubt' | 'adopt' | 'recordVoteStatus'>;
   readonly seeds: readonly NodeId[];
-  /** The features that this node knows (features.ts). */
+  /** The features that this node supports (features.ts). */
   readonly features?: readonly string[];
 }
 
-/** What a node last said about itself. */
+/** The state that a node last reported. */
 export interface NodeReport {
   readonly epoch: number;
-  /** Those that it knows and that are not in use yet. */
+  /** Features that the node supports and that are not active yet. */
   readonly features: readonly string[];
   readonly atMs: number;
 }
@@ -33,12 +35,12 @@ export interface NodeReport {
 export interface GossipStats {
   readonly rounds: number;
   readonly failedRounds: number;
-  /** Nodes with another membership for the same epoch: clusters that were founded separately under one name. */
+  /** Nodes with a different membership for the same epoch: they were bootstrapped separately under the same cluster name. */
   readonly strangers: readonly NodeId[];
 }
 
 export const GOSSIP_EVERY_MS = 1_000;
-/** After this, all attempts from before a restart are over, and so are their messages. */
+/** After this time, all Paxos attempts from before a restart have ended and their messages have expired. */
 const FORGOTTEN_ATTEMPTS_MS = 3 * ATTEMPT_MS;
 
 export class Gossip {
@@ -74,7 +76,7 @@ export class Gossip {
     if (this.adopted.size > 0 && epoch === this.#adoptedEpoch) this.#adopted.add(node);
   }
 
-  /** Undefined if it has said nothing since this node started. */
+  /** Returns undefined if the peer has not reported since this node started. */
   reportOf(node: NodeId): NodeReport | undefined {
     return this.#reports.get(node);
   }

@@ -1,11 +1,12 @@
 /**
- * Carries out membership changes. An administrator's request creates a joint epoch, if a majority of all members agrees and no other change
- * is in progress. The rest happens by itself: once every node that gains rows says that it has them, a member proposes the epoch of the new
- * set alone. Normally that is the first member that is up, but now and then another tries, in case that one is up to others only.
+ * Carries out membership changes. An administrator's request creates a joint epoch, provided that a majority of the members
+ * agrees and no other change is in progress. The rest is automatic: once every node that gains rows has synced them, a member
+ * proposes an epoch with only the new members. Normally the first live member does this, but others try occasionally in case it
+ * is unable to.
  *
- * The next change waits until every member is known to have left the last epoch; witnesses.ts relies on it. Nodes that the change itself
- * removes are exempt, and so are those that an administrator declares gone for good. Otherwise, after the loss of several nodes, not even
- * the first could be replaced.
+ * A change cannot start until every member is known to have left the previous epoch; witnesses.ts relies on this. Nodes that the
+ * change removes are exempt, as are nodes that the administrator declares permanently gone. Without the exemption, a cluster that
+ * had lost several nodes could not replace any of them.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import { repeat, type Cancel } from '@app/time';
@@ -23,7 +24,7 @@ export interface MemberChangesPorts extends Omit<EpochAgreementPorts, 'onAdopted
   readonly gossip: Gossip;
   readonly isDown: (node: NodeId) => boolean;
   readonly gaining: () => readonly NodeId[];
-  /** Where the others will reach a new member: a configured address takes precedence over its own. */
+  /** Returns the address at which peers will reach a new member. A configured address overrides the member's own. */
   readonly addressOf: (member: RingMember) => Pick<RingMember, 'host' | 'port'>;
   /** See PeerTransport. */
   readonly connectTo: (member: RingMember) => Cancel;
@@ -37,11 +38,11 @@ export type ChangeAnswer =
 const CHECK_EVERY_MS = 500;
 const ASK_TIMEOUT_MS = 1_000;
 const FINISH_TIMEOUT_MS = 5_000;
-/** How long a value accepted here may stay undecided before this node finishes the decision, ms. */
+/** How long a value accepted by this node may remain undecided before this node completes the decision. */
 const STALE_VOTE_MS = 3_000;
-/** The chance per check that a member tries out of turn: about every 25 s. */
+/** Probability per check that a member proposes out of turn (about every 25 s). */
 const OUT_OF_TURN_PROBABILITY = 0.02;
-/** Every member asks for the progress in one of this many checks, for its own status. */
+/** Every member polls the progress once per this many checks, to keep its own status current. */
 const CHECKS_PER_STATUS = 4;
 
 export class MemberChanges {
@@ -114,7 +115,7 @@ export class MemberChanges {
     this.ports.agreement.decide(known, encodeMembership(next), timeoutMs, (decision) => settle(answerOf(decision, next)));
   }
 
-  /** Whether the next epoch only began to use features: that is no other change, and the request is made again in that epoch. */
+  /** Returns whether the next epoch only activated features. That is not a competing change, so the request is retried. */
   #isOvertakenByFeatures({ membership }: KnownEpoch): boolean {
     const now = this.ports.keeper.known?.membership;
     return now?.epoch === membership.epoch + 1 && now.next === null && now.features?.length !== membership.features?.length;
@@ -139,7 +140,7 @@ export class MemberChanges {
     return random.fraction() < 0.3; // so that not all members try at once
   }
 
-  /** @param mayFinish whether to end the change if every node has its rows */
+  /** @param mayFinish whether to complete the change if every node has synced its rows */
   #askProgress(known: KnownEpoch, mayFinish: boolean): void {
     const { self, ask, gaining, syncProgress, keeper, clock } = this.ports;
     const left = new Set(gaining());
@@ -164,7 +165,7 @@ export class MemberChanges {
     }
   }
 
-  /** Of the current epoch; null unless that is a joint one. */
+  /** Returns the progress of the current change, or null if the epoch is not joint. */
   #progress(): ChangeProgress | null {
     const {
       keeper: { known },
@@ -181,7 +182,7 @@ export class MemberChanges {
     return this.#tracked.progress;
   }
 
-  /** @param value the next epoch; null to finish what another member began */
+  /** @param value the next epoch; null to complete another member's proposal */
   #finish(known: KnownEpoch, value: Uint8Array | null): void {
     this.#isFinishing = true;
     this.ports.agreement.decide(known, value, FINISH_TIMEOUT_MS, () => {
@@ -190,14 +191,14 @@ export class MemberChanges {
     });
   }
 
-  /** Happens to a node that takes the name of a founding one. */
+  /** Returns an error text if peers are configured with another address, as when a new node reuses an initial member's name. */
   #misplacement(member: RingMember): string | null {
     const { host, port } = this.ports.addressOf(member);
     if (host === member.host && port === member.port) return null;
     return `the other nodes are configured to reach ${member.node} at ${host}:${port}, not at ${member.host}:${member.port}: use the configured address, or another name`;
   }
 
-  /** @param settle receives the reason why the change's new node cannot join, or null */
+  /** @param settle receives the reason why the new node cannot join, or null if it can */
   #checkNewcomer(known: KnownEpoch, change: MemberChange, settle: (problem: string | null) => void): void {
     if (!('member' in change)) return settle(null);
     const disconnect = this.ports.connectTo(change.member);

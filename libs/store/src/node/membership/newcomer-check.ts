@@ -1,7 +1,7 @@
 /**
- * Checks a node before it joins. A joint epoch needs a quorum of the new members too, and ends only when the new node has its rows. So
- * a node that cannot be reached, or cannot enter the epoch, would leave the cluster without fault tolerance until the change is cancelled.
- * A node that joins the wrong zone would put two replicas into one zone.
+ * Checks a node before it joins. A joint epoch also needs a quorum of the new members, and ends only when the new node has synced
+ * its rows. A new node that is unreachable or cannot enter the epoch would therefore leave the cluster without fault tolerance
+ * until the change is cancelled. A node that joins the wrong zone would put two replicas in one zone.
  */
 import { type ErrorDetails, type RingMember, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -13,14 +13,14 @@ export interface NewcomerCheckPorts {
   readonly ask: AskMember;
 }
 
-/** How long a node that is still starting may take to respond, ms. */
+/** How long to wait for a response from a node that may still be starting. */
 const RESPOND_WITHIN_MS = 5_000;
 const RETRY_MS = 250;
 const ASK_TIMEOUT_MS = 1_000;
 
 /**
- * @param settle receives the reason why the node cannot join, or null
- * @returns stops the retries; `settle` may then never be called
+ * @param settle receives the reason why the node cannot join, or null if it can
+ * @returns a function that stops the retries, after which `settle` may never be called
  */
 export function checkNewcomer(
   ports: NewcomerCheckPorts,
@@ -55,7 +55,7 @@ function causeOf(error: Error | undefined): string {
   return ` (${reason === 'name' && typeof theirs === 'string' ? `${theirs} is listening at that address` : error.message})`;
 }
 
-/** Finds a node that responds but does not enter the current epoch, because its release lacks features that are in use. */
+/** Detects a node that responds but cannot enter the current epoch because its release lacks an active feature. */
 function checkRelease(
   { ask }: NewcomerCheckPorts,
   known: KnownEpoch,

@@ -1,9 +1,9 @@
 /**
- * Removes rows from a node that is no longer their replica, after a membership change or when a late message brought one. The row may hold
- * something known nowhere else (a write acknowledged at ONE, a hint in flight), so its owners are first sent what they lack. The row is
- * dropped once a quorum of them has all of it. If that fails, it stays and is tried again.
+ * Deletes rows for which this node is no longer a replica, either after a membership change or because a late message created
+ * them. Such a row may hold the only copy of a write (one acknowledged at ONE, or a hint in flight), so its owners are first sent
+ * whatever they lack. The row is dropped once a quorum of its owners holds all of it. Otherwise it is kept for a later attempt.
  *
- * Leftover rows do no harm: nobody asks for them, and a slot that this node regains is synced again whatever is still there.
+ * Leftover rows are harmless: they are never read, and a slot that this node regains is always synced again.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
@@ -20,7 +20,7 @@ import type { ClusterView } from './cluster-view.js';
 
 export interface RowReleasePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'epoch' | 'membership' | 'ownSlots' | 'replicasOf' | 'replicationFactor'>;
-  /** Whether the next epoch is on its way to disk: it may give rows back to this node. */
+  /** Whether the next epoch is being written to disk. That epoch may assign rows back to this node. */
   readonly isEnteringEpoch: () => boolean;
 }
 
@@ -31,19 +31,19 @@ export interface RowReleaseStats {
 
 interface ForeignRows {
   readonly keys: RowKey[];
-  /** Where to go on: after a row, or at a slot. Null at the end of the ring. */
+  /** The row to resume after, or the slot to resume at. Null at the end of the ring. */
   readonly next: RowKey | number | null;
 }
 
-/** Wait after a change, while others may still be fetching rows, ms. */
+/** Delay after a membership change, during which other nodes may still be fetching rows. */
 const AFTER_CHANGE_MS = 5_000;
 const EVERY_MS = 600_000;
 const ROWS_AT_ONCE = 64;
-/** With two nodes in a zone, the slots of others form a thousand ranges. Looking into all at once would stop the node for tens of ms. */
+/** With two nodes per zone, foreign slots form about 1,000 ranges. Scanning all at once would block for tens of milliseconds. */
 const RANGES_AT_ONCE = 32;
 const PAUSE_MS = 10;
 const ANSWER_TIMEOUT_MS = 2_000;
-/** Messages per row and owner; a large row needs several. */
+/** Maximum number of messages per row and owner. A large row needs several. */
 const ROUNDS_MAX = 64;
 
 export class RowRelease {
@@ -75,7 +75,7 @@ export class RowRelease {
     if (!this.#isStopped) this.#cancelTimer = this.ports.clock.after(delayMs, task);
   }
 
-  /** @param from the row to continue after, or the first slot */
+  /** @param from the row to resume after, or the slot to start at */
   #releasePage(from: RowKey | number = 0): void {
     const { view } = this.ports;
     if (view.membership === null || view.membership.next !== null)
@@ -84,7 +84,7 @@ export class RowRelease {
     try {
       page = this.#foreignRows(from);
     } catch {
-      return this.#schedule(EVERY_MS, () => this.#releasePage()); // the table cannot be read, which is handled elsewhere
+      return this.#schedule(EVERY_MS, () => this.#releasePage()); // an unreadable table is handled elsewhere
     }
     const { keys, next } = page;
     this.#releaseEach(keys, () =>
@@ -94,7 +94,7 @@ export class RowRelease {
     );
   }
 
-  /** The next rows in slots that this node no longer has. */
+  /** Returns the next page of rows in slots that this node no longer holds. */
   #foreignRows(from: RowKey | number): ForeignRows {
     const { rows, view } = this.ports;
     const own = view.ownSlots;
@@ -117,7 +117,7 @@ export class RowRelease {
     this.#release(key, () => this.#schedule(0, () => this.#releaseEach(keys, done)));
   }
 
-  /** Checked per row: during a page a change may begin and return slots, which are then synced by comparing with what is here. */
+  /** Checked for each row, because a change may return a slot mid-page, and the slot's sync relies on the rows still here. */
   #isForeign({ table, row }: RowKey): boolean {
     const { view, isEnteringEpoch } = this.ports;
     return view.membership?.next === null && !isEnteringEpoch() && view.ownSlots[slotOf(tokenOf(table, row))] === 0;
@@ -141,7 +141,7 @@ export class RowRelease {
           nextOwner();
         });
       }
-      // The row may have been written to in the meantime, or belong to this node again.
+      // In the meantime, the row may have been written to or assigned back to this node.
       if (covered < needed || view.epoch !== epoch || !this.#isForeign(key) || rows.header(key) !== header) return done();
       rows.drop(key, (error) => {
         if (error === undefined) {
@@ -170,7 +170,7 @@ export class RowRelease {
           isCovered = coversKnowledge(theirs, header);
           difference = isCovered ? null : this.ports.rows.difference(key, theirs);
         } catch {
-          return settle(false, false); // the row is damaged, or the reply malformed
+          return settle(false, false); // damaged row or malformed reply
         }
         if (isCovered) return settle(true, rounds < roundsLeft);
         if (difference === null || rounds === 0) return settle(false, false);

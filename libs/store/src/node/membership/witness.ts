@@ -1,31 +1,32 @@
 /**
- * Tells an honest disk from a lost or an old one. A directory can say that it is empty, or not the last run's. It cannot say that it was
- * rolled back: a copy of a running directory looks like a crash, and a copy of a stopped one like a clean stop. So peers remember, durably,
- * which directory a node runs on and how far its log has come. A node that starts asks them, and has no vote until it knows (row model,
- * F11).
+ * Detects a lost or old (rolled-back) disk. A node can see that its data directory is empty or is not the one it last opened, but
+ * it cannot see a rollback: a copy of a running directory looks like a crash, and a copy of a stopped one looks like a clean
+ * stop. Peers therefore durably record each node's directory id and log position. A starting node queries them, and has no vote
+ * until it knows its standing (row model, F11).
  *
- *     no peer knows another directory of this node        a new member: votes at once
- *     the directory is new, and a peer knows another one  a lost disk
- *     a peer has witnessed a later batch than is here     an old disk
- *     the directory is not the one last opened            an old disk: a copy may be of any age
- *     otherwise                                           healthy: an unclean stop on an honest disk loses nothing
+ *     no peer knows another directory for this node       new member: votes immediately
+ *     the directory is new, and a peer knows another one  lost disk
+ *     a peer has witnessed a later batch than is here     old disk
+ *     the directory is not the one last opened            old disk: a copy may be of any age
+ *     otherwise                                           healthy: an unclean stop on an intact disk loses nothing
  *
- * **How many must answer.** A *new* directory acknowledges nothing until a majority of the peers has it on disk and says that it knows no
- * other one. Two majorities meet, so a lost disk is always found. An *existing* directory needs half of the peers, rounded down with the
- * node itself counted in: one of two. The price: an old disk passes if the only peer that saw the node's last hours is down, and the other
- * was down during those hours; it loses its vote when that peer is back.
+ * **Required responses.** A *new* directory acknowledges no writes until a majority of the peers has durably recorded it and
+ * knows of no other directory. Any two majorities overlap, so a lost disk is always detected. An *existing* directory needs
+ * responses from half of the cluster size, rounded down: one peer in a cluster of three. As a result, an old disk goes undetected
+ * if the only peer that saw the node's latest writes is down. The node loses its vote when that peer returns.
  *
- * **Who is told.** Every peer is told of a directory and of each start on it. How far the log has come since is told only to six
- * **witnesses**, because each such message is a write there. Half of them must answer for an existing directory, too.
- * core/membership/witnesses.ts proves that this is enough.
+ * **Witnesses.** Every peer is told about each directory and each start. The log position is reported to only six **witnesses**,
+ * because each report costs the receiver a write. For an existing directory, half of the witnesses must respond as well.
+ * core/membership/witnesses.ts proves that this is sufficient.
  *
- * **What an honest disk can rely on.** Only durable batches are told, and a peer confirms only what it has on disk. A peer that lost its
- * own disk says so; it does not count unless everybody has answered, and it is told everything again. A run whose start was not confirmed
- * keeps the position at which it was opened, so writes made meanwhile do not make an old disk look up to date.
+ * **Reliability of the records.** Only durable positions are reported, and a peer confirms only what it has made durable. A peer
+ * that has lost its own disk says so. Its response counts only if all peers have responded, and it is sent everything again.
+ * Until a start is confirmed, the node keeps the position at which it opened the directory, so that new writes cannot make an old
+ * disk look current.
  *
- * **What can pass.** Positions are told once a second if they changed, so an old disk passes if all batches it lacks are younger than that.
- * Refused: the position in every acknowledgement, which costs every message and narrows that second only a little; and a boot id beside the
- * directory, because a virtual machine that is rolled back keeps it.
+ * **Limitation.** Positions are reported once per second if they have changed, so a rollback of less than a second can go
+ * undetected. Adding the position to every acknowledgement would enlarge every message and barely narrow that window. A boot id
+ * would not help, because a virtual machine keeps it when rolled back.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId } from '@app/contracts';
@@ -55,7 +56,7 @@ export interface WitnessPorts {
   readonly peers: () => readonly NodeId[];
   readonly witnesses: () => readonly NodeId[];
   readonly ask: SendToPeer<WitnessRequestBody>;
-  /** Whether rows are still being synced after a loss: then this node's ignorance of a directory proves nothing. */
+  /** Whether this node is still syncing after a data loss. If so, having no record of a peer's directory proves nothing. */
   readonly isAmnesic: () => boolean;
   readonly forgetAll: (reason: 'lost-disk' | 'old-disk', record: Mutation, settled: (error?: Error) => void) => void;
 }
@@ -63,16 +64,16 @@ export interface WitnessPorts {
 export interface WitnessStats {
   readonly standing: Standing;
   readonly directory: { readonly id: string; readonly generation: number };
-  /** Written only to remember what peers said. */
+  /** Number of batches written only to record peers' reports. */
   readonly batches: number;
-  /** Peers that know this directory and its start, and for witnesses the latest position. */
+  /** Number of peers that know this directory and this start. A witness must also know the latest position. */
   readonly toldPeers: number;
 }
 
 const TELL_EVERY_MS = 1_000;
 const ASK_EVERY_MS = 200;
 const ANSWER_TIMEOUT_MS = 1_000;
-/** How long requests wait for the peers' answers after a start, ms. After that, requests that need a vote are refused. */
+/** How long requests are held after startup while waiting for peers. Afterwards, requests that need a vote are rejected. */
 const HOLD_MS = 3_000;
 const RECORD_KEY = nodeKey('n\0directory');
 
@@ -84,8 +85,8 @@ export class Witness {
   readonly #toldPositions = new Map<NodeId, number>();
   readonly #witnessed: WitnessedDirectories;
   /**
-   * The highest LSN each peer may have been told in this run. A peer that knows a later one than that, and than was here at the
-   * start, proves an old disk.
+   * The highest LSN that may have been reported to each peer in this run. If a peer knows an LSN above both this and the LSN at
+   * startup, the disk is old.
    */
   readonly #toldLsns = new Map<NodeId, number>();
   #highestGeneration = 0;
@@ -119,12 +120,12 @@ export class Witness {
     return this.#standing !== 'unknown';
   }
 
-  /** Whether writes may be acknowledged. If no peer knew of this directory, its loss could not be noticed. */
+  /** Whether writes may be acknowledged. False until peers know this directory, because its loss would go undetected. */
   get mayAcknowledge(): boolean {
     return this.#record.state !== 'unborn';
   }
 
-  /** Runs the task once the standing is known or the peers have had their time; synchronously if so. */
+  /** Runs the task once the standing is known or HOLD_MS has passed. Runs it synchronously if that is already the case. */
   whenKnown(task: () => void): Cancel {
     if (!this.isHoldingRequests) {
       task();
@@ -137,10 +138,10 @@ export class Witness {
 
   answer({ from, isAsking, claim }: WitnessRequestBody, settle: (body: PeerReplyBody | null, error?: Error) => void): void {
     this.#witnessed.inOrder(from, (last) => {
-      // The peer has started, on whatever disk, and may have forgotten what it was told.
+      // The peer has restarted, possibly on another disk, and may have lost this node's position.
       if (isAsking) this.#toldPositions.delete(from);
       const reply: PeerReplyBody = { kind: 'witnessed', claim: last, isAmnesic: this.ports.isAmnesic() };
-      // A question changes nothing: the peer cannot know yet whether its directory is the right one.
+      // A query never overwrites a record, because the peer does not know yet whether its directory is the right one.
       const isNews = last === null || (!isAsking && supersedes(claim, last));
       if (isNews) this.#witnessed.record(from, claim, (error) => (error === undefined ? settle(reply) : settle(null, error)));
       else settle(reply);
@@ -180,7 +181,7 @@ export class Witness {
     if (isAsking) this.#decide();
   }
 
-  /** The first message to a peer in a run is always a question, which leaves the peer's knowledge as it is. */
+  /** The first message to a peer in each run is a query, which does not overwrite the peer's record. */
   #exchange(peer: NodeId): void {
     if (this.#pending.has(peer) || this.#isStopped) return;
     const isAsking = !this.isKnown || !this.#answers.has(peer);
@@ -188,11 +189,11 @@ export class Witness {
     const { generation, id } = this.#record;
     const lsn = isAsking ? this.#record.lsn : engine.durableLsn;
     const position = this.#position();
-    // Counts as told from now on: the message may arrive twice, and only the second answer be received.
+    // Count the LSN as reported now: the message may be delivered twice, with only the second response arriving.
     const highestToldLsn = Math.max(this.#toldLsns.get(peer) ?? 0, this.#record.lsn, lsn);
     if (!isAsking) {
       this.#toldLsns.set(peer, highestToldLsn);
-      // Set before the answer arrives: if the peer restarts in between, the answer is no longer true.
+      // Set this before the response arrives, so that a restart of the peer in between can clear it.
       this.#toldPositions.set(peer, position);
     }
     const claim = { generation, id, lsn };
@@ -229,7 +230,7 @@ export class Witness {
     this.#write({ ...this.#record, state: 'confirmed' }, () => this.#settleStanding(isNew ? 'new' : 'healthy'));
   }
 
-  /** This is not the disk that the node had, and it may lack anything: continues under a new directory id. */
+  /** Continues under a new directory id after detecting a lost or old disk, which may be missing any data. */
   #replaceDirectory(): void {
     this.#isDeciding = true;
     const reason = this.#record.state === 'unborn' || this.#standing === 'new' ? 'lost-disk' : 'old-disk';
@@ -261,7 +262,7 @@ export class Witness {
     for (const task of held) task();
   }
 
-  /** Replaces the record once the new one is durable. If the disk fails, the standing stays unknown. */
+  /** Replaces the in-memory record once the new one is durable. If the write fails, the standing remains unknown. */
   #write(record: DirectoryRecord, done: () => void): void {
     const { id } = record;
     this.ports.engine.write([{ key: RECORD_KEY, value: encodeDirectory(record) }], (error) => {
@@ -271,7 +272,7 @@ export class Witness {
     });
   }
 
-  /** Leaves out batches that only record what peers said, or two nodes would keep each other writing forever. */
+  /** Excludes batches that only record peers' reports. Otherwise two nodes would trigger each other's writes forever. */
   #position(): number {
     return this.ports.engine.durableLsn - this.#witnessed.batches;
   }

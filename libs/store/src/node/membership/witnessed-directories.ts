@@ -1,6 +1,6 @@
 /**
- * What this node has witnessed of its peers (witness.ts). A record is on disk before the peer is answered. The messages of one peer are
- * handled in order, so that none overwrites a newer one.
+ * Stores the directories and log positions that peers report to this node (witness.ts). A record is durable before the peer gets
+ * a response. Each peer's messages are handled in order, so an older report never overwrites a newer one.
  */
 import type { NodeId } from '@app/contracts';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -36,7 +36,10 @@ export class WitnessedDirectories {
     });
   }
 
-  /** What is in memory. A damaged record that is not is dropped, or no checkpoint could be taken: that peer may be gone for good. */
+  /**
+   * Returns mutations that rewrite the records from memory. A damaged record with no in-memory copy is deleted, because it would
+   * make every checkpoint fail and its peer may never report again.
+   */
   records(): Mutation[] {
     const damaged: NodeId[] = [];
     this.engine.scan(ALL, (key, value) => void (value === null && damaged.push(peerOf(key))));
@@ -50,7 +53,7 @@ export class WitnessedDirectories {
   }
 }
 
-/** One of this node's own records; null if there is none or it is damaged, which amounts to the same. */
+/** Reads one of this node's own records. Returns null if the record is missing or damaged. */
 export function readRecord<T>(engine: StorageEngine, key: Uint8Array, decode: (bytes: Uint8Array) => T): T | null {
   try {
     const bytes = engine.get(key);

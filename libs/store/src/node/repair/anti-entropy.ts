@@ -1,12 +1,13 @@
 /**
- * Keeps replicas equal even if nobody reads them. In each round a node compares its Merkle tree with that of one peer, over the slots that
- * both hold, and repairs the differences in both directions.
+ * Keeps replicas in sync even if their rows are never read. In each round, a node compares its Merkle tree with one peer's over
+ * the slots they share, and repairs differences in both directions.
  *
- * Peers take turns, about one every ten seconds. A peer is compared with at once when it is back after being down, when the last comparison
- * failed, or when a hint for it was dropped.
+ * Rounds run about every ten seconds and rotate through the peers. A peer is compared out of turn when it comes back up, when the
+ * last comparison failed, or when a hint for it was dropped.
  *
- * There are no tombstones to collect before a deadline, so it does not matter how long a replica was away. Source: DeCandia et al., Dynamo
- * (SOSP 2007), 4.7.
+ * There are no tombstones and no garbage collection deadline, so a replica can be away for any length of time.
+ *
+ * Source: DeCandia et al., Dynamo (SOSP 2007), 4.7.
  */
 import type { NodeId } from '@app/contracts';
 import { repeat, type Cancel, type Random } from '@app/time';
@@ -19,7 +20,7 @@ import { Pace } from './pace.js';
 import { TreeExchange, type ExchangeCounts, type ExchangeOutcome, type TreeExchangePorts } from './tree-exchange.js';
 
 export interface AntiEntropySettings {
-  /** Between rounds, ms, varied by up to a fifth. */
+  /** Interval between rounds, with up to 20% jitter. */
   readonly roundEveryMs: number;
   readonly lookEveryMs: number;
   readonly bytesPerSecond: number;
@@ -35,9 +36,9 @@ export interface AntiEntropyPorts extends TreeExchangePorts {
   readonly random: Random;
   readonly view: Pick<ClusterView, 'self' | 'sharedSlots'>;
   readonly isDown: (node: NodeId) => boolean;
-  /** Whether hints are being replayed to it: what it lacks now is probably on its way. */
+  /** Whether hints are being replayed to the peer. If so, the writes it lacks are probably on their way. */
   readonly isReceivingHints: (node: NodeId) => boolean;
-  /** Without a vote this node is no source for repair and compares nothing. */
+  /** A node without a vote neither serves as a repair source nor starts comparisons. */
   readonly hasVoteForAll: (slots: Uint8Array) => boolean;
 }
 
@@ -46,7 +47,7 @@ export interface AntiEntropyStats extends Readonly<ExchangeCounts> {
   readonly rounds: number;
   readonly equalRounds: number;
   readonly failedRounds: number;
-  /** How long ago each peer's tree was found equal to this node's, ms; null if never since the start. */
+  /** Time since each peer's tree last matched this node's. Null if it has not matched since startup. */
   readonly agreedAgoMs: Readonly<Record<NodeId, number | null>>;
 }
 
@@ -55,7 +56,7 @@ interface Peer {
   wasDown: boolean;
   isRequested: boolean;
   notBeforeMs: number;
-  /** In the last round, its disk or this node's took no writes. */
+  /** Whether the last round found that the peer's disk or this node's disk was rejecting writes. */
   isUnwritable: boolean;
   lastRound: number;
   agreedAtMs: number | null;
@@ -91,7 +92,10 @@ export class AntiEntropy {
     this.#peer(node).isRequested = true;
   }
 
-  /** Answers a peer that compares its tree with this node's, from durable state. @throws STORE_RECORD_CORRUPT on a malformed request */
+  /**
+   * Responds to a peer's tree comparison request from durable state.
+   * @throws STORE_RECORD_CORRUPT if the request is malformed
+   */
   answer(request: TreeRequestBody): PeerReplyBody {
     const { tree } = this.ports;
     const slots = this.ports.view.sharedSlots.get(request.from) ?? NO_SLOTS;
@@ -176,7 +180,7 @@ export class AntiEntropy {
     try {
       this.#exchange = new TreeExchange(this.ports, peer.node, slots, this.#pace, this.#counts, peer.isUnwritable, ended);
     } catch {
-      return ended('failed'); // the table cannot be read, which is handled elsewhere
+      return ended('failed'); // an unreadable table is handled elsewhere
     }
     this.#exchange.start();
   }

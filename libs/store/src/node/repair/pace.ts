@@ -1,4 +1,4 @@
-/** Limits background work to a number of bytes a second, with short bursts. */
+/** Limits background work to a number of bytes per second, allowing short bursts. */
 const BURST_MS = 100;
 
 export class Pace {

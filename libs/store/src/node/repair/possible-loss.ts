@@ -1,7 +1,7 @@
 /**
- * Records that acknowledged writes may have been lost. If a write quorum of a slot's replicas lose their data, a sync can collect
- * only what the other replicas still have. The cluster then serves that state, which is better than serving nothing, but may lack
- * acknowledged adds and show removed items. The report is durable, and remains until an administrator dismisses it.
+ * Records that acknowledged writes may have been lost. If a write quorum of a slot's replicas lose their data, a sync can recover
+ * only what the remaining replicas hold. The cluster serves that state rather than nothing, but acknowledged adds may be missing
+ * and removed items may reappear. The report is durable, and remains until an administrator dismisses it.
  */
 import { nodeId, type NodeId } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -13,7 +13,7 @@ import type { Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { readRecord } from '../membership/witnessed-directories.js';
 
 export interface LossReport {
-  /** When this node first noticed it, ms since 1970. */
+  /** When this node first detected the loss, in Unix milliseconds. */
   readonly detectedAtMs: number;
   /** How many of the ring's 4,096 slots are affected on this node. */
   readonly slotCount: number;
@@ -46,7 +46,7 @@ export class PossibleLoss {
     this.#report = { ...before, slotCount: Math.min(SLOT_COUNT, before.slotCount + slotCount), nodes: all };
   }
 
-  /** @param settled called once the report is gone from the disk too */
+  /** @param settled called once the report has been deleted from disk */
   dismiss(settled: (error?: Error) => void): void {
     this.#report = null;
     this.engine.write([this.record()], settled);

@@ -1,12 +1,12 @@
 /**
- * Makes the replicas of a row equal before a read answers, so that successive quorum reads never go backwards: what this read shows is then
- * on a quorum, where the next one finds it. Repair after the answer would not do: a write seen once on one replica could then disappear
- * again (row model, A4).
+ * Repairs a row's replicas before a read responds, which makes quorum reads monotonic: whatever a read returns is on a quorum,
+ * where the next read will find it. If repair ran after the response, a write seen on one replica could disappear again (row
+ * model, A4).
  *
- * This replica pulls what it lacks, takes the answer from its own durable state, and pushes to every voter what it lacks of that. Contexts
- * are repaired along with the items, or a removal applied at one replica would stay unknown to the others (F3). Recent adds and removals
- * travel as single operations. Older ones need a snapshot of the row, relative to what the receiver said it had: a receiver that has lost
- * part of that in the meantime refuses the snapshot.
+ * This replica pulls what it lacks, reads the result from its own durable state, and pushes to each voter whatever that voter
+ * lacks. Contexts are repaired along with the items; otherwise a removal applied on one replica would remain unknown to the
+ * others (F3). Recent adds and removals are sent as individual deltas. Older ones need a row snapshot, which is relative to the
+ * state that the receiver reported. A receiver that has since lost part of that state rejects the snapshot.
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
@@ -17,7 +17,7 @@ import type { AskPeer } from '../ask-peer.js';
 import type { RowStore } from '../rows/row-store.js';
 import { asStoreError, failureOf } from '../store-error.js';
 
-/** A replica to make equal. `knowledge` is null until it is known, for one that voted for another digest. */
+/** A replica to repair. If it voted for a different digest, `knowledge` is null until it has been pulled. */
 export interface RepairPeer {
   readonly node: NodeId;
   knowledge: RowKnowledge | null;
@@ -27,7 +27,7 @@ export type RepairOutcome<T> =
   /** `isEqual`: every voter acknowledged exactly this state. */
   | { readonly kind: 'repaired'; readonly value: T; readonly isEqual: boolean }
   | { readonly kind: 'lost'; readonly node: NodeId }
-  /** This replica cannot continue: its disk failed, or the row was found damaged. */
+  /** This replica cannot continue, because its disk failed or the row is damaged. */
   | { readonly kind: 'failed'; readonly error: TriptychError };
 
 export class ReadRepair<T> {
@@ -54,7 +54,7 @@ export class ReadRepair<T> {
     for (const peer of different) this.#pull(peer);
   }
 
-  /** Cancels the repair. Writes that were already requested are carried out. */
+  /** Cancels the repair. Writes that were already requested still take effect. */
   cancel(): void {
     this.#isDone = true;
     for (const subscription of this.#subscriptions) subscription.unsubscribe();
@@ -120,7 +120,7 @@ export class ReadRepair<T> {
     const subscription = this.ask(peer.node, this.key, body, this.context, (reply) => {
       this.#subscriptions.delete(subscription);
       if (this.#isDone) return;
-      // A reply that cannot be decoded counts as none.
+      // Treat an undecodable reply as no reply.
       if (reply === null || failureOf(() => onReply(reply)) !== undefined) this.#end({ kind: 'lost', node: peer.node });
     });
     this.#subscriptions.add(subscription);

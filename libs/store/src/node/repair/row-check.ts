@@ -1,12 +1,12 @@
 /**
- * Checks one row against its records. Every record must pass its checksum; the digest, item count and order index are computed again from
- * the items.
+ * Verifies one row. Every record must pass its checksum, and the digest, item count and order index are recomputed from the
+ * items.
  *
- * A row of ten thousand items would block the event loop, so it is read in pieces. Every change of a row rewrites its header: as long as
- * the header's bytes stay the same, all pieces belong to one state.
+ * A row of 10,000 items would block the event loop, so rows are read in pieces. Every change to a row rewrites its header, so the
+ * pieces are consistent as long as the header's bytes stay the same.
  *
- * The order index is compared by sums: one keyed hash for each expected entry and each one found, so no part of the row is held in memory.
- * CRCs would not do: they are linear, so two wrong entries could cancel out.
+ * To avoid holding the row in memory, the order index is checked by comparing the XOR of keyed hashes of the expected entries
+ * with that of the entries found. CRCs would not work here: they are linear, so two wrong entries could cancel out.
  */
 import type { RowKey } from '@app/contracts';
 import { showItem, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
@@ -18,7 +18,7 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import type { StorageEngine } from '../../ports/storage-engine.js';
 import { inlineOf, isCorruption, unlessCorrupt } from '../rows/row-records.js';
 
-/** `damaged`: an item or the header is lost, or they disagree. `indexes`: only the order index or the entry by token does not match. */
+/** `damaged`: an item or the header is lost, or they disagree. `indexes`: only the order index or the token index is wrong. */
 export interface RowFinding {
   readonly kind: 'intact' | 'damaged' | 'indexes';
   readonly isMarked: boolean;
@@ -36,7 +36,7 @@ export interface ReadCounts {
   failingRecords: number;
 }
 
-/** Attempts in pieces; the next one reads the row in one turn. */
+/** After this many attempts to read a changing row in pieces, it is read in a single event loop turn. */
 const ATTEMPTS_IN_PIECES = 4;
 
 export class RowCheck {
@@ -54,7 +54,10 @@ export class RowCheck {
     this.#next = this.#keys.all().start;
   }
 
-  /** Reads about `maxBytes` more. Null while there is more to read. @throws STORE_RECORD_CORRUPT when the table cannot be read */
+  /**
+   * Reads about `maxBytes` more of the row. Returns null until the check is complete.
+   * @throws STORE_RECORD_CORRUPT if the table cannot be read
+   */
   step(maxBytes: number): RowFinding | null {
     if (this.#found.headerBytes !== null && !this.#isUnchanged()) this.#restart();
     const limit = this.#attempt < ATTEMPTS_IN_PIECES ? maxBytes : Infinity;
@@ -74,7 +77,7 @@ export class RowCheck {
       this.#visit(recordKey, bytes);
       return true;
     });
-    if (!this.#found.hasRecords) return { kind: 'intact', isMarked: false }; // the row was dropped in the meantime, because another node holds it now
+    if (!this.#found.hasRecords) return { kind: 'intact', isMarked: false }; // dropped after moving to another node
     const isLost = this.#found.isDamaged || this.#found.header === null; // the header comes first
     return hasMore && !isLost ? null : this.#finding();
   }
@@ -88,7 +91,7 @@ export class RowCheck {
       case 'order':
         return this.#visitOrder(recordKey, bytes);
       default:
-        this.#found.isDamaged = true; // never written like this: the key rotted, and the record is missing elsewhere
+        this.#found.isDamaged = true; // the key is corrupt, so some record is missing
     }
   }
 
@@ -101,7 +104,7 @@ export class RowCheck {
   }
 
   #visitItem(recordKey: Uint8Array, bytes: Uint8Array | null): void {
-    // The items of a small row are in its header, so a record of its own is not one that was written.
+    // A small row stores its items in the header, so a separate item record indicates corruption.
     if (bytes === null || this.#found.header?.isInline === true) {
       this.#found.isDamaged = true;
       return;
@@ -175,7 +178,7 @@ export class RowCheck {
   }
 }
 
-/** What one attempt has found so far. */
+/** Returns the initial state of an attempt. */
 const nothingFound = () => ({
   hasRecords: false,
   headerBytes: null as Uint8Array | null,

@@ -1,13 +1,12 @@
 /**
- * Rebuilds damaged rows from other replicas and gives them back their vote. The damaged copy may have lost acknowledged writes, so it must
- * first hold everything that any quorum without it holds: a full sync from N - W + 1 other replicas that have a vote, made durable. A
- * single source could miss an acknowledged add (row model, F9b). All the other replicas together are also enough, if those without a vote
- * lack at most the last writes to a periodic table before an unclean stop. Otherwise such a replica would wait for the row, and the row for
- * it, for ever.
+ * Rebuilds damaged rows from other replicas and restores their vote. A damaged copy may have lost acknowledged writes, so it
+ * needs a full, durable sync from N - W + 1 other replicas that have a vote. A single source could lack an acknowledged add (row
+ * model, F9b). A sync from all other replicas is also sufficient if those without a vote lack only the last writes to a periodic
+ * table before an unclean stop. Without this exception, such a replica and the damaged row would wait for each other forever.
  *
- * The sync starts only when every write in flight at the time of the damage is over: one of them may have counted the lost copy and reach
- * the others only now (F9c). If the others that held a row are gone for good, an administrator can accept what is left
- * (docs/OPERATIONS.md).
+ * The sync starts only after every write that was in flight at the time of the damage has ended. Such a write may have counted
+ * the lost copy towards its quorum and not yet reached the other replicas (F9c). If the other replicas are permanently gone, an
+ * administrator can accept what remains (docs/operate/recovery.md).
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -38,7 +37,7 @@ export class RowRebuild {
     return [...this.#waiting.values()].filter(({ key }) => this.ports.view.placementOf(key) !== null).length;
   }
 
-  /** A row was found damaged, perhaps again: the wait starts now. */
+  /** Queues a newly damaged row. If the row is already queued, its wait restarts. */
   damaged(key: RowKey): void {
     this.#waiting.set(rowId(key), {
       key: { table: key.table, row: key.row },
@@ -47,14 +46,12 @@ export class RowRebuild {
     this.#schedule(LONGEST_WRITE_MS);
   }
 
-  /** A row was found that had been marked damaged earlier. If it is already waiting, its wait continues. */
+  /** Queues a row that was marked damaged earlier. If the row is already queued, its wait continues. */
   marked(key: RowKey): void {
     if (!this.#waiting.has(rowId(key))) this.damaged(key);
   }
 
-  /**
-   * Gives a damaged row its vote back with whatever the replicas that answer now still hold. Writes acknowledged by others alone are lost.
-   */
+  /** Restores a damaged row's vote after syncing from the reachable replicas. Writes held only by other replicas are lost. */
   accept(key: RowKey, settle: (error?: Error) => void): void {
     const others = [...(this.ports.view.placementOf(key)?.others ?? [])];
     const next = (): void => {
@@ -95,17 +92,17 @@ export class RowRebuild {
     if (first.notBeforeMs > nowMs) return this.#schedule(first.notBeforeMs - nowMs);
     const { view, rows } = this.ports;
     if (!rows.header(first.key).isDamaged) {
-      // Dropped in the meantime, because it is another node's now (row-release.ts).
+      // The row has moved to another node and was dropped (row-release.ts).
       this.#waiting.delete(rowId(first.key));
       return this.#schedule(0);
     }
     const placement = view.placementOf(first.key);
-    // A row that is another node's now waits until it is dropped or given back. During a membership change the replicas of the old epoch
-    // are asked: only their quorum is sure to have everything that was acknowledged.
+    // A row that has moved to another node waits until it is dropped or assigned back. During a membership change, only the old
+    // replicas are used, because only their quorum is sure to hold every acknowledged write.
     const others = placement === null ? [] : placement.others.filter((node) => placement.sets[0]!.includes(node));
     const sourcesNeeded = view.replicationFactor - replicasRequired('QUORUM', view.replicationFactor) + 1;
     const retry = (): void => {
-      // Back to the end of the queue, so that a row whose replicas are away does not hold up the others.
+      // Move the row to the end of the queue, so that unreachable replicas do not hold up other rows.
       const waiting = this.#waiting.get(rowId(first.key));
       if (waiting !== undefined) waiting.notBeforeMs = Math.max(waiting.notBeforeMs, nowMs + RETRY_MS);
       this.#schedule(0);
@@ -114,15 +111,16 @@ export class RowRebuild {
     this.#pullFrom(first.key, others, { votes: sourcesNeeded, all: true }, retry, () => {
       const isDamagedAgain = this.#waiting.get(rowId(first.key))?.notBeforeMs !== first.notBeforeMs;
       if (isDamagedAgain) return this.#schedule(0);
-      // Part of it came from replicas of another epoch, which need not know what was acknowledged in this one.
+      // The epoch changed during the sync, so the sources may lack writes acknowledged in the new epoch.
       if (view.placementOf(first.key)?.epoch !== placement?.epoch) return retry();
       this.#clear(first.key, (error) => (error === undefined ? this.#schedule(0) : retry()));
     });
   }
 
   /**
-   * Syncs the whole row from one source after another until enough of them are durable here.
-   * @param needed votes still wanted; `all` while no source has failed, so that all of them together are enough
+   * Syncs the whole row from one source at a time, until enough sources have been durably merged.
+   * @param needed `votes` is the number of voting sources still required. `all` is true while no source has failed, in which case
+   *   syncing from every source is also sufficient.
    */
   #pullFrom(
     key: RowKey,
@@ -146,7 +144,7 @@ export class RowRebuild {
       try {
         difference = decodeDifference(reply.difference);
       } catch {
-        return fail(); // cannot be decoded
+        return fail(); // malformed reply
       }
       rows.applyDifference(key, difference, (error) => {
         if (error !== undefined) return fail();
