@@ -1,26 +1,26 @@
-/** Travels with every call, as an explicit argument, because ambient context gets lost in Observables, timers and filters. */
+/** Passed explicitly to every call, because ambient context is lost across Observables, timers and filters. */
 export interface CallContext {
-  /** When the caller stops waiting, ms of this process's monotonic clock. The wire carries the time left, since clocks differ. */
+  /** When the caller stops waiting, in ms on this process's monotonic clock. Sent over the wire as the time remaining. */
   readonly deadlineMs: number;
-  /** Identifies one device request in every log line that it causes. 1 to 64 characters of A-Z a-z 0-9 . _ ~ - */
+  /** Identifies a client request in every log line it causes. 1 to 64 characters from A-Z a-z 0-9 . _ ~ - */
   readonly traceId: string;
-  /** The caller's span if the request is traced (tracing.ts): 16 lowercase hexadecimal digits. */
+  /** The caller's span id, if the request is traced: 16 lowercase hexadecimal digits. */
   readonly span?: string;
   readonly priority: Priority;
   readonly principal: Principal;
 }
 
-/** Decides what is served first under overload. */
+/** Determines which calls are served first under overload. */
 export type Priority = 'write' | 'read' | 'prefetch' | 'background';
 
-/** On whose behalf a call is made. A `service` is one of our own processes. */
+/** The identity on whose behalf a call is made. A `service` is a Triptych process. */
 export interface Principal {
   readonly kind: 'device' | 'service' | 'admin';
-  /** The name given by whatever authenticated the caller; 'anonymous' as long as nothing does. */
+  /** The authenticated name, or 'anonymous' if authentication is off. */
   readonly name: string;
 }
 
-/** Decides who may access which row. The only policy so far allows everything, and says so when a process starts. */
+/** Decides whether a principal may access a row. The only implementation allows everything and reports this at startup. */
 export interface AccessPolicy {
   mayAccess(principal: Principal, action: 'read' | 'write', table: string, row: string): boolean;
 }

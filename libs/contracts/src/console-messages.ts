@@ -1,10 +1,10 @@
 /**
- * The messages between the supervisor and the console in a browser. This file has only types, so the page bundles none of the
- * libraries' code. The stream sends the whole state once, then each part that changes, complete. A browser that falls behind gets the
- * state again, not a backlog.
+ * Messages between the supervisor and the browser console. This file contains only types, so the page bundles no library code.
+ * The stream sends the full state once, and then each changed part in full. A browser that falls behind receives the full state
+ * again instead of a backlog.
  */
 
-/** `GET /console/events?user=ann`, server-sent events: first `state` with a ConsoleState, then `changed` with the parts that changed. */
+/** Streamed by `GET /console/events?user=ann`: one `state` event, then `changed` events with the changed parts. */
 export interface ConsoleState {
   readonly cluster: ConsoleCluster;
   readonly processes: readonly ConsoleProcess[];
@@ -20,7 +20,7 @@ export interface ConsoleState {
 export interface ConsoleCluster {
   readonly clusterId: string;
   readonly replicationFactor: number;
-  /** Null until a store node has answered. */
+  /** Null until a store node has responded. */
   readonly epoch: number | null;
   readonly phase: 'unknown' | 'stable' | 'joint';
   /** Whether this console may inject faults into a zone. */
@@ -36,19 +36,19 @@ export interface ConsoleProcess {
 
 export interface ConsoleZone {
   readonly zone: string;
-  /** Taken from the zone's gateway, over the time since the previous sample. Null unless the gateway answered both times. */
+  /** Measured at the zone's gateway since the previous sample. Null unless the gateway responded both times. */
   readonly sample: ZoneSample | null;
-  /** The fault that this console injected and has not lifted yet. */
+  /** The fault that this console has injected and not yet cleared. */
   readonly harm: 'slow' | 'cut' | null;
 }
 
 export interface ZoneSample {
-  /** ms since 1970. */
+  /** Unix time in ms. */
   readonly atMs: number;
   readonly requestsPerSecond: number;
-  /** Responses with status 5xx, plus requests that the device gave up on. */
+  /** Responses with status 5xx, plus requests that the client abandoned. */
   readonly errorsPerSecond: number;
-  /** Latency of the requests answered, in ms, accurate to 10%; null if there were none. */
+  /** Latency of completed requests in ms, accurate to 10%. Null if there were none. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
   readonly inFlight: number;
@@ -57,9 +57,9 @@ export interface ZoneSample {
 export interface ConsoleNode {
   readonly node: string;
   readonly zone: string;
-  /** Its fraction of all copies, 0 to 1; null for a node that is not a member. */
+  /** The node's fraction of all replicated data, 0 to 1. Null if the node is not a member. */
   readonly share: number | null;
-  /** Null while the node does not answer. */
+  /** Null while the node is not responding. */
   readonly told: NodeTold | null;
 }
 
@@ -68,23 +68,23 @@ export interface NodeTold {
   readonly down: readonly string[];
   readonly hintsWaiting: number;
   readonly hintsReplayed: number;
-  /** By anti-entropy, since the node started. */
+  /** Rows repaired by anti-entropy since the node started. */
   readonly rowsRepaired: number;
   readonly damagedRows: number;
-  /** Slots in which this node has no vote until they are synced. */
+  /** Number of slots in which this node cannot vote until they are synced. */
   readonly slotsUnsynced: number;
-  /** The peer whose tree was last equal to this node's the longest ago; `agoMs` is null if it never was since the start. */
+  /** The peer whose tree least recently matched this node's. `agoMs` is null if it has not matched since startup. */
   readonly leastAgreed: { readonly peer: string; readonly agoMs: number | null } | null;
 }
 
 export interface ConsoleCircuit {
   readonly gateway: string;
-  /** The dependency and its instance: `store-read/a1`. */
+  /** The dependency and its instance, such as `store-read/a1`. */
   readonly circuit: string;
   readonly state: 'closed' | 'open' | 'half-open';
 }
 
-/** As each replica has it on disk. */
+/** A user's list as stored on each replica's disk. */
 export interface ConsoleList {
   readonly user: string;
   readonly replicas: readonly ReplicaRow[];
@@ -93,18 +93,18 @@ export interface ConsoleList {
 export interface ReplicaRow {
   readonly node: string;
   readonly zone: string;
-  /** Null if the replica did not answer. */
+  /** Null if the replica did not respond. */
   readonly row: HeldRow | null;
 }
 
-/** The response to `GET /admin/rows/{table}/{row}` of a store node. */
+/** A store node's response to `GET /admin/rows/{table}/{row}`. */
 export interface HeldRow {
-  /** 32 hex digits, equal on two replicas exactly when both hold the same row. */
+  /** 32 hex digits. Two replicas have the same digest if and only if their rows are identical. */
   readonly digest: string;
   readonly vote: boolean;
   readonly damaged: boolean;
   readonly itemCount: number;
-  /** Operations applied: per actor, its intervals of counters, both ends included. */
+  /** The applied operations, as inclusive counter intervals per actor. */
   readonly context: readonly ContextInterval[];
   /** Operations that were superseded before they arrived. */
   readonly void: readonly ContextInterval[];
@@ -128,10 +128,10 @@ export interface HeldVersion {
   readonly facet: 'cell' | 'place';
   /** `actor:counter`. */
   readonly dot: string;
-  /** When it was written, ms since 1970. */
+  /** Write time, as Unix time in ms. */
   readonly atMs: number;
   readonly superseded: readonly string[];
-  /** Null for a place. */
+  /** Null for a `place` facet. */
   readonly value: string | null;
 }
 
@@ -143,7 +143,7 @@ export interface ConsoleEvent {
   readonly text: string;
 }
 
-/** `POST /console/zones/{zone}/{action}`. `heal` undoes the others: it starts, resumes and lifts faults. */
+/** The action in `POST /console/zones/{zone}/{action}`. `heal` undoes all the others. */
 export type ZoneAction = 'kill' | 'pause' | 'slow' | 'cut' | 'heal';
 
 export interface ActionAnswer {
@@ -151,12 +151,12 @@ export interface ActionAnswer {
   readonly text: string;
 }
 
-/** The response to `PUT` or `DELETE /console/zones/{zone}/users/{user}/favorites/{film}`: what the zone's gateway answered. */
+/** The gateway's result, relayed by `PUT` or `DELETE /console/zones/{zone}/users/{user}/favorites/{film}`. */
 export interface WriteAnswer {
-  /** Null if the gateway did not answer. */
+  /** Null if the gateway did not respond. */
   readonly status: number | null;
   readonly tookMs: number;
-  /** `quorum, 2/3 replicas in zone-a, zone-b`. */
+  /** For example, `quorum, 2/3 replicas in zone-a, zone-b`. */
   readonly achieved: string | null;
   readonly problem: string | null;
 }

@@ -1,18 +1,20 @@
 /**
- * - request: the request itself. Every node would refuse it.
- * - quorum: the node that was asked reaches too few replicas. Another one may reach more.
- * - copy: the node's copy of the row is unusable.
- * - node: anything else about the node that was asked, or the way to it.
+ * What an error applies to:
+ * - request: the request itself. Every node would reject it.
+ * - quorum: the contacted node can reach too few replicas. Another node may reach more.
+ * - copy: the contacted node's copy of the row is unusable.
+ * - node: any other problem with the contacted node or the connection to it.
  */
 export type ErrorScope = 'request' | 'quorum' | 'copy' | 'node';
 
 /**
- * Every error that crosses a process boundary, and what the caller may assume. Each cause has one stable code. docs/ERRORS.md describes
- * the same codes; a test keeps the two in step.
+ * Every error that crosses a process boundary, with one stable code per cause. A test keeps this table in sync with
+ * docs/use/errors.md.
  *
- * `applied` tells a writer whether the write may have taken effect. `breaker` tells a circuit whether to count the error against the
- * dependency. 'ignores' is for the caller's own mistakes, for refusals before anything was sent, and for faults of nodes other than the
- * one called. `about` tells whether to ask another node.
+ * - `applied`: whether a write may have taken effect.
+ * - `breaker`: whether a circuit breaker counts the error against the dependency. It ignores caller mistakes, rejections before
+ *   anything was sent, and failures of nodes other than the one called.
+ * - `about`: the scope of the error, which determines whether trying another node can help.
  */
 export const ERRORS = {
   REQUEST_INVALID: { applied: 'no', breaker: 'ignores', about: 'request' },
@@ -71,11 +73,14 @@ export const ERRORS = {
 export type ErrorCode = keyof typeof ERRORS;
 export type ErrorDetails = Readonly<Record<string, string | number | boolean | readonly string[] | null>>;
 
-/** An error that callers are meant to handle. The numbers behind it are in `details`, never only in the message. */
+/** An error that callers are expected to handle. Any numbers in the message are also available in `details`. */
 export class TriptychError extends Error {
   override readonly name = 'TriptychError';
 
-  /** By name, since a process may have two copies of this class: a gateway and the library that an endpoint of its operator imports. */
+  /**
+   * Matches by name, because a process can load this class twice: in the gateway, and in the library that a custom endpoint
+   * imports.
+   */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== TriptychError) return Function.prototype[Symbol.hasInstance].call(this, value);
     return value instanceof Error && value.name === 'TriptychError';
@@ -103,7 +108,7 @@ export class TriptychError extends Error {
   }
 }
 
-/** A broken invariant is a bug of ours. It stops the node in production, and makes a simulation print its seed. */
+/** Indicates a bug in Triptych. In production it stops the node; a simulation prints its seed. */
 export class InvariantViolation extends Error {
   override readonly name = 'InvariantViolation';
 }

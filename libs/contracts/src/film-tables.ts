@@ -1,4 +1,4 @@
-/** The tables of the films product. The handshake between processes compares a hash of them. Fields: TableSchema in libs/store. */
+/** The tables of the films product (see TableSchema in libs/store). Processes compare a hash of them in the handshake. */
 export const FILM_TABLES = [
   { name: 'favorites', siblings: 'earliest', maxItemsPerRow: 10_000, attributes: true, counted: true },
   { name: 'catalog', siblings: 'latest', maxItemsPerRow: 10_000 },

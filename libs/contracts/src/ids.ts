@@ -1,11 +1,11 @@
 /**
- * Branded ids, so that a node id is never passed as a zone id. An id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ - and is neither "."
- * nor "..", so it can appear unescaped in URL paths, file names and log lines.
+ * Ids are branded so that a node id cannot be passed as a zone id. An id has 1 to 128 characters from A-Z a-z 0-9 . _ ~ - and is
+ * not "." or "..", so it is safe unescaped in URL paths, file names and log lines.
  */
 export type NodeId = string & { readonly __brand: 'NodeId' };
 export type ZoneId = string & { readonly __brand: 'ZoneId' };
 
-/** Without lookahead, which the regular expressions of Go and Rust do not have: generated clients use this pattern. */
+/** Avoids lookahead because generated clients use this pattern, and Go and Rust do not support lookahead. */
 export const ID_PATTERN =
   /^(?:[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,127}|\.[A-Za-z0-9_~-][A-Za-z0-9._~-]{0,126}|\.\.[A-Za-z0-9._~-]{1,126})$/;
 

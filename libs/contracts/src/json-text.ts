@@ -1,10 +1,13 @@
-/** Reads JSON as people save it: UTF-8, with or without a byte order mark. Refusals name what else it is, and where the mistake is. */
+/** Parses hand-edited JSON: UTF-8, with or without a byte order mark. Errors name the likely encoding or the position. */
 import { TriptychError } from './errors.js';
 
 const MARK = '\ufeff';
 const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
 
-/** @param what names the text in messages, like `the body`   @throws TriptychError REQUEST_INVALID */
+/**
+ * @param what how error messages refer to the text, such as `the body`
+ * @throws TriptychError REQUEST_INVALID
+ */
 export function parseJson(bytes: Uint8Array, what: string): unknown {
   if (isUtf16(bytes)) throw invalid(`${what} must be UTF-8, and is UTF-16`);
   const decoded = utf8.decode(bytes);
@@ -18,7 +21,7 @@ export function parseJson(bytes: Uint8Array, what: string): unknown {
   }
 }
 
-/** By its byte order mark, or by the NUL beside the first character. */
+/** Detects UTF-16 by its byte order mark, or by a NUL byte next to the first character. */
 function isUtf16([first, second]: Uint8Array): boolean {
   const isMarked = (first === 0xff && second === 0xfe) || (first === 0xfe && second === 0xff);
   return isMarked || (second !== undefined && (first === 0) !== (second === 0));
@@ -29,17 +32,17 @@ function lineOfBadByte(bytes: Uint8Array, decoded: string): number | null {
   if (at < 0) return null;
   try {
     new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return null; // it contains this character
+    return null; // The input contains a literal U+FFFD.
   } catch {
     return decoded.slice(0, at).split('\n').length;
   }
 }
 
-/** V8 names the place of most mistakes, but not of a comment, or a comma too many in an array. */
+/** Adds the line and column where V8 omits them, as it does for a comment or a trailing comma in an array. */
 function withPlace(text: string, message: string): string {
   const [, cause] = /^(Unexpected token '.*?'), /su.exec(message) ?? [];
   if (cause === undefined) return message;
-  // The longest beginning that could still become JSON.
+  // Binary search for the longest prefix that could still become valid JSON.
   let [good, bad] = [0, text.length];
   while (bad - good > 1) {
     const middle = Math.floor((good + bad) / 2);

@@ -1,14 +1,14 @@
 /**
- * The messages between a client of the store and its coordinator. Data is addressed as `table / row / item`: a favorites list is the
- * user's row in the table `favorites`, and each film is an item of it.
+ * Messages between a store client and its coordinator. Data is addressed as `table / row / item`: a favorites list is the user's
+ * row in the `favorites` table, and each film is an item in that row.
  *
- * A write takes two calls. PREPARE has no effect and returns a delta, the complete operation; COMMIT applies that delta. COMMIT may be
- * repeated at any replica: it is still one operation. So after a timeout, send the same delta again instead of preparing a new one.
- * Clients treat `delta`, `seen` and `position` as opaque.
+ * A write takes two calls. PREPARE has no effect and returns a delta that fully describes the operation; COMMIT applies the
+ * delta. COMMIT is idempotent on every replica, so after a timeout, resend the same delta instead of preparing a new one. Clients
+ * treat `delta`, `seen` and `position` as opaque.
  */
 import type { NodeId, ZoneId } from './ids.js';
 
-/** What each level promises is described in libs/store/src/core/quorum/consistency-level.ts. */
+/** See libs/store/src/core/quorum/consistency-level.ts for the guarantees of each level. */
 export const CONSISTENCY_LEVELS = ['ANY', 'ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL', 'LINEARIZABLE'] as const;
 export type ConsistencyLevel = (typeof CONSISTENCY_LEVELS)[number];
 
@@ -22,47 +22,47 @@ export interface RowKey {
 
 export interface Item {
   readonly item: string;
-  /** Opaque. Items are sorted by (position, item), both compared as ASCII. Changes only when the item is moved or added anew. */
+  /** Opaque. Items are sorted by (position, item) in ASCII order. Changes only when the item is moved or re-added. */
   readonly position: string;
-  /** What the writer stored, at most 8 KiB. */
+  /** The stored value, at most 8 KiB. */
   readonly value: Uint8Array;
-  /** When this value was written, ms since 1970, by the hybrid logical clock of the coordinator. */
+  /** When the value was written, as Unix time in ms on the coordinator's hybrid logical clock. */
   readonly writtenAtMs: number;
 }
 
 export interface RowRequest extends RowKey {
-  /** Default: the table's own level, or QUORUM if it has none. */
+  /** Defaults to the table's level, or QUORUM if the table has none. */
   readonly level?: ConsistencyLevel;
-  /** `seen` from the session's last reply about this row, or from the failure of its last write. */
+  /** `seen` from the session's last reply for this row, or from the error of its last write. */
   readonly seen?: Uint8Array;
 }
 
 export interface RowReply {
   readonly achieved: Achieved;
-  /** Send it with the session's next request. */
+  /** Send this value with the session's next request. */
   readonly seen: Uint8Array;
 }
 
-/** What the answer is based on, not what was asked for. */
+/** The consistency that a reply actually achieved, which can differ from what was requested. */
 export interface Achieved {
-  /** The level whose promise this answer keeps. */
+  /** The level whose guarantee this reply satisfies. */
   readonly level: ConsistencyLevel;
   readonly node: NodeId;
   readonly zone: ZoneId;
-  /** The replicas that answered in time to count, including the coordinator, and the distinct zones they are in. */
+  /** The replicas that responded in time, including the coordinator. `zones` lists their distinct zones. */
   readonly replicas: readonly NodeId[];
   readonly zones: readonly ZoneId[];
   readonly replicationFactor: number;
-  /** Whether replicas disagreed and were repaired before the answer. */
+  /** Whether the replicas disagreed and were repaired before the reply. */
   readonly repaired: boolean;
   readonly hedged: boolean;
-  /** How many different states of the row these replicas had: 1 if all agreed, 0 if none was compared. */
+  /** Number of distinct row states among these replicas: 1 if all agreed, 0 if none were compared. */
   readonly versions: number;
-  /** Whether `level` is the fallback that the request named, because its own level could not be reached. */
+  /** Whether `level` is the request's fallback, because the requested level could not be achieved. */
   readonly fallback: boolean;
-  /** Whether the session had seen something that no replica holds any more. Its guarantee is broken, and `seen` starts afresh. */
+  /** Whether the session had seen data that no replica still holds. If so, its guarantee is broken and `seen` is reset. */
   readonly tokenAhead: boolean;
-  /** Whether a node outside the row's replicas stood in for one of them. The promises of the level do not hold then. */
+  /** Whether a node that is not a replica of the row stood in for one. If so, the level's guarantees do not hold. */
   readonly sloppy: boolean;
 }
 
@@ -71,60 +71,60 @@ export type Operation =
       readonly kind: 'add';
       readonly value: Uint8Array;
       /**
-       * Default: a new item goes last, and an existing one stays where it is. If given, an existing item is moved. An existing item
-       * keeps its value and date, except in tables with `siblings: 'latest'`, where an add replaces both.
+       * By default, a new item is appended and an existing item stays in place. If a placement is given, an existing item is
+       * moved. It keeps its value and timestamp, except in tables with `siblings: 'latest'`, where an add replaces both.
        */
       readonly placement?: Placement;
     }
   | { readonly kind: 'remove' }
   | { readonly kind: 'move'; readonly placement: Placement };
 
-/** PREPARE: creates an operation without applying it. It may be sent to any replica, and repeated until the first COMMIT is sent. */
+/** PREPARE creates an operation without applying it. It can go to any replica, and be retried until the first COMMIT is sent. */
 export interface PrepareRequest extends RowRequest {
   readonly item: string;
   readonly operation: Operation;
-  /** A delta that this session sent for the same item, with unknown outcome. An add or a remove supersedes it. */
+  /** A delta that this session sent for the same item, with an unknown outcome. An add or a remove supersedes it. */
   readonly pending?: Uint8Array;
   /**
-   * The date of an item that an add creates, ms since 1970: for copies of what was written elsewhere. Default, and
-   * instead of one more than a minute ahead: now.
+   * Timestamp for a newly added item, as Unix time in ms, for data copied from elsewhere. The current time is used if this is
+   * omitted or more than a minute in the future.
    */
   readonly writtenAtMs?: number;
 }
 
 export interface PrepareReply extends RowReply {
-  /** Pass it to COMMIT unchanged. Null if there is nothing to change: then this reply is the final answer. */
+  /** Pass this to COMMIT unchanged. Null if there is nothing to change, in which case no COMMIT is needed. */
   readonly delta: Uint8Array | null;
-  /** The item as it will be after an add or move, or as it already is if nothing changes; null for a remove. */
+  /** The item after the add or move, or the existing item if nothing changes. Null for a remove. */
   readonly item: Item | null;
-  /** As in any reply, with this operation included as one of unknown outcome. Send it with COMMIT, whose reply settles the outcome. */
+  /** Records this operation as having an unknown outcome. Send it with COMMIT, whose reply resolves the outcome. */
   readonly seen: Uint8Array;
 }
 
-/** COMMIT: applies a prepared delta. Any replica accepts it, any number of times, however late. */
+/** COMMIT applies a prepared delta. Any replica accepts it, at any later time and any number of times. */
 export interface CommitRequest extends RowRequest {
   readonly delta: Uint8Array;
 }
 
 export type CommitReply = RowReply;
 
-/** PREPARE for many adds to one row, without a session. */
+/** PREPARE for a batch of adds to one row, outside a session. */
 export interface AddAllRequest extends RowKey {
   readonly level?: ConsistencyLevel;
-  /** 1 to ITEMS_AT_ONCE_MAX different items. New ones go last, in this order. */
+  /** 1 to ITEMS_AT_ONCE_MAX distinct items. New items are appended in this order. */
   readonly items: readonly NewItem[];
 }
 
 export interface NewItem {
   readonly item: string;
   readonly value: Uint8Array;
-  /** As in PrepareRequest. */
+  /** See `PrepareRequest.writtenAtMs`. */
   readonly writtenAtMs?: number;
 }
 
 export interface PrepareAllReply {
   readonly achieved: Achieved;
-  /** One delta per item that changes, to be passed unchanged to a single COMMIT. Items that are already in the row need none. */
+  /** One delta per changed item, to be passed unchanged to a single COMMIT. Items already in the row need no delta. */
   readonly deltas: readonly Uint8Array[];
 }
 
@@ -140,106 +140,108 @@ export interface CommitAllReply {
 export interface ListRequest extends RowRequest {
   /** 1 to 500 items. */
   readonly limit: number;
-  /** Start after this item: the last one of the previous page, or that page's `lookedTo`. */
+  /** Start after this item: the last item of the previous page, or that page's `lookedTo`. */
   readonly after?: { readonly position: string; readonly item: string };
   /**
-   * Return only items that have all these attributes, compared exactly; at most 4. Refused for tables without attributes. A page
-   * examines at most 2,000 items, so it may be short or even empty before the end of the list.
+   * Return only items that match all of these attributes exactly (at most 4). Rejected for tables without attributes. A page
+   * examines at most 2,000 items, so it can be short or empty before the end of the list.
    */
   readonly where?: Readonly<Record<string, string>>;
   /**
-   * Return the last items of the list, the last one first. Not together with `after` or `where`. A node of an older release returns the
-   * first page instead; the reply tells.
+   * Return the last items of the list in reverse order. Cannot be combined with `after` or `where`. Nodes of older releases
+   * return the first page instead, so check `fromEnd` in the reply.
    */
   readonly fromEnd?: true;
 }
 
 export interface ListReply extends RowReply {
   readonly items: readonly Item[];
-  /** Whether the list goes on after this page. With `where`, whether there are items left to examine. */
+  /** Whether more items follow this page. With `where`, whether any items remain to be examined. */
   readonly more: boolean;
-  /** With `where` and `more`: the last item examined. The next page starts after it. */
+  /** The last item examined, set when a `where` request has `more`. The next page starts after it. */
   readonly lookedTo?: { readonly position: string; readonly item: string };
-  /** The items are the last ones, as asked. `more`: there are others before them. */
+  /** Set if the items were read from the end. `more` then means that other items precede them. */
   readonly fromEnd?: true;
 }
 
-/** The most items that one GET may name, or one AddAllRequest may add. */
+/** Maximum number of items in one GetRequest or AddAllRequest. */
 export const ITEMS_AT_ONCE_MAX = 200;
 
-/** GET: some items of a row by name. It costs one read of the row, however many items it names. */
+/** GET reads items of a row by name. It costs one row read, regardless of the number of items. */
 export interface GetRequest extends RowRequest {
-  /** 1 to ITEMS_AT_ONCE_MAX different items. */
+  /** 1 to ITEMS_AT_ONCE_MAX distinct items. */
   readonly items: readonly string[];
 }
 
 export interface GetReply extends RowReply {
-  /** In the order requested, with null for each item that is not in the row. All are from one state of the row. */
+  /** In request order, with null for each missing item. All items come from the same state of the row. */
   readonly items: readonly (Item | null)[];
 }
 
 /**
- * WATCH: streams a row's changes from one replica until the subscriber leaves. If the replica cannot tell the individual changes since
- * `seen`, it sends the whole row. It sends an event at least every WATCH_BEAT_MS, without changes if there are none, so silence means
- * that the replica is gone.
+ * WATCH streams a row's changes from one replica until the subscriber unsubscribes. If the replica cannot determine the changes
+ * since `seen`, it sends the whole row. It sends an event, possibly empty, at least every WATCH_BEAT_MS, so silence means that
+ * the replica is unavailable.
  */
 export interface WatchRequest extends RowKey {
-  /** `seen` of the last event received, from any replica. Default: start with the whole row. */
+  /** `seen` from the last event received, from any replica. If omitted, the stream starts with the whole row. */
   readonly seen?: Uint8Array;
-  /** What the subscriber's session has seen of the row. The first event includes all of it, provided a quorum has it. */
+  /** What the subscriber's session has seen of the row. The first event includes all of it if a quorum has it. */
   readonly atLeast?: Uint8Array;
 }
 
 export const WATCH_BEAT_MS = 500;
 
 export type WatchEvent =
-  /** The whole row, in one or more parts of the same state. Apply the parts together, after the last one (`more` is false). */
+  /** The whole row, split into one or more parts. Apply the parts together after the last one, where `more` is false. */
   | { readonly kind: 'full'; readonly items: readonly Item[]; readonly more: boolean; readonly seen: Uint8Array }
-  /** What changed since the last event, each item at most once. */
+  /** The changes since the last event, at most one per item. */
   | { readonly kind: 'changes'; readonly changes: readonly ItemChange[]; readonly seen: Uint8Array };
 
-/** `added`: the item is in the row with this value; replace any older one. `moved`: only its place changed. `removed`: it is gone. */
+/** `added`: the item has this value, replacing any older one. `moved`: only its position changed. `removed`: it was deleted. */
 export type ItemChange =
   | { readonly kind: 'added' | 'moved'; readonly item: string; readonly now: Item }
   | { readonly kind: 'removed'; readonly item: string };
 
-/** COUNT: in how many rows of a table an item occurs, as far as one node knows. */
+/** COUNT returns how many rows of a table contain an item, according to one node. */
 export interface CountRequest {
   readonly table: string;
   readonly item: string;
 }
 
 export interface CountReply {
-  /** Identifies how the ring was divided into sets. Only add up sets of the same division. Empty until the node has counted. */
+  /**
+   * Identifies the division of the ring into replica sets. Only sum sets of the same division. Empty until the node has counted.
+   */
   readonly ring: string;
-  /** The sets that this node is a replica of and has an exact count for. */
+  /** The replica sets that include this node and for which it has an exact count. */
   readonly sets: readonly SetCount[];
 }
 
 export interface SetCount {
-  /** Sorted by name. No two sets of a division have the same nodes. */
+  /** Sorted by name. No two sets in a division have the same nodes. */
   readonly nodes: readonly NodeId[];
-  /** Of the ring's 4,096. */
+  /** Number of slots, out of the ring's 4,096. */
   readonly slots: number;
   readonly count: number;
 }
 
-/** SCAN: which rows of a table one node has in a part of the ring. */
+/** SCAN lists the rows of a table that one node holds in a range of the ring. */
 export interface ScanRequest {
   readonly table: string;
-  /** Of the ring's 4,096, toSlot exclusive. */
+  /** Start of the range within the ring's 4,096 slots. `toSlot` is exclusive. */
   readonly fromSlot: number;
   readonly toSlot: number;
-  /** `lookedTo` of the page before. */
+  /** `lookedTo` from the previous page. */
   readonly after?: RowKey;
-  /** 1 to 1,000 rows to look at, of all tables. */
+  /** Number of rows to examine across all tables, 1 to 1,000. */
   readonly limit: number;
 }
 
 export interface ScanReply {
-  /** In the order of their tokens. The digest changes whenever the row does. */
+  /** In token order. The digest changes whenever the row changes. */
   readonly rows: readonly { readonly row: string; readonly digest: Uint8Array }[];
-  /** The last row that the page looked at, in any table; null at the end. */
+  /** The last row examined, in any table. Null at the end of the range. */
   readonly lookedTo: RowKey | null;
 }
 
@@ -257,9 +259,9 @@ export interface RingMember {
   readonly region: string;
   readonly host: string;
   readonly port: number;
-  /** This node's share of the data relative to the other members; 0 for a member that holds no rows. */
+  /** The node's share of the data relative to other members. A member with weight 0 holds no rows. */
   readonly weight: number;
-  /** Set if this node replaced another one: the node whose place on the ring it took over, and with it exactly its rows. */
+  /** The node that this node replaced, if any. A replacement takes over that node's ring position and exactly its rows. */
   readonly place?: NodeId;
 }
 
@@ -280,7 +282,7 @@ export const PATTERNS = {
 } as const;
 
 /**
- * The role of a process that makes backups over the network. Store nodes let it read all their files and ask for the ring, and nobody answers it
- * anything else. So it can change no list.
+ * The role of a process that takes backups over the network. It may only read the files of store nodes and fetch the ring. All
+ * its other requests are rejected, so it cannot modify a list.
  */
 export const BACKUP_ROLE = 'backup';

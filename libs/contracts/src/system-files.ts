@@ -1,6 +1,8 @@
-/** Files and folders that operating systems, file servers and bucket browsers create by themselves. Directory listings ignore them. */
+/**
+ * Files and folders that operating systems, file servers and bucket browsers create automatically. Directory listings skip them.
+ */
 const SYSTEM_NAMES: readonly RegExp[] = [
-  // macOS, and the servers that share files with it
+  // macOS and its file servers
   /^(\.DS_Store|\._.*|\.localized|Icon\r|\.VolumeIcon\.icns|\.apdisk|\.fseventsd|\.Spotlight-V100|\.DocumentRevisions-V100)$/is,
   /^(\.TemporaryItems|\.metadata_never_index.*|\.com\.apple\.timemachine\..*|\.Apple(Double|DB|Desktop)|__MACOSX)$/i,
   /^(Network Trash Folder|Temporary Items)$/i,
@@ -17,5 +19,5 @@ const SYSTEM_NAMES: readonly RegExp[] = [
   /^(.*_\$folder\$|\.bzEmpty|\.emptyFolderPlaceholder|\.keep|\.gitkeep)$/,
 ];
 
-/** @param name of one directory entry, without a path */
+/** @param name a directory entry, without a path */
 export const isSystemFile = (name: string): boolean => SYSTEM_NAMES.some((pattern) => pattern.test(name));

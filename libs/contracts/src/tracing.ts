@@ -1,14 +1,14 @@
 /**
- * Records what happens to a request in each process. Whoever decides to trace a request gives its calls the id of a span; a process records
- * only calls that have one. So where tracing is off, or a request was not chosen, there is nothing to do but to see that there is no id.
+ * Records a request's progress through each process. The process that decides to trace a request attaches a span id to its calls,
+ * and only calls with a span id are recorded. An untraced request therefore costs only a check for that id.
  */
 export interface Tracing {
   /**
-   * @param parent the trace, and the caller's span; without one the request begins here, and may not be chosen
-   * @returns null if it is not recorded
+   * Starts a span, or returns null if the request is not sampled.
+   * @param parent the trace and the caller's span. Without a span, the request starts here and is subject to sampling.
    */
   readonly begin: (parent: TraceParent) => Span | null;
-  /** Sends what is recorded. Settles within seconds, also if nobody takes it. */
+  /** Flushes the recorded spans. Settles within seconds, even if the collector is unreachable. */
   readonly stop: () => Promise<void>;
 }
 
@@ -17,20 +17,20 @@ export interface TraceParent {
   readonly traceId: string;
   /** 16 lowercase hexadecimal digits. */
   readonly span?: string;
-  /** Whether the caller records `span`. Default: true. */
+  /** Whether the caller is recording `span`. Defaults to true. */
   readonly isSampled?: boolean;
   /** The caller's W3C `tracestate`. */
   readonly state?: string;
 }
 
 export interface Span {
-  /** For the calls that are made within it: `CallContext.span`. */
+  /** Pass this as `CallContext.span` to calls made within the span. */
   readonly id: string;
   end(what: EndedSpan): void;
 }
 
 export interface EndedSpan {
-  /** Without ids: `GET /v1/films/:filmId`, `store.commit`. */
+  /** A name that contains no ids, such as `GET /v1/films/:filmId` or `store.commit`. */
   readonly name: string;
   readonly isFailed: boolean;
   readonly attributes: Readonly<Record<string, string | number>>;

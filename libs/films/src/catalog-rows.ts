@@ -1,4 +1,4 @@
-/** The catalog in the store: a row with all films, one per genre, and one with the top-rated. So a page of a genre is a page of one row. */
+/** The catalog is stored as one row of all films, one row per genre and one top-rated row, so each page reads a single row. */
 import { type RowKey, TriptychError } from '@app/contracts';
 import type { Film } from './film-catalog.js';
 import { topRated } from './top-rated.js';
@@ -9,22 +9,25 @@ export const ALL_FILMS: RowKey = { table: TABLE, row: 'films' };
 
 export const TOP_RATED: RowKey = { table: TABLE, row: 'top-rated' };
 
-/** Marks a catalog that was loaded completely. The item's name is the edition of the catalog. */
+/** Marks the catalog as fully loaded. The item name is the catalog edition. */
 export const CATALOG_LOADED: RowKey = { table: TABLE, row: 'loaded' };
 
-/** @param genre in any case   @throws REQUEST_INVALID when it has no letter or digit, so that no id can be made of it */
+/**
+ * Returns the row of a genre, ignoring case.
+ * @throws TriptychError REQUEST_INVALID if the genre contains no letter or digit
+ */
 export function genreRow(genre: string): RowKey {
   return { table: TABLE, row: `genre.${genreSlug(genre)}` };
 }
 
-/** A genre as an id, such as `romantic-comedy`. @throws as genreRow */
+/** Converts a genre to an id, such as `romantic-comedy`. Throws like `genreRow`. */
 export function genreSlug(genre: string): string {
   const slug = genreIdOf({ genre });
   if (slug === null) throw new TriptychError('REQUEST_INVALID', 'genre: must contain a letter or a digit');
   return slug;
 }
 
-/** The id of a film's genre. Null if the film has none, or if no id can be made of its name, as in a catalog in another alphabet. */
+/** Returns the id of a film's genre. Returns null if there is no genre or its name yields no id, as with non-Latin scripts. */
 export function genreIdOf({ genre }: { readonly genre?: unknown }): string | null {
   if (typeof genre !== 'string') return null;
   return (
@@ -41,7 +44,7 @@ export interface CatalogRow {
   readonly films: readonly Film[];
 }
 
-/** The catalog's rows with their films: all films, then the genres in order of their first film, then the top-rated films. */
+/** Returns the catalog rows: all films, then each genre in order of first appearance, then the top-rated films. */
 export function catalogRows(films: readonly Film[]): CatalogRow[] {
   const byGenre = Map.groupBy(
     films.filter((film) => genreIdOf(film) !== null),

@@ -1,12 +1,12 @@
 /**
- * The films of data/movies.json, and a few of our own, as records with stable ids. That file is kept as published, errors included, because it is a teaching
- * data set. What can be corrected without guessing is corrected here:
+ * Loads the films in data/movies.json, plus a few additions, as records with stable ids. That file is a teaching data set and is
+ * kept as published, errors included. This module corrects the errors that can be fixed without guessing:
  *
- * - It has no ids. An id is the title in lower-case ASCII and the year, `gone-with-the-wind-1939`; a second film with the same id
- *   would get `~2`. Running numbers would change whenever a film is left out.
- * - Nine titles are numbers (1776, 300 ...) and one is missing.
- * - Years had two digits when the data was collected in 2010, so films of 1915 to 1946 are dated a hundred years late.
- * - Accented letters were once read in the wrong encoding (Mac OS Roman instead of Latin-1): `LÈon` is `Léon`.
+ * - There are no ids. An id is built from the lowercase ASCII title and the year (`gone-with-the-wind-1939`), and a duplicate
+ *   gets the suffix `~2`. Sequential ids would shift whenever a film is omitted.
+ * - Nine titles are numbers (such as 1776 and 300), and one is missing.
+ * - Years had two digits when the data was collected in 2010, so films from 1915 to 1946 are dated a century late.
+ * - Accented letters were decoded as Mac OS Roman instead of Latin-1, so `Léon` appears as `LÈon`.
  */
 import { readFileSync } from 'node:fs';
 import { assert, ID_PATTERN } from '@app/contracts';
@@ -42,13 +42,13 @@ interface Published {
   readonly 'Rotten Tomatoes Rating': number | null;
 }
 
-/** The path is valid both from the sources and from dist/apps/<program>/, which are equally deep. */
+/** This relative path also works from dist/apps/<program>/, which is at the same depth as the sources. */
 const PUBLISHED_FILE = new URL('../../../data/movies.json', import.meta.url);
-/** Films that the published file lacks, in the same form. New ones go last: the order is that of the catalog. */
+/** Additional films, in the same format. Append new films at the end, because the file order is the catalog order. */
 const ADDED_FILE = new URL('../../../data/added-films.json', import.meta.url);
 const LATEST_YEAR = 2011;
 
-/** The correct letter for each one that was read in the wrong encoding. All others are as published. */
+/** Maps each wrongly decoded character to the correct one. */
 const MISREAD: Readonly<Record<string, string>> = {
   È: 'é',
   Ë: 'è',
@@ -101,7 +101,7 @@ function yearOf(published: Published): number {
   return year > LATEST_YEAR ? year - 100 : year;
 }
 
-/** Removes accents and apostrophes; any other run of special characters becomes one hyphen. */
+/** Removes accents and apostrophes, and replaces every other run of special characters with one hyphen. */
 function slugOf(title: string): string {
   const slug = title
     .normalize('NFD')

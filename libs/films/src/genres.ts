@@ -1,9 +1,9 @@
-/** The genres of the catalog, ordered by number of films, then by name. The list is fixed, as the catalog is; a test compares the two. */
+/** The catalog's genres, ordered by number of films and then by name. A test checks this fixed list against the catalog. */
 import { genreSlug } from './catalog-rows.js';
 
 export interface Genre {
   readonly title: string;
-  /** The name used in ids: `romantic-comedy`. */
+  /** The name used in ids, such as `romantic-comedy`. */
   readonly slug: string;
 }
 

@@ -1,12 +1,12 @@
 /**
- * The top-rated films: ordered by IMDb rating, votes, then id. Films with few votes are left out, because a high rating from a hundred
- * voters means little. IMDb's own weighted mean would hardly change the order.
+ * Ranks films by IMDb rating, then votes, then id. Films with few votes are excluded because their ratings are unreliable. Using
+ * IMDb's weighted mean instead would barely change the order.
  */
 import type { Film } from './film-catalog.js';
 
-/** Votes that a film needs. 1,782 of the 3,201 films have them. */
+/** Minimum number of votes. 1,782 of the 3,201 films qualify. */
 export const TOP_RATED_VOTES_MIN = 10_000;
-/** The most films in the list; the last of them has a rating of 7.7. */
+/** Maximum length of the list. The last film has a rating of 7.7. */
 export const TOP_RATED_MAX = 300;
 
 export function topRated(films: readonly Film[]): Film[] {

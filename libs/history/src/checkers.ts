@@ -1,4 +1,6 @@
-/** The promises, as checks over a recorded history. Operations are concurrent unless one was answered before the other began. */
+/**
+ * Checks the guarantees against a recorded history. Two operations are concurrent unless one completed before the other began.
+ */
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import { findNonLinearizable } from './linearizability.js';
 import { checkRegisters } from './register-rules.js';
@@ -11,18 +13,21 @@ interface Answered {
   readonly endMs: number;
 }
 
-/** An answered quorum read. Its films are a set, because every check looks up every film. */
+/** A completed quorum read. `films` is a set because every check looks up every film. */
 interface QuorumRead extends Answered {
   readonly films: ReadonlySet<string>;
 }
 
 interface Lists {
-  /** Ordered by the time of the answer. */
+  /** Ordered by completion time. */
   readonly reads: readonly QuorumRead[];
   readonly writesByFilm: ReadonlyMap<string, readonly WriteOperation[]>;
 }
 
-/** Runs all checks that need only the history. @throws HistoryTooLarge when that of a linearizable list is too large to judge */
+/**
+ * Runs all checks that need only the history.
+ * @throws HistoryTooLarge if the history of a linearizable list is too large to check
+ */
 export function checkHistory(history: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
   for (const operations of Map.groupBy(history, ({ user }) => user).values()) {
@@ -49,7 +54,9 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
   return violations;
 }
 
-/** An acknowledged add is never lost: later quorum reads show the film, unless a remove may have taken effect since the add began. */
+/**
+ * Checks that quorum reads after an acknowledged add show the film, unless a remove may have taken effect since the add began.
+ */
 export function addsLost({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const without = reads.filter(({ films }) => !films.has(film));
@@ -63,7 +70,7 @@ export function addsLost({ reads, writesByFilm }: Lists): Violation[] {
   });
 }
 
-/** A removed film never comes back: later quorum reads lack it, unless an add may have taken effect since the remove began. */
+/** Checks that quorum reads after an acknowledged remove omit the film, unless an add may have taken effect since it began. */
 export function removedCameBack({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const showing = reads.filter(({ films }) => films.has(film));
@@ -78,8 +85,8 @@ export function removedCameBack({ reads, writesByFilm }: Lists): Violation[] {
 }
 
 /**
- * Quorum reads never go back in time. A later read shows the same film as an earlier one unless a remove may have come between, and
- * lacks it as well unless an add may have. Between means: in effect after the first read began and before the second was answered.
+ * Checks that quorum reads are monotonic. A film may disappear between two reads only if a remove could have taken effect after
+ * the first read began and before the second completed. Likewise, it may appear only if an add could have.
  */
 export function readsWentBack({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
@@ -103,12 +110,12 @@ export function readsWentBack({ reads, writesByFilm }: Lists): Violation[] {
 }
 
 /**
- * Every change needs a write of its own. Between successive answers, each disappearance of a film needs another remove, and each
- * reappearance another add. The rules above compare two answers at a time, and would let one write of unknown outcome explain every
- * later change, although it takes effect at most once.
+ * Checks that each change has a separate cause: one remove per disappearance of a film, and one add per reappearance. The checks
+ * above compare pairs of responses, so they would let one write with an unknown outcome explain every later change, although a
+ * write takes effect at most once.
  *
- * Acknowledged writes count as observations, like reads. Overlapping answers prove no order, so after each change the next one is
- * sought among answers whose request began after the change was known.
+ * Both reads and acknowledged writes count as observations. Overlapping operations have no known order, so after each change,
+ * only operations that began after the change was observed are considered.
  */
 export function changesWithoutCause({ reads, writesByFilm }: Lists): Violation[] {
   const violations: Violation[] = [];
@@ -120,7 +127,7 @@ export function changesWithoutCause({ reads, writesByFilm }: Lists): Violation[]
     ].sort((a, b) => a.answer.endMs - b.answer.endMs);
     const causes = { add: new UnusedWrites(writes, 'add'), remove: new UnusedWrites(writes, 'remove') };
     let [isThere, knownMs, past] = [false, -Infinity, 0];
-    /** Of the ended observations of the same state, the one that began last: it leaves least room for a change. */
+    /** The latest-starting completed observation of the current state, which leaves the narrowest window for a change. */
     let last: (typeof observations)[number] | null = null;
     for (const next of observations) {
       if (next.isThere === isThere || next.answer.startMs <= knownMs) continue;
@@ -139,14 +146,14 @@ export function changesWithoutCause({ reads, writesByFilm }: Lists): Violation[]
   return violations;
 }
 
-/** A list shows each film once, at every level. */
+/** Checks that no read, at any level, shows a film twice. */
 export function shownTwice(reads: readonly ReadOperation[]): Violation[] {
   return reads
     .filter(({ films }) => new Set(films).size !== films.length)
     .map(({ id }) => ({ rule: 'shown-twice', what: `${id} shows a film twice`, operations: [id] }) as const);
 }
 
-/** At every level, a read only shows films whose add began before the read was answered and was not refused. */
+/** Checks that a read, at any level, shows a film only if an add that was not rejected began before the read completed. */
 export function fromNowhere(
   reads: readonly ReadOperation[],
   writesByFilm: ReadonlyMap<string, readonly WriteOperation[]>,
@@ -161,7 +168,7 @@ export function fromNowhere(
   return violations;
 }
 
-/** A list only used at LINEARIZABLE behaves like a single set in one place (linearizability.ts). Others have weaker promises. */
+/** Checks that a list accessed only at LINEARIZABLE behaves like a single, unreplicated set. Other lists are skipped. */
 export function linearizable(operations: readonly Operation[]): Violation[] {
   if (operations.some(({ level, outcome }) => level !== 'LINEARIZABLE' && outcome !== 'refused')) return [];
   const found = findNonLinearizable(operations);
@@ -188,9 +195,9 @@ const begunInOrder = (writes: readonly WriteOperation[], kind: WriteOperation['k
   writes.filter((write) => write.kind === kind).sort((a, b) => a.startMs - b.startMs);
 
 /**
- * Pairs of contradicting answers: the second request began after the first answer, and no write of the given kind may have taken
- * effect between the start of the first and the answer to the second. Of several first answers, the one that began last leaves least
- * room for such a write, so only that one is compared.
+ * Finds pairs of contradictory responses: the second operation began after the first completed, and no write of the given kind
+ * could have taken effect between the start of the first and the end of the second. Only the latest-starting candidate for the
+ * first operation is compared, because it leaves the narrowest window for such a write.
  */
 function contradictions<T extends Answered>(
   firsts: readonly T[],
@@ -214,20 +221,20 @@ function contradictions<T extends Answered>(
   return found;
 }
 
-/** The writes of one kind to a film. Each can explain at most one change. */
+/** Tracks the adds or the removes of one film. Each write can explain at most one change. */
 class UnusedWrites {
   readonly #writes: readonly WriteOperation[];
   #begun = 0;
-  /** Latest effect times of writes that have begun and explain nothing yet. */
+  /** The latest possible effect time of each write that has begun and is still unused. */
   #latestMs: number[] = [];
-  /** Number of such writes that may take effect at any time. */
+  /** Number of unused writes that have begun and can take effect at any later time. */
   #anyTime = 0;
 
   constructor(writes: readonly WriteOperation[], kind: WriteOperation['kind']) {
     this.#writes = begunInOrder(writes, kind);
   }
 
-  /** Uses up a write that may have taken effect in this period, which is later than the last call's. @returns false when none is left */
+  /** Consumes a write that could have taken effect in the period, or returns false. Successive periods must advance in time. */
   take(fromMs: number, toMs: number): boolean {
     for (; this.#begun < this.#writes.length && this.#writes[this.#begun]!.startMs <= toMs; this.#begun++) {
       const latestMs = lastEffectMs(this.#writes[this.#begun]!);

@@ -1,4 +1,4 @@
-/** Checks the `Consistency-Achieved` header against the replicas that a level needs and the processes that were dead. */
+/** Checks the `Consistency-Achieved` header against the replica count that a level requires and the processes that were down. */
 import type { Level } from './history.js';
 import type { Violation } from './violation.js';
 
@@ -9,7 +9,7 @@ export interface Claim {
   readonly asked: Level;
   readonly allowed: Level | null;
   readonly level: string;
-  /** Null: an engine that does not know them names none. So is `copies`. */
+  /** `replicas` and `copies` are null if the engine does not report them. */
   readonly replicas: number | null;
   readonly copies: number | null;
   readonly zones: readonly string[];
@@ -17,7 +17,7 @@ export interface Claim {
   readonly node: string | null;
 }
 
-/** A period in which no process of a zone, or of some nodes, was running. */
+/** A period during which a whole zone, or a set of nodes, was down. */
 export interface Absence {
   readonly zone: string | null;
   readonly nodes: readonly string[];
@@ -25,7 +25,7 @@ export interface Absence {
   readonly toMs: number;
 }
 
-/** Parses `quorum; replicas=2/3; zones=zone-a,zone-b; ... fallback=no; ...`. @returns null when the text has another form */
+/** Parses `quorum; replicas=2/3; zones=zone-a,zone-b; ... fallback=no; ...`. Returns null if the text is malformed. */
 export function readAchieved(text: string): Pick<Claim, 'level' | 'replicas' | 'copies' | 'zones' | 'isFallback'> | null {
   const [level, ...parts] = text.split(';').map((part) => part.trim());
   const fields = new Map(parts.map((part) => part.split('=', 2) as [string, string]));
@@ -38,7 +38,7 @@ export function readAchieved(text: string): Pick<Claim, 'level' | 'replicas' | '
   return Number.isInteger(replicas) && Number.isInteger(copies) ? { ...claim, replicas: replicas!, copies: copies! } : null;
 }
 
-/** The fewest replicas that a level needs. One is enough for a session read. */
+/** Returns the minimum number of replicas for a level. A session read needs only one. */
 function neededBy(level: string, copies: number): number {
   switch (level) {
     case 'ALL':
@@ -55,7 +55,7 @@ function neededBy(level: string, copies: number): number {
   }
 }
 
-/** A claim is false if it counts too few replicas, names a zone or node that was dead throughout, or a level that was not allowed. */
+/** Reports claims with too few replicas, a level that was not allowed, or a zone or node that was down for the whole request. */
 export function checkClaims(claims: readonly Claim[], absences: readonly Absence[]): Violation[] {
   return claims.flatMap((claim) => {
     const fault = faultOf(claim, absences);

@@ -1,8 +1,8 @@
 import type { Violation } from './violation.js';
 
 /**
- * After recovery, once nothing is in flight, all replicas hold the same row, so every reader sees the same order.
- * @param replicas for each user, the state of each replica by name
+ * Checks that all replicas hold the same row, and so the same order. Call it after recovery, once nothing is in flight.
+ * @param replicas the state of each replica, by user and then by replica name
  */
 export function checkConvergence(
   replicas: ReadonlyMap<string, ReadonlyMap<string, { readonly digest: string; readonly films: readonly string[] }>>,

@@ -1,6 +1,6 @@
 /**
- * Records the history during a run. A retried write of unknown outcome is one operation, which began when the device first asked. Later
- * attempts can acknowledge it but not refuse it, because a refusal says nothing about the earlier ones.
+ * Records the history of a run. A write and its retries are one operation, which starts with the first attempt. A retry can
+ * acknowledge a write with an unknown outcome, but cannot mark it as rejected, because an earlier attempt may have succeeded.
  */
 import { assert } from '@app/contracts';
 import type { Operation, ReadOperation, WriteOperation } from './history.js';
@@ -11,7 +11,6 @@ export class HistoryRecorder {
   readonly operations: Operation[] = [];
   readonly #counts = new Map<string, number>();
 
-  /** @param nowMs the clock for all times in the history */
   constructor(private readonly nowMs: () => number) {}
 
   beginRead(read: Omit<NewOperation<ReadOperation>, 'kind' | 'films'>): ReadOperation {
@@ -22,7 +21,7 @@ export class HistoryRecorder {
     return this.#begin<WriteOperation>(write);
   }
 
-  /** Records the end of an attempt: the first, or a retry of a write whose outcome was unknown. @param keptToken see OperationBase */
+  /** Records the end of a first attempt, or of a retry after an unknown outcome. See OperationBase for `keptToken`. */
   ended(operation: Operation, outcome: Operation['outcome'], keptToken = false): void {
     assert(operation.outcome === 'unknown', `${operation.id} has already ended`);
     const isRetried = operation.endMs !== null;

@@ -1,19 +1,19 @@
 /**
- * Checks whether a list behaved like a single set in one place: can each operation be given a moment between its start and its
- * answer, so that every read shows exactly what the earlier adds and removes leave? Checking film by film is not enough: reads {x}
- * and {y} of one list may each be right for every film and still have no common order.
+ * Checks whether a list behaved like a single, unreplicated set: each operation must be assigned an instant between its start and
+ * end such that every read shows exactly the result of the preceding adds and removes. Checking each film separately is not
+ * enough, because reads {x} and {y} can be valid for each film and still have no common order.
  *
- * The search is Wing and Gong's, in Lowe's just-in-time form. It walks the history in time and keeps a set of configurations: the
- * state of the list, and the open operations that have already taken effect. An operation takes effect only when some answer requires
- * it. Three rules keep the set small without losing an order:
+ * The search is Wing and Gong's algorithm in Lowe's just-in-time form. It walks the history in time order and maintains a set of
+ * configurations, each a list state plus the open operations that have already taken effect. An operation takes effect only when
+ * a response requires it. Three rules keep the set small without losing any valid order:
  *
  * - A read takes effect as soon as a state matches it, since it changes nothing.
- * - Writes of unknown outcome that do the same are interchangeable, so they are only counted. One is used only when an open read or
+ * - Identical writes with unknown outcomes are interchangeable, so they are only counted. One is used only when an open read or
  *   move needs it.
- * - Of two configurations that differ only in the unknown writes they used, the one that used fewer is kept.
+ * - If two configurations differ only in the unknown writes they used, the one that used fewer is kept.
  *
- * A history with more than MAX_FILMS films, MAX_OPEN open operations or too many configurations is refused with HistoryTooLarge; it
- * never counts as correct.
+ * A history with more than MAX_FILMS films, more than MAX_OPEN open operations or too many configurations throws HistoryTooLarge.
+ * It is never reported as correct.
  *
  * Sources: Wing and Gong, Testing and verifying concurrent objects (1993); Lowe, Testing for linearizability (2017).
  */
@@ -26,7 +26,7 @@ const MAX_CONFIGURATIONS = 200_000;
 export class HistoryTooLarge extends Error {}
 
 export interface NotLinearizable {
-  /** The first answer that no order of the operations explains. */
+  /** The first operation whose response cannot be explained by any ordering. */
   readonly operation: Operation;
   /** The possible contents of the list at that moment. */
   readonly possible: readonly (readonly string[])[];
@@ -43,13 +43,14 @@ interface Configuration {
 interface Open {
   readonly operation: Operation;
   readonly bit: number;
-  /** Films as bits: those that a read shows, or the film of a write or move. */
+  /** Bit mask of the films that a read shows, or of the film that a write changes. */
   readonly mask: number;
 }
 
 /**
- * Finds the first answer that does not fit; null when the history is linearizable. @throws HistoryTooLarge
- * @param operations of one list; refused operations and unanswered reads are ignored
+ * Returns the first response that cannot be linearized, or null if the history is linearizable.
+ * @param operations the operations on one list. Rejected operations and incomplete reads are ignored.
+ * @throws HistoryTooLarge
  */
 export function findNonLinearizable(
   operations: readonly Operation[],
@@ -61,7 +62,7 @@ export function findNonLinearizable(
 class Search {
   readonly #films: readonly string[];
   readonly #open = new Map<Operation, Open>();
-  /** Unknown writes by effect, with the number that have begun. */
+  /** Writes with unknown outcomes, grouped by effect, with the number that have begun. */
   readonly #unknown: { readonly kind: 'add' | 'remove'; readonly mask: number; begun: number }[] = [];
   #configurations: Configuration[] = [{ state: 0, done: 0, used: [] }];
 
@@ -89,7 +90,7 @@ class Search {
     return null;
   }
 
-  /** Starts come before answers at the same time, so that such operations count as overlapping. */
+  /** Orders events by time. On a tie, starts precede responses, so that the operations count as overlapping. */
   #events(): { operation: Operation; isAnswer: boolean }[] {
     const events: { operation: Operation; isAnswer: boolean; atMs: number }[] = [];
     for (const operation of this.operations) {
@@ -112,14 +113,14 @@ class Search {
   }
 
   #beginUnknown({ kind, film }: WriteOperation): void {
-    if (kind === 'move') return; // it changes no membership, and no answer says that it found the film
+    if (kind === 'move') return; // It adds or removes nothing, and no response shows that it found the film.
     const mask = this.#maskOf([film]);
     const same = this.#unknown.find((each) => each.kind === kind && each.mask === mask);
     if (same === undefined) this.#unknown.push({ kind, mask, begun: 1 });
     else same.begun++;
   }
 
-  /** Lets the operation take effect in every configuration that allows it. @returns false when none does */
+  /** Applies the operation in every configuration that allows it. Returns false if none does. */
   #answer(operation: Operation): boolean {
     const { bit } = this.#open.get(operation)!;
     const kept = new FewestUsed();
@@ -142,7 +143,7 @@ class Search {
     return true;
   }
 
-  /** Open reads of exactly this state, and moves of a film in it, take effect now. */
+  /** Applies the open reads that match this state exactly, and the open moves of films that it contains. */
   #withReads({ state, done, used }: Configuration): Configuration {
     for (const { operation, bit, mask } of this.#open.values()) {
       const isSatisfied = operation.kind === 'read' ? state === mask : operation.kind === 'move' && (state & mask) !== 0;
@@ -166,7 +167,7 @@ class Search {
     }
   }
 
-  /** Whether an open operation needs the effect of such a write. If not, the write can as well take effect later. */
+  /** Whether an open operation needs the effect of this write. If none does, the write can be deferred. */
   #isWanted(kind: 'add' | 'remove', film: number, done: number): boolean {
     for (const { operation, bit, mask } of this.#open.values()) {
       if (done & bit) continue;
@@ -186,12 +187,12 @@ class Search {
   }
 }
 
-/** Configurations, without those that equal another one but used more unknown writes. */
+/** A set of configurations that drops any that equals another but used more unknown writes. */
 class FewestUsed {
   readonly #byKey = new Map<string, Configuration[]>();
   size = 0;
 
-  /** @returns false when an equal or better one is already there */
+  /** Returns false if the set already has an equal or better configuration. */
   add(configuration: Configuration): boolean {
     const key = `${configuration.state}/${configuration.done}`;
     const others = this.#byKey.get(key) ?? [];

@@ -1,12 +1,11 @@
 /**
- * Rules for items whose value is set, such as bookmarks and ratings. Every set has a unique value, so a read shows which set it saw.
+ * Checks items that hold a value, such as bookmarks and ratings. Every write has a unique value, so a read identifies the write
+ * that it saw. A value becomes *known* when its write is acknowledged or a quorum read shows it, whichever is first. From then on
+ * it is in effect, and any later write or remove overwrites it.
  *
- * A value is *known* from the first time that its set was acknowledged, or that a quorum read showed it. From then on it is in
- * effect, and any later set or remove overwrites it.
- *
- * An item that is only ever set behaves like one register in one place. With unique values that can be checked without a search:
- * Gibbons and Korach, Testing shared memories (1997). A remove only removes what it saw, not a concurrent set. So an item that is
- * sometimes removed is no register, and only has to keep overwritten values away.
+ * An item that is never removed behaves like an atomic register. With unique values, this can be checked without a search
+ * (Gibbons and Korach, Testing shared memories, 1997). A remove does not affect concurrent writes, so an item that is sometimes
+ * removed is not a register. It only guarantees that overwritten values do not reappear.
  */
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import type { Violation } from './violation.js';
@@ -14,12 +13,12 @@ import type { Violation } from './violation.js';
 interface Register {
   readonly film: string;
   readonly writes: readonly WriteOperation[];
-  /** Answered reads at any level, by time of answer. */
+  /** Completed reads at any level, ordered by completion time. */
   readonly reads: readonly ReadOperation[];
   readonly isNeverRemoved: boolean;
 }
 
-/** @param operations of one list */
+/** Runs the register checks on the operations of one list. */
 export function checkRegisters(operations: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
   const reads = operations
@@ -41,7 +40,7 @@ export function checkRegisters(operations: readonly Operation[]): Violation[] {
   return violations;
 }
 
-/** At every level, a read only shows values whose set began before the read was answered. */
+/** Checks that a read, at any level, shows only values whose write began before the read completed. */
 function valuesFromNowhere({ film, writes, reads }: Register): Violation[] {
   return reads
     .filter(
@@ -60,8 +59,8 @@ function valuesFromNowhere({ film, writes, reads }: Register): Violation[] {
 }
 
 /**
- * Overwritten values stay away. If a value was known before a newer write began, and a quorum acknowledged that write, no later quorum read
- * shows the value. Nor does any later read of the session that made the write, if it carries its token.
+ * Checks that overwritten values do not reappear. If a value was known before a newer write began, and a quorum acknowledged that
+ * write, the value must not appear in any later quorum read, or in a later read that carries the writer's session token.
  */
 function overwrittenCameBack({ film, writes, reads }: Register): Violation[] {
   const violations: Violation[] = [];
@@ -85,8 +84,8 @@ function overwrittenCameBack({ film, writes, reads }: Register): Violation[] {
 }
 
 /**
- * An item that is only set, and only at a quorum, is one register: from when a value is known until the start of the last quorum read that
- * shows it, no other value can be seen, and no other set can begin and become known.
+ * Checks an item that is never removed and only written at a quorum. From the time a value is known until the start of the last
+ * quorum read that shows it, no other value may be read, and no other write may both begin and become known.
  */
 function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation[] {
   if (!isNeverRemoved) return [];
@@ -97,7 +96,7 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
   const times = [undefined, ...writes.map(({ value }) => value)].map((value) => {
     const starts = (spans.get(value) ?? []).map(({ startMs }) => startMs);
     const set = writes.find((write) => write.value === value);
-    // The item is empty at the start. A set that nobody has seen proves nothing.
+    // The item is initially empty. A write that never became known proves nothing.
     const fromMs = value === undefined ? -Infinity : (known.get(value!) ?? Infinity);
     return { value, fromMs, toMs: starts.reduce((a, b) => Math.max(a, b), set?.startMs ?? -Infinity) };
   });
@@ -108,7 +107,7 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
       const isCertain = other.fromMs < other.toMs;
       const [from, to] = isCertain ? [other.fromMs, other.toMs] : [other.toMs, other.fromMs];
       const isBroken = isCertain ? from < one.toMs && one.fromMs < to : one.fromMs < from && to < one.toMs;
-      // Two overlapping certain periods are found twice, but reported once.
+      // Each overlap between two certain periods is found twice; report it once.
       if (!isBroken || (isCertain && seen.indexOf(other) < seen.indexOf(one))) continue;
       violations.push({
         rule: 'not-a-register',
@@ -120,7 +119,7 @@ function twoValues({ film, writes, reads, isNeverRemoved }: Register): Violation
   return violations;
 }
 
-/** A session with a token that has seen a value replaced by another does not see the first again, at any level. */
+/** Checks that once a session with a token has seen a value replaced, it never sees that value again, at any level. */
 function sessionValuesWentBack({ film, reads, isNeverRemoved }: Register): Violation[] {
   if (!isNeverRemoved) return [];
   const violations: Violation[] = [];
@@ -145,7 +144,7 @@ function sessionValuesWentBack({ film, reads, isNeverRemoved }: Register): Viola
   return violations;
 }
 
-/** When each value became known, ms. */
+/** Returns the time at which each value became known, in ms. */
 function knownFrom({ film, writes, reads }: Pick<Register, 'film' | 'writes' | 'reads'>): Map<string, number> {
   const known = new Map<string, number>();
   const note = (value: string | undefined, atMs: number): void => {

@@ -1,11 +1,11 @@
 /**
- * Rules for sessions that carry their token: a session sees its own writes, and never sees the list go back, through any zone and at
- * any level. Other sessions' writes are not covered: a replica that satisfies a token may lack them.
+ * Checks read-your-writes and monotonic reads for sessions that carry a token, in any zone and at any level. Writes from other
+ * sessions are not covered, because a replica that satisfies a token may lack them.
  */
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import type { Violation } from './violation.js';
 
-/** @param operations of one list */
+/** Runs the session checks on the operations of one list. */
 export function checkSessions(operations: readonly Operation[]): Violation[] {
   const violations: Violation[] = [];
   const writesByFilm = Map.groupBy(
@@ -31,9 +31,9 @@ export function checkSessions(operations: readonly Operation[]): Violation[] {
 }
 
 /**
- * A session reads its own writes. After its acknowledged add, its reads show the film unless a remove may have taken effect since the
- * add began; the same holds for a remove and later adds. A write below a quorum relies on what one replica knew. There, any write of
- * another session is an excuse, but not one that this session had already been told of.
+ * Checks read-your-writes. After a session's add is acknowledged, its reads must show the film unless a remove may have taken
+ * effect since the add began, and vice versa. A write below a quorum depends on what one replica knew, so any opposite write can
+ * explain its absence, except one that this session had already seen acknowledged.
  */
 function ownWritesUnseen(
   film: string,
@@ -66,8 +66,8 @@ function ownWritesUnseen(
 }
 
 /**
- * A session never goes back. Each time a film appears it needs another add, and each time it disappears another remove, begun before the
- * read was answered. The session's own write explains no difference between two reads if it was acknowledged before the first one.
+ * Checks monotonic reads. Each appearance of a film needs a separate add, and each disappearance a separate remove, that began
+ * before the read completed. A session's own write cannot explain a change between two reads if it was acknowledged before both.
  */
 function wentBack(
   film: string,
@@ -86,7 +86,7 @@ function wentBack(
       const from = last;
       if (from !== null) for (const write of own) if (write.kind === kind && write.endMs! <= from.startMs) seen[kind].add(write);
       const isOwnBefore = (write: WriteOperation): boolean => own.includes(write) && write.endMs! <= read.startMs;
-      // Prefer writes that later reads see in any case, then the earliest; the others may explain a later change.
+      // Prefer writes that later reads must see anyway, then the earliest. The others may explain a later change.
       const cause = writes
         .filter((write) => write.kind === kind && write.startMs < read.endMs! && !seen[kind].has(write))
         .sort((a, b) => Number(isOwnBefore(b)) - Number(isOwnBefore(a)) || a.startMs - b.startMs)[0];

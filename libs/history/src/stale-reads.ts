@@ -1,4 +1,6 @@
-/** Counts, for each level, the reads that missed a write acknowledged before they began. At ONE that is allowed and worth measuring. */
+/**
+ * Counts, per level, the reads that missed a write acknowledged before they began. At ONE this is allowed, but worth measuring.
+ */
 import {
   isQuorum,
   isRead,
@@ -13,11 +15,11 @@ import {
 export interface Staleness {
   readonly reads: number;
   readonly stale: number;
-  /** The longest time between the acknowledgement of a write and the start of a read that missed it, ms. */
+  /** The longest time between a write's acknowledgement and the start of a read that missed it, in ms. */
   readonly worstMs: number;
 }
 
-/** A read is stale if it lacks an added film, or shows a removed one, by the rules of `addsLost` and `removedCameBack` (checkers.ts). */
+/** A read is stale if it omits an added film or shows a removed one, as defined by `addsLost` and `removedCameBack`. */
 export function staleReads(history: readonly Operation[]): ReadonlyMap<Level, Staleness> {
   const levels = new Map<Level, Staleness>();
   for (const operations of Map.groupBy(history, ({ user }) => user).values()) {
@@ -37,7 +39,7 @@ export function staleReads(history: readonly Operation[]): ReadonlyMap<Level, St
   return levels;
 }
 
-/** Time since the oldest write that the read contradicts was acknowledged, ms; 0 without one. */
+/** Returns the age in ms of the oldest acknowledged write that the read contradicts, or 0 if there is none. */
 function missedMs(read: ReadOperation, isShown: boolean, writes: readonly WriteOperation[]): number {
   let worstMs = 0;
   for (const write of writes) {

@@ -5,28 +5,28 @@ export interface Violation {
 }
 
 export type Rule =
-  // the two promises, and quorum reads
+  // The two main guarantees, and quorum reads
   | 'add-lost'
   | 'removed-came-back'
   | 'read-went-back'
-  // every read
+  // All reads
   | 'from-nowhere'
   | 'shown-twice'
-  // sessions with a token
+  // Sessions with a token
   | 'own-write-unseen'
   | 'session-went-back'
-  // items whose value is set
+  // Items that hold a value
   | 'overwritten-came-back'
   | 'not-a-register'
-  // lists that are only used at LINEARIZABLE
+  // Lists accessed only at LINEARIZABLE
   | 'not-linearizable'
-  // claims of the answers
+  // The consistency that responses claim
   | 'false-claim'
-  // after recovery
+  // After recovery
   | 'order-differs'
   | 'replicas-differ'
   | 'context-grew'
   | 'no-progress'
   | 'leak'
-  // the run itself
+  // The run itself
   | 'broken-invariant';

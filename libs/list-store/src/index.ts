@@ -1,4 +1,4 @@
-/** The port between services and whatever keeps their lists, and the tokens that devices carry between gateways. */
+/** The port between services and a storage engine, and the tokens that clients carry between gateways. */
 export type {
   Achieved,
   AddAllReply,

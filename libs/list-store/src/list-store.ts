@@ -1,10 +1,9 @@
 /**
- * What the services know of the store that keeps their lists. The replicated store (libs/store-client) implements it, and so does a
- * store in memory for tests. Any other engine may: testing/list-store-contract.ts is the suite that it has to pass.
+ * The storage interface that services use. The built-in engine (libs/store-client) and an in-memory store for tests implement it.
+ * Any other engine must pass the suite in testing/list-store-contract.ts.
  *
- * Every method is lazy and cold: nothing happens before someone subscribes, and each subscription is one operation. It ends with one
- * value and completion, or with one error; only `watch` goes on. Unsubscribing cancels a read. A write is no longer waited for, but may
- * still take effect.
+ * Every method returns a cold Observable, and each subscription is one operation. Except for `watch`, it emits one value and
+ * completes, or fails. Unsubscribing cancels a read. Unsubscribing from a write only stops waiting: it may still take effect.
  */
 import type { Observable } from 'rxjs';
 import type {
@@ -27,9 +26,9 @@ import type {
   ZoneId,
 } from '@app/contracts';
 
-/** A request about a row. Levels that an engine does not offer are refused with LEVEL_NOT_ALLOWED. */
+/** A request for one row. A level that the engine does not support fails with LEVEL_NOT_ALLOWED. */
 export interface ListStoreRequest extends RowRequest {
-  /** Used when `level` cannot be had: too few replicas in reach, or none in time. A write that falls back is still one operation. */
+  /** The level to use if too few replicas are reachable, or respond in time, for `level`. A write is still one operation. */
   readonly fallback?: ConsistencyLevel;
 }
 
@@ -37,65 +36,65 @@ export interface WriteRequest extends ListStoreRequest {
   readonly item: string;
   readonly operation: Operation;
   /**
-   * An earlier write of the same session to the same item, of unknown outcome. If it was the same operation, this request continues
-   * it: together they have one effect. A different add or remove overrides it, even if the earlier one arrives later. A move overrides
-   * only its position.
+   * An earlier write by this session to the same item, with an unknown outcome. If the operation is the same, this request
+   * retries it, and the two take effect only once. A different add or remove overrides the earlier write, even if that write
+   * arrives later. A move overrides only its position.
    */
   readonly pending?: PendingWrite;
   /**
-   * The date of an item that an add creates, ms since 1970: for copies of what was written elsewhere. Default, and
-   * instead of one more than a minute ahead: now.
+   * Timestamp for a newly added item, as Unix time in ms, for data copied from elsewhere. The current time is used if this is
+   * omitted or more than a minute in the future.
    */
   readonly writtenAtMs?: number;
 }
 
-/** All that is needed to send a write again, through any gateway, at any time. */
+/** Everything needed to retry a write, through any gateway and at any time. */
 export interface PendingWrite extends RowKey {
   readonly item: string;
   readonly operation: Operation;
-  /** How the engine recognizes the operation when it is sent again. Opaque. */
+  /** Opaque data by which the engine recognizes a retry of the operation. */
   readonly delta: Uint8Array;
-  /** The item as the write leaves it; null for a remove. */
+  /** The item after the write, or null for a remove. */
   readonly result: Item | null;
   /**
-   * What the write relies on: the state of the row in which it was prepared. If the store has lost that, after a restore from a backup,
-   * the write begins anew when it is sent again. Absent if it relies on nothing. Opaque.
+   * Opaque row state in which the write was prepared, if the write depends on one. If the store has lost that state in a restore
+   * from a backup, a retry starts the write from scratch.
    */
   readonly basis?: Uint8Array;
 }
 
 export interface RowReply {
   readonly achieved: Achieved;
-  /** What the caller's session has now seen of the row, for its next request. Opaque: see SessionMemory. */
+  /** Opaque record of what the session has seen of the row, to send with its next request. See SessionMemory. */
   readonly seen: Uint8Array;
 }
 
-/** What an answer rests on. What an engine cannot know is absent, never guessed. */
+/** The consistency that a reply achieved. An engine omits the fields that it cannot know; it never guesses. */
 export interface Achieved {
-  /** The level whose promise the answer keeps. */
+  /** The level whose guarantee the reply satisfies. */
   readonly level: ConsistencyLevel;
-  /** The level asked for could not be had, so `level` is the fallback. */
+  /** Whether `level` is the fallback, because the requested level could not be achieved. */
   readonly fallback: boolean;
   readonly node?: NodeId;
   readonly zone?: ZoneId;
-  /** Replicas that answered in time to count, and their zones, each once. */
+  /** The replicas that responded in time. `zones` lists their distinct zones. */
   readonly replicas?: readonly NodeId[];
   readonly zones?: readonly ZoneId[];
   readonly replicationFactor?: number;
-  /** Different states of the row among those replicas: 1 when all agreed, 0 when none was compared. */
+  /** Number of distinct row states among those replicas: 1 if all agreed, 0 if none were compared. */
   readonly versions?: number;
-  /** Replicas disagreed and were made equal before the answer. */
+  /** The replicas disagreed and were repaired before the reply. */
   readonly repaired?: boolean;
-  /** A replica was late, so another one was asked as well. */
+  /** A replica was slow, so the request was also sent to another one. */
   readonly hedged?: boolean;
-  /** No replica holds any more what the session has seen, so the answer may go back behind it. */
+  /** No replica still holds what the session has seen, so the reply may be older than earlier replies. */
   readonly tokenAhead?: boolean;
-  /** A node that is no replica of the row stood in for one, so the level's promise is not kept. */
+  /** A node that is not a replica of the row stood in for one, so the level's guarantee does not hold. */
   readonly sloppy?: boolean;
 }
 
 export interface WriteReply extends RowReply {
-  /** The item as it now is; null after a remove. */
+  /** The item after the write, or null for a remove. */
   readonly item: Item | null;
 }
 
@@ -107,62 +106,67 @@ export interface ListReply extends RowReply, Omit<StoredPage, keyof RowReply> {}
 
 export interface GetReply extends RowReply, Omit<StoredItems, keyof RowReply> {}
 
-/** The error of a failed `write`. `pending` is there exactly when the write may have taken effect, or may still do so. */
+/** The error of a failed `write`. `pending` is set if and only if the write may have taken effect, or still may. */
 export interface WriteFailure extends TriptychError {
   readonly pending?: PendingWrite;
   /**
-   * Comes with `pending`: what the session has seen, including that the outcome of this write is unknown, so that its next write to the
-   * item overrides it. Absent when an earlier write was continued outside of a session.
+   * Accompanies `pending`. Records the unknown outcome in the session, so that the session's next write to the item overrides
+   * this one. Absent if an earlier write was retried outside a session.
    */
   readonly seen?: Uint8Array | undefined;
 }
 
-/** A watcher that sends back `seen` of its last event continues from there, through any gateway. */
+/** A watcher can resume through any gateway by sending `seen` from its last event. */
 export type RowEvent =
-  /** The whole row: at the beginning, and when the changes since `seen` are no longer known. */
+  /** The whole row. Sent at the start, and when the changes since `seen` are no longer available. */
   | { readonly kind: 'full'; readonly items: readonly Item[]; readonly seen: Uint8Array }
-  /** What changed since the last event, each item at most once. Only the first event may be without changes: it says that the watch is on. */
+  /**
+   * The changes since the last event, at most one per item. Only the first event can be empty, to confirm that the watch is
+   * active.
+   */
   | { readonly kind: 'changes'; readonly changes: readonly ItemChange[]; readonly seen: Uint8Array };
 
-/** Eventual: each part of the table as one replica has it at this moment. */
+/** An eventually consistent count: each part of the table is counted on a single replica. */
 export interface ItemCount {
   readonly count: number;
-  /** The share of the table that was counted, 0 to 1. */
+  /** The fraction of the table that was counted, 0 to 1. */
   readonly coverage: number;
-  /** Parts that were not counted, where the engine can name them: the nodes that hold each, and its size as a number of slots. */
+  /** The parts that were not counted, if the engine can identify them, each with its nodes and its size in slots. */
   readonly missing: readonly { readonly nodes: readonly NodeId[]; readonly slots: number }[];
 }
 
 export interface ListStore {
   /**
-   * Adds, moves or removes one item. Errors: ITEM_NOT_FOUND (move of an absent item), NEIGHBOUR_NOT_FOUND, LIST_FULL, POSITION_EXHAUSTED,
-   * STORE_VALUE_TOO_LARGE, STORE_QUORUM_UNAVAILABLE (details needed, alive). With an unknown outcome: STORE_WRITE_UNCERTAIN or
-   * DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
+   * Adds, moves or removes one item. Fails with ITEM_NOT_FOUND (when moving a missing item), NEIGHBOUR_NOT_FOUND, LIST_FULL,
+   * POSITION_EXHAUSTED, STORE_VALUE_TOO_LARGE or STORE_QUORUM_UNAVAILABLE (details: `needed`, `alive`). If the outcome is
+   * unknown, fails with STORE_WRITE_UNCERTAIN or DEADLINE_EXCEEDED, as a WriteFailure with `pending`.
    */
   write(request: WriteRequest, context: CallContext): Observable<WriteReply>;
   /**
-   * Adds many items to a row, for an import, at the cost of a few writes. Outside of a session.
-   * Errors as for `write`, but without `pending`: after an unknown outcome some of the items may be in the row, or still arrive. Asking
-   * again is another operation, so an item that was removed in between may come back.
+   * Adds a batch of items to a row at the cost of a few writes, outside any session. Intended for imports. Fails like `write`,
+   * but without `pending`: after an unknown outcome, some items may have been added or may still arrive. A retry is a new
+   * operation, so it can bring back an item that was removed in the meantime.
    */
   addAll(request: AddAllRequest, context: CallContext): Observable<AddAllReply>;
-  /** A page of a row, in order of (position, item). Errors: STORE_QUORUM_UNAVAILABLE, STORE_READ_TIMEOUT. */
+  /** Returns a page of a row, ordered by (position, item). Fails with STORE_QUORUM_UNAVAILABLE or STORE_READ_TIMEOUT. */
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply>;
   /**
-   * Some items of a row, all from one state of it. Errors as for `list`, and REQUEST_INVALID for no items, more than
-   * ITEMS_AT_ONCE_MAX, or one named twice.
+   * Returns the named items, all from the same state of the row. Fails like `list`, or with REQUEST_INVALID if `items` is empty,
+   * contains a duplicate or has more than ITEMS_AT_ONCE_MAX entries.
    */
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply>;
   /**
-   * Counts the rows of a table that have an item. Errors: STORE_QUORUM_UNAVAILABLE when nobody answers, REQUEST_INVALID for a table
-   * whose items are not counted.
+   * Counts the rows of a table that contain an item. Fails with STORE_QUORUM_UNAVAILABLE if no node responds, or with
+   * REQUEST_INVALID if the table's items are not counted.
    */
   count(request: CountRequest, context: CallContext): Observable<ItemCount>;
   /**
-   * The changes of a row from the moment of `seen` on, each once, whichever replicas come and go. What it shows is on the disk of one
-   * replica, and perhaps not yet on a quorum. Goes on until it is unsubscribed or the deadline passes (STORE_READ_TIMEOUT): `deadlineMs:
-   * Infinity` for as long as someone listens. Ends with STORE_QUORUM_UNAVAILABLE when no replica has answered for some seconds; another
-   * gateway may reach one. Other errors: REQUEST_INVALID, WATCH_LIMIT.
+   * Streams a row's changes since `seen`, each exactly once, even as replicas fail and recover. A change is durable on one
+   * replica when it is emitted, but may not have reached a quorum.
+   *
+   * Runs until unsubscribed or until the deadline (STORE_READ_TIMEOUT); pass `deadlineMs: Infinity` for no deadline. Fails with
+   * STORE_QUORUM_UNAVAILABLE if no replica responds for several seconds, although another gateway may still reach one. Can also
+   * fail with REQUEST_INVALID or WATCH_LIMIT.
    */
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent>;
 }

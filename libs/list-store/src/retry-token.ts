@@ -1,19 +1,19 @@
 /**
- * A write of unknown outcome as text, so that a device can send it again through any gateway: the operation as the engine recorded it,
- * what was asked, and what the answer would have been. However late, it is the same operation, so a token never expires. Kept in the
- * gateway instead, it would be lost with the gateway.
+ * A retry token encodes a write with an unknown outcome, so that a client can retry it through any gateway, even if the original
+ * gateway is gone. It holds the engine's record of the operation, the request and the expected result. A retry is the same
+ * operation however late it comes, so tokens never expire.
  *
- * Whoever holds a recorded operation can write, so the token is sealed for one principal (seal.ts). It is not secret: it holds only
- * what its owner wrote.
+ * A recorded operation is enough to perform a write, so the token is signed for one principal (seal.ts). It is not encrypted,
+ * since it contains only what its owner wrote.
  *
- * Bytes: version 1, then fields in the order of `fieldsOf`, each as a length (2 bytes, big-endian) and that many bytes. test/golden/client
- * pins them; another layout needs another version.
+ * Layout: version 1, then the fields in `fieldsOf` order, each prefixed with a 2-byte big-endian length. test/golden/client pins
+ * this layout; changing it requires a new version.
  */
 import { type Item, type Operation, type Placement, TriptychError } from '@app/contracts';
 import type { PendingWrite } from './list-store.js';
 import { firstSecret, seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';
 
-/** Characters, at most. A larger write fails without a token, and its outcome stays unknown. */
+/** Maximum token length, in characters. A write that does not fit fails without a token, and its outcome remains unknown. */
 export const RETRY_TOKEN_MAX_LENGTH = 16 * 1024;
 
 const VERSION = 1;
@@ -24,7 +24,7 @@ const MAX_BYTES = sealedMaxBytes(RETRY_TOKEN_MAX_LENGTH);
 const NO_BYTES = new Uint8Array(0);
 const END_OF_KEY_ID = Uint8Array.of(0);
 
-/** The token, base64url; null if it would be longer than RETRY_TOKEN_MAX_LENGTH. If only `basis` has no room, it is left out. */
+/** Returns the base64url token, or null if it would exceed RETRY_TOKEN_MAX_LENGTH. Omits `basis` if that makes the token fit. */
 export function sealRetryToken(pending: PendingWrite, principalName: string, secrets: readonly SealSecret[]): string | null {
   const { basis, ...rest } = pending;
   return sealed(pending, principalName, secrets) ?? (basis === undefined ? null : sealed(rest, principalName, secrets));
@@ -44,7 +44,10 @@ function sealed(pending: PendingWrite, principalName: string, secrets: readonly 
   return seal(DOMAIN, principalName, bytes, secrets);
 }
 
-/** @throws TriptychError RETRY_TOKEN_INVALID for anything not sealed for this principal. It gives no reason, which would help to forge one */
+/**
+ * @throws TriptychError RETRY_TOKEN_INVALID unless the token was sealed for this principal. No reason is given, to hinder
+ *   forgery.
+ */
 export function openRetryToken(text: string, principalName: string, secrets: readonly SealSecret[]): PendingWrite {
   const body = text.length > RETRY_TOKEN_MAX_LENGTH ? null : unseal(DOMAIN, principalName, text, secrets);
   if (body === null) throw invalid();
@@ -53,12 +56,12 @@ export function openRetryToken(text: string, principalName: string, secrets: rea
 
 function fieldsOf({ table, row, item, operation, delta, result, basis }: PendingWrite, keyId: string): Uint8Array[] {
   const value = operation.kind === 'add' ? operation.value : NO_BYTES;
-  // The answer nearly always shows the value that was added, which is then not repeated.
+  // The result nearly always contains the added value, so avoid storing the value twice.
   const echo = result !== null && Buffer.compare(result.value, value) === 0;
   const writtenAtMs = Buffer.alloc(8);
   writtenAtMs.writeDoubleBE(result?.writtenAtMs ?? 0);
   return [
-    // Earlier releases ignore this field, so the basis can be added here.
+    // Earlier releases ignore this field, so the basis can be appended to it.
     basis === undefined ? Buffer.from(keyId) : Buffer.concat([Buffer.from(keyId), END_OF_KEY_ID, basis]),
     Buffer.from(table),
     Buffer.from(row),

@@ -1,19 +1,19 @@
 /**
- * State that clients carry for us, as text that only its owner can give back, unchanged. It is signed, not encrypted: the holder can
- * read it. Kept in the gateway instead, it would be lost with the gateway.
+ * Seals state that clients hold on the gateway's behalf, so that it survives the loss of a gateway. Sealed text is accepted only
+ * unmodified and only from its owner. It is signed, not encrypted, so the holder can read it.
  *
- * Text: base64url of the body and a MAC, which is HMAC-SHA256 over domain, owner and body, cut to 16 bytes. All keys of a list open, so
- * that a key can be replaced while old texts are in use.
+ * The text is the base64url encoding of the body and a MAC: HMAC-SHA256 over domain, owner and body, truncated to 16 bytes. Any
+ * key in the list can verify a text, which allows key rotation.
  *
- * The hash is that of @noble/hashes, started once for each key. node:crypto looks up the algorithm, copies the key and allocates objects
- * for each MAC: most of what a session token cost, which nearly every answer seals. A test compares the two.
+ * The HMAC comes from @noble/hashes and is initialized once per key. node:crypto looks up the algorithm, copies the key and
+ * allocates for every MAC, which dominated the cost of the session token in nearly every response. A test compares the two.
  */
 import { timingSafeEqual } from 'node:crypto';
 import { hmac } from '@noble/hashes/hmac.js';
 import { sha256 } from '@noble/hashes/sha2.js';
 import { assert } from '@app/contracts';
 
-/** Of a list of secrets the first seals, and all open. */
+/** In a list of secrets, the first one signs and all of them verify. */
 export interface SealSecret {
   /** 1 to 64 bytes of UTF-8. */
   readonly id: string;
@@ -24,13 +24,13 @@ export interface SealSecret {
 const MAC_BYTES = 16;
 
 type Hmac = ReturnType<typeof hmac.create>;
-/** For each key the state of an HMAC that has hashed only the key. */
+/** The precomputed HMAC state for each key. */
 const keyedStates = new WeakMap<Uint8Array, Hmac>();
 const hash = new Uint8Array(sha256.outputLen);
 const mac = hash.subarray(0, MAC_BYTES);
 let state: Hmac | undefined;
 
-/** The longest body, in bytes, whose text has at most this many characters. */
+/** Returns the size in bytes of the largest body whose sealed text fits in `textLength` characters. */
 export const sealedMaxBytes = (textLength: number): number => Math.floor((textLength * 3) / 4) - MAC_BYTES;
 
 export function firstSecret([secret]: readonly SealSecret[]): SealSecret {
@@ -38,7 +38,10 @@ export function firstSecret([secret]: readonly SealSecret[]): SealSecret {
   return secret;
 }
 
-/** @param domain what the text is for   @param owner the name of the principal who may give it back */
+/**
+ * @param domain the purpose of the text
+ * @param owner the name of the principal who may present the text
+ */
 export function seal(domain: string, owner: string, body: Uint8Array, secrets: readonly SealSecret[]): string {
   const { bytes, bodyAt } = roomFor(domain, owner, body.length + MAC_BYTES);
   bytes.set(body, bodyAt);
@@ -47,12 +50,12 @@ export function seal(domain: string, owner: string, body: Uint8Array, secrets: r
   return bytes.toString('base64url', bodyAt);
 }
 
-/** The body; null for any text that `seal` did not make for this domain and owner. */
+/** Returns the body, or null if `seal` did not produce the text for this domain and owner. */
 export function unseal(domain: string, owner: string, text: string, secrets: readonly SealSecret[]): Buffer | null {
   const sealedBytes = Math.floor((text.length * 3) / 4);
   if (sealedBytes < MAC_BYTES) return null;
   const { bytes, bodyAt } = roomFor(domain, owner, sealedBytes);
-  // The same bytes have several spellings in base64; only ours is accepted.
+  // Several base64url strings decode to the same bytes. Accept only the canonical one.
   if (bytes.write(text, bodyAt, 'base64url') !== sealedBytes || bytes.toString('base64url', bodyAt) !== text) return null;
   const macAt = bytes.length - MAC_BYTES;
   const sealed = bytes.subarray(0, macAt);
@@ -61,7 +64,7 @@ export function unseal(domain: string, owner: string, text: string, secrets: rea
     : null;
 }
 
-/** A buffer that starts with domain and owner, as the MAC needs them, and has room for body and MAC. */
+/** Allocates a buffer that starts with the domain and owner, as input to the MAC, and has room for the body and MAC. */
 function roomFor(domain: string, owner: string, restBytes: number): { bytes: Buffer; bodyAt: number } {
   const ownerBytes = Buffer.byteLength(owner);
   const bodyAt = domain.length + 4 + ownerBytes;
@@ -72,7 +75,7 @@ function roomFor(domain: string, owner: string, restBytes: number): { bytes: Buf
   return { bytes, bodyAt };
 }
 
-/** Valid until the next call. */
+/** Returns a shared buffer that the next call overwrites. */
 function macOf(key: Uint8Array, message: Uint8Array): Uint8Array {
   let keyed = keyedStates.get(key);
   if (keyed === undefined) keyedStates.set(key, (keyed = hmac.create(sha256, key)));

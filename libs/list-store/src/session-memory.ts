@@ -1,29 +1,31 @@
 import type { RowKey } from '@app/contracts';
 
 /**
- * What an engine does with its own record of what a session has seen. `seen` comes with each reply and goes out with the next
- * request about the row; nobody but the engine reads it. A session token carries it for many rows in 1 KiB, so the engine also
- * decides what to forget when the token is full.
+ * Engine-specific operations on `seen`, the record of what a session has observed of a row. Each reply returns `seen`, the next
+ * request for the row sends it back, and only the engine interprets it. A session token holds it for many rows in 1 KiB, so the
+ * engine also decides what to forget when the token is full.
  */
 export interface SessionMemory {
-  /** Identifies a row in the token, 0 <= id < 2^64. Rows that share an id share what was seen, so it is a good hash. */
+  /** Returns the row's id in the token, 0 <= id < 2^64. Rows with the same id share one `seen`, so use a good hash. */
   rowId(key: RowKey): bigint;
-  /** What a session has seen after two replies about one row, in either order. */
+  /** Merges the `seen` values from two replies for the same row, given in either order. */
   merge(one: Uint8Array, other: Uint8Array): Uint8Array;
-  /** Whether two reads of one row found it in the same state, although their bytes differ. Without it, different bytes mean different states. */
+  /** Whether two different `seen` values describe the same row state. If omitted, different bytes mean different states. */
   isSameState?(one: Uint8Array, other: Uint8Array): boolean;
-  /** What to send with a request about a row that the token no longer has; undefined: nothing. @param forgotten see SeenRows, not 0 */
+  /** Returns the `seen` to send, if any, for a row that is no longer in the token. `forgotten` (see SeenRows) is never 0. */
   recall(forgotten: number): Uint8Array | undefined;
-  /** What to send in place of `seen` while the token is more than half full, so that its engine can prepare for forgetting it. */
+  /**
+   * Returns the value to send instead of `seen` while the token is over half full, so that the engine can prepare to forget it.
+   */
   whenCrowded(seen: Uint8Array): Uint8Array;
-  /** The same rows with fewer bytes: gives up what is missed least. Called until the rest fits, so each call must save some. */
+  /** Drops the least valuable information. Called repeatedly until the token fits, so each call must reduce the size. */
   forgetSome(rows: SeenRows): SeenRows;
 }
 
 export interface SeenRows {
-  /** The most recently used first; the first one is never dropped. */
+  /** Most recently used first. The first row is never dropped. */
   readonly rows: readonly SeenRow[];
-  /** What was forgotten of all other rows, in the engine's own terms: one byte, 0 for nothing. */
+  /** One engine-defined byte that summarizes the dropped rows, or 0 if nothing was forgotten. */
   readonly forgotten: number;
 }
 

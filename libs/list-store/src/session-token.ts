@@ -1,12 +1,10 @@
 /**
- * What a session has seen, row by row, as one text of at most 1 KiB that travels with its requests. Gateways keep no sessions, so
- * any of them, in any zone, goes on with this one. It is sealed for its principal: a forged token could ask every list for what no
- * replica has, and keep a quorum busy finding that out.
+ * A session token records what a session has seen of each row, in at most 1 KiB, and travels with the session's requests.
+ * Gateways store no session state, so any gateway in any zone can continue a session. The token is signed for its principal,
+ * because a forged token could demand data that no replica has and force a quorum to search for it. Only the engine interprets
+ * `seen` and decides what to forget when the token is full (session-memory.ts).
  *
- * The engine alone reads what was seen, and decides what to forget when there is no room (session-memory.ts).
- *
- * Bytes: version 1, what was forgotten of rows that are not listed (0: nothing), then for each row its 8-byte id, a length
- * (2 bytes, big-endian) and what was seen of it.
+ * Layout: version 1, the `forgotten` byte, and then for each row an 8-byte id, a 2-byte big-endian length and the `seen` bytes.
  */
 import { assert, type RowKey, TriptychError } from '@app/contracts';
 import { seal, sealedMaxBytes, type SealSecret, unseal } from './seal.js';
@@ -23,17 +21,17 @@ const CROWDED_BYTES = MAX_BYTES / 2;
 
 export class SessionToken {
   private constructor(
-    /** Of the engine that the session speaks to. */
+    /** Provided by the engine that the session uses. */
     readonly memory: SessionMemory,
     private readonly seen: SeenRows,
   ) {}
 
-  /** Of a new session. */
+  /** Creates the token for a new session. */
   static begin(memory: SessionMemory): SessionToken {
     return new SessionToken(memory, { rows: [], forgotten: 0 });
   }
 
-  /** @throws TriptychError SESSION_TOKEN_INVALID for what was not sealed for this principal */
+  /** @throws TriptychError SESSION_TOKEN_INVALID unless the token was sealed for this principal */
   static open(text: string, principalName: string, secrets: readonly SealSecret[], memory: SessionMemory): SessionToken {
     const body = text.length > SESSION_TOKEN_MAX_LENGTH ? null : unseal(DOMAIN, principalName, text, secrets);
     if (body === null || body[0] !== VERSION) throw invalid();
@@ -46,7 +44,7 @@ export class SessionToken {
     return new SessionToken(memory, { rows, forgotten: body[1]! });
   }
 
-  /** What a request about the row is to carry; undefined where the session has not met it. */
+  /** Returns the `seen` to send with a request for the row, or undefined if the session has not accessed the row. */
   seenOf(key: RowKey): Uint8Array | undefined {
     const {
       memory,
@@ -58,7 +56,7 @@ export class SessionToken {
     return forgotten === 0 ? undefined : memory.recall(forgotten);
   }
 
-  /** After a reply about the row. */
+  /** Returns a new token that records a reply for the row. */
   after(key: RowKey, seen: Uint8Array): SessionToken {
     const id = this.memory.rowId(key);
     let next: SeenRows = {
@@ -74,7 +72,7 @@ export class SessionToken {
     return new SessionToken(this.memory, next);
   }
 
-  /** The text, base64url, at most SESSION_TOKEN_MAX_LENGTH characters. */
+  /** Returns the token as base64url, at most SESSION_TOKEN_MAX_LENGTH characters long. */
   seal(principalName: string, secrets: readonly SealSecret[]): string {
     const { rows, forgotten } = this.seen;
     const body = Buffer.allocUnsafe(byteCountOf(rows));

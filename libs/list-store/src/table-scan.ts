@@ -1,30 +1,32 @@
-/** Finds the rows of a whole table, for copies and comparisons. An engine may have this beside its ListStore. */
+/** Enumerates the rows of a table, for copying and comparison. An engine may implement this in addition to ListStore. */
 import type { Observable } from 'rxjs';
 import type { CallContext } from '@app/contracts';
 
 export interface TableScanRequest {
   readonly table: string;
-  /** The table is divided into `parts`, each with about as many rows. 0 <= part < parts, parts <= 4,096. */
+  /** Which of `parts` roughly equal parts of the table to scan: 0 <= part < parts <= 4,096. */
   readonly part: number;
   readonly parts: number;
-  /** `next` of the page before, of the same part. */
+  /** `next` from the previous page of the same part. */
   readonly after?: string;
 }
 
 export interface TableScanReply {
-  /** Each row with at least one acknowledged write, once. It may have become empty. */
+  /** Every row with an acknowledged write appears once, even if it is now empty. */
   readonly rows: readonly ScannedRow[];
-  /** Null at the end of the part. A page before it may have no rows. */
+  /** Null at the end of the part. Earlier pages can be empty. */
   readonly next: string | null;
 }
 
 export interface ScannedRow {
   readonly row: string;
-  /** Changes whenever the items of the row do, and sometimes without need. */
+  /** Changes whenever the row's items change, and sometimes when they do not. */
   readonly version: string;
 }
 
 export interface TableScan {
-  /** Cold, one value. Errors: STORE_QUORUM_UNAVAILABLE when rows could be missing, because too few nodes answer. */
+  /**
+   * Returns a cold Observable of one page. Fails with STORE_QUORUM_UNAVAILABLE if so few nodes respond that rows could be missed.
+   */
   scan(request: TableScanRequest, context: CallContext): Observable<TableScanReply>;
 }

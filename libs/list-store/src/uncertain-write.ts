@@ -1,6 +1,6 @@
 /**
- * The failure of a write that may have taken effect, or may still do so, with all that is needed to continue it. After any other error of
- * a write, nothing was done.
+ * The error for a write that may have taken effect, or still may. It carries everything needed to retry the write. Any other
+ * error from a write means that nothing was changed.
  */
 import { type ErrorDetails, type Operation, type Placement, TriptychError } from '@app/contracts';
 import type { PendingWrite, WriteFailure } from './list-store.js';
@@ -18,7 +18,7 @@ export class UncertainWrite extends TriptychError implements WriteFailure {
   }
 }
 
-/** Whether two requests for one item ask for the same, so that continuing one of them answers the other. */
+/** Whether two operations on an item are identical, so that one can be treated as a retry of the other. */
 export function sameOperation(a: Operation, b: Operation): boolean {
   if (a.kind === 'remove' || b.kind === 'remove') return a.kind === b.kind;
   if (a.kind === 'add' && b.kind === 'add')

@@ -1,4 +1,4 @@
-/** Changes the settings of the whole cluster: reads all changes from a quorum, claims the next version, and adds a change. */
+/** Changes settings cluster-wide: reads all changes from a quorum, claims the next version, and appends a change. */
 import {
   catchError,
   concat,
@@ -34,7 +34,7 @@ export interface ChangeSettingsPorts {
   readonly store: Pick<ListStore, 'list' | 'write'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Copies of each row that the cluster keeps. */
+  /** The cluster's replication factor. */
   readonly copies: number;
 }
 
@@ -42,29 +42,29 @@ export interface ChangeRequest {
   readonly set: SettingTexts;
   readonly by: string;
   readonly reason?: string | undefined;
-  /** See checkSettings. Default: false. */
+  /** See `checkSettings`. Defaults to false. */
   readonly isMigration?: boolean;
 }
 
 export interface ChangedSettings {
-  /** The version that has the change. It is the latest one if there was nothing to change. */
+  /** The version that contains the change, or the latest version if nothing changed. */
   readonly version: number;
-  /** Values as text; null: each process's own. Without settings that had this value before. */
+  /** The settings whose value changed, as text. Null means unset: each process uses its local value. */
   readonly changed: readonly { readonly name: string; readonly from: string | null; readonly to: string | null }[];
 }
 
 const TIMEOUT_MS = 5_000;
-/** A refusal is immediate. */
+/** Can be short, because an unsupported level is rejected immediately. */
 const LEVEL_TIMEOUT_MS = 500;
 const PAGE = 500;
-/** More are left to the next changes. */
+/** Maximum number of obsolete items removed per change. Later changes remove the rest. */
 const REMOVED_AT_ONCE = 10;
 
 const CALL = { traceId: 'settings', priority: 'write', principal: { kind: 'admin', name: 'settings' } } as const;
 
 /**
- * Cold. Errors: REQUEST_INVALID (checkSettings), and those of a read and a write of the store. After STORE_WRITE_UNCERTAIN the change may
- * be in force, or still come.
+ * Returns a cold Observable. Fails with REQUEST_INVALID (see `checkSettings`) or any store read or write error. After
+ * STORE_WRITE_UNCERTAIN, the change may already be in effect or may take effect later.
  */
 export function changeSettings(
   { set, by, reason, isMigration }: ChangeRequest,
@@ -93,7 +93,7 @@ export function changeSettings(
           ...(reason && { reason }),
           set: Object.fromEntries(changed.map(({ name, to }) => [name, to])),
         };
-        // A later claim may belong to a change that is being made.
+        // Keep newer claims, which may belong to a change in progress.
         const claims = row.flatMap(({ item: claim, change: made }) => (made === null && versionIn(claim) <= after ? claim : []));
         const outdated = [claimOf(item), ...claims, ...forgettable(known).map((old) => old.item)];
         return concat(
@@ -108,8 +108,8 @@ export function changeSettings(
 }
 
 /**
- * Asks the store for each level that would become a default, because engines differ in what they offer. If one were refused, so would be all
- * requests. Other failures do not matter: a level may be out of reach just now. Errors: REQUEST_INVALID
+ * Tries each level that would become a default, and fails with REQUEST_INVALID if the engine does not support it. Such a default
+ * would make every request fail. Other errors are ignored, because a level may be only temporarily unavailable.
  */
 function requireLevels(wanted: SettingTexts, { store, clock }: ChangeSettingsPorts): Observable<never> {
   const context: CallContext = { ...CALL, deadlineMs: clock.monotonicMs() + LEVEL_TIMEOUT_MS };
@@ -131,11 +131,11 @@ function requireLevels(wanted: SettingTexts, { store, clock }: ChangeSettingsPor
 
 interface ReadItem {
   readonly item: string;
-  /** Null: it only claims a version. */
+  /** Null if the item is only a version claim. */
   readonly change: StoredChange | null;
 }
 
-/** The whole row. Values are decoded page by page, because the store may use their memory again. */
+/** Reads the whole row. Each page is decoded on arrival, because the store may reuse its buffers. */
 function readRow(store: Pick<ListStore, 'list'>, context: CallContext): Observable<ReadItem[]> {
   const page = (last?: Item): Observable<ListReply> =>
     store.list(
@@ -151,7 +151,7 @@ function readRow(store: Pick<ListStore, 'list'>, context: CallContext): Observab
   );
 }
 
-/** Sends a write of unknown outcome once more. It is still one write. */
+/** Adds an item, retrying once (idempotently) if the outcome is unknown. */
 function add(store: Pick<ListStore, 'write'>, item: string, value: Uint8Array, context: CallContext): Observable<never> {
   const request: WriteRequest = { ...SETTINGS_ROW, item, operation: { kind: 'add', value }, level: 'QUORUM' };
   return store.write(request, context).pipe(
@@ -162,7 +162,7 @@ function add(store: Pick<ListStore, 'write'>, item: string, value: Uint8Array, c
   );
 }
 
-/** What cannot be removed now is removed with a later change. */
+/** Removes items on a best-effort basis. A later change removes any that remain. */
 function remove(store: Pick<ListStore, 'write'>, items: readonly string[], context: CallContext): Observable<never> {
   const removals = items.map((item) =>
     store.write({ ...SETTINGS_ROW, item, operation: { kind: 'remove' }, level: 'QUORUM' }, context),

@@ -1,17 +1,18 @@
-/** Refuses changes that would have no effect or do harm, before any process sees them. */
+/** Rejects invalid or harmful changes before any process sees them. */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import { definitionOf, DEFINITIONS, EXPERIMENT_EXPECTED, MIGRATION_DEFINITIONS } from './definitions.js';
 import type { Levels } from './value-kinds.js';
 
-/** By name; null ends a change. */
+/** Values by setting name. Null unsets a setting. */
 export type SettingTexts = Readonly<Record<string, string | null>>;
 
 const AT_ONCE_MAX = 50;
 
 /**
- * The same changes in the form in which values are stored, so that `2000ms` and `2s` are one.
- * @param copies of each row that the cluster keeps   @param isMigration `migrate` asks, which knows when its settings may be changed
- * @throws REQUEST_INVALID with everything that is wrong, and what is allowed instead
+ * Validates the changes and returns them in canonical form, so that `2000ms` and `2s` are stored identically.
+ * @param copies the cluster's replication factor
+ * @param isMigration true if the caller is `triptych migrate`, which alone may change the migration settings
+ * @throws TriptychError REQUEST_INVALID, listing every problem and the allowed values
  */
 export function checkSettings(set: SettingTexts, copies: number, isMigration = false): SettingTexts {
   const names = Object.keys(set);
@@ -40,7 +41,7 @@ export function checkSettings(set: SettingTexts, copies: number, isMigration = f
   return Object.fromEntries(checked);
 }
 
-/** The consistency levels that a setting would make a default; empty if it is about something else. */
+/** Returns the consistency levels that a setting would make the default, if any. */
 export function levelsIn(name: string, text: string | null): ConsistencyLevel[] {
   const value = text === null ? null : definitionOf(name)?.kind.read(text.trim());
   const { level, fallback } = Object(value) as Levels;

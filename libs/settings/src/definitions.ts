@@ -1,34 +1,37 @@
 /**
- * All settings that change at run time. A new one needs a line in `DEFINITIONS`, a field in `Settings`, and whoever reads it.
+ * Defines the settings that can be changed at run time. To add one, add an entry to `DEFINITIONS` and a field to `Settings`.
  *
- * `Settings` is a plain frozen object, replaced as a whole at each change. So a request that keeps it sees one version to its end, and
- * reading a value costs no more than reading any other field.
+ * `Settings` is a plain frozen object that is replaced on each change. A request that holds a reference to it sees one version
+ * throughout, and reading a setting is an ordinary property access.
  */
 import { choice, duration, type Levels, levels, percent, requestsPerSecond, type ValueKind } from './value-kinds.js';
 
-/** The tables of users' lists. */
+/** The tables that hold users' lists. */
 export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
 
 export interface Settings {
-  /** Time limit of a request, ms. */
+  /** Request timeout, in ms. */
   readonly requestTimeoutMs: number;
-  /** Factor for the time limits of endpoints, and of the services that they call. */
+  /** Multiplier for the timeouts of endpoints and the services they call. */
   readonly pageTime: number;
-  /** Requests a second for each user and each address; Infinity: no limit. */
+  /** Rate limits per user and per address, in requests per second. Infinity means no limit. */
   readonly userLimit: number;
   readonly addressLimit: number;
-  /** Consistency levels of requests that name none, by table. */
+  /** Default consistency levels, by table. */
   readonly readLevels: Readonly<Record<ListTable, Levels>>;
   readonly writeLevels: Readonly<Record<ListTable, Levels>>;
-  /** The share of the users who take part in each experiment, 0 to 1. */
+  /** The fraction of users in each experiment, 0 to 1. */
   readonly experiments: Readonly<Record<string, number>>;
-  /** Where gateways are between two stores. */
+  /** The state of a migration between two storage engines. */
   readonly migration: MigrationSettings;
 }
 
-/** What each means is described at `MigrationPlan` in libs/migration. */
+/** See `MigrationPlan` in libs/migration for the meaning of each field. */
 export interface MigrationSettings {
-  /** By its name, because these settings outlast a migration, and the next one may go the other way. Null: the one that had the lists before. */
+  /**
+   * The engine that serves clients, or null for the original one. It is stored by name, not as old or new, because the setting
+   * outlives a migration and the next migration may go in the other direction.
+   */
   readonly serving: 'triptych' | 'cassandra' | null;
   readonly writesBoth: boolean;
   readonly holdsWrites: boolean;
@@ -38,9 +41,9 @@ export interface MigrationSettings {
 
 interface Definition<T> {
   readonly kind: ValueKind<T>;
-  /** What it is for, in a few words. */
+  /** Description shown to operators. */
   readonly about: string;
-  /** The variable that sets it for one process, until it is changed at run time. */
+  /** The environment variable that sets the value for one process, unless it is overridden at run time. */
   readonly variable?: string;
 }
 
@@ -50,9 +53,9 @@ const define = <T>(kind: ValueKind<T>, about: string, variable?: string): Defini
   ...(variable !== undefined && { variable }),
 });
 
-/** LINEARIZABLE can only read a first page, and ANY reads nothing. */
+/** Excludes LINEARIZABLE, which can read only the first page, and ANY, which applies only to writes. */
 const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL');
-/** ANY needs tables that allow sloppy quorums, and SESSION writes like QUORUM. */
+/** Excludes ANY, which needs a table that allows sloppy quorums, and SESSION, which writes like QUORUM. */
 const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE');
 
 export const DEFINITIONS = {
@@ -73,9 +76,7 @@ export const DEFINITIONS = {
 const isOn = choice('on', 'off');
 const share = percent(0, 100);
 
-/**
- * Only `triptych migrate` changes these, since each step is safe only after another one. They are listed while they are not at their defaults.
- */
+/** Only `triptych migrate` changes these, because the order of the steps matters. They are listed only while they are set. */
 export const MIGRATION_DEFINITIONS = {
   'migration.serving': define(choice('triptych', 'cassandra'), 'the engine whose answers devices get'),
   'migration.writes-both': define(isOn, 'whether both stores must have a write before it is acknowledged'),
@@ -90,7 +91,7 @@ const experiment = define(percent(0, 100), 'share of the users who take part');
 
 export const EXPERIMENT_EXPECTED = 'experiment.NAME with small letters, digits and hyphens';
 
-/** Undefined for an unknown name. */
+/** Returns undefined for an unknown name. */
 export function definitionOf(name: string): Definition<unknown> | undefined {
   if (EXPERIMENT_NAME.test(name)) return experiment as Definition<unknown>;
   const all: Readonly<Record<string, Definition<unknown>>> = { ...DEFINITIONS, ...MIGRATION_DEFINITIONS };
@@ -103,10 +104,10 @@ export const DEFAULT_SETTINGS: Settings = settingsFrom(new Map(), {
   addressLimit: Infinity,
 });
 
-/** What a process uses where nothing was changed: its environment, or the defaults. */
+/** A process's local values, from its environment or the defaults. They apply unless overridden at run time. */
 export type OwnSettings = Pick<Settings, 'requestTimeoutMs' | 'userLimit' | 'addressLimit'>;
 
-/** @param texts what was changed, by name. A text that this release cannot read counts as unchanged */
+/** @param texts the run-time overrides by name. Values that this release cannot parse are ignored. */
 export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSettings): Settings {
   const valueOf = <T>(name: string, kind: ValueKind<T>): T | undefined => {
     const text = texts.get(name);
@@ -141,7 +142,7 @@ export function settingsFrom(texts: ReadonlyMap<string, string>, own: OwnSetting
   });
 }
 
-/** The changes that make these the settings of the migration. Those at their defaults end earlier changes. */
+/** Converts migration settings to setting texts. A default value becomes null, which unsets the setting. */
 export const migrationTexts = (change: Partial<MigrationSettings>): Readonly<Record<string, string | null>> => ({
   ...(change.serving !== undefined && { 'migration.serving': change.serving }),
   ...(change.writesBoth !== undefined && { 'migration.writes-both': change.writesBoth ? 'on' : null }),
@@ -154,7 +155,7 @@ export const migrationTexts = (change: Partial<MigrationSettings>): Readonly<Rec
   }),
 });
 
-/** The value of a setting that has one without any change, as text. Null for one that follows another, such as `read-level.ratings`. */
+/** Returns a setting's local value as text, or null if it inherits from another setting, as `read-level.ratings` does. */
 export function ownTextOf(name: string, own: OwnSettings): string | null {
   switch (name) {
     case 'request-timeout':

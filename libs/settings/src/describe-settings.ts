@@ -1,20 +1,24 @@
-/** The settings as people read them: every value, where it comes from, and who changed it. */
+/** Describes the settings for operators: each value, its source, and who changed it. */
 import { definitionOf, DEFINITIONS, type OwnSettings, ownTextOf } from './definitions.js';
 import { inForce, type SettingsChange } from './settings-history.js';
 
 export interface DescribedSetting {
   readonly name: string;
-  /** As text; null for one that follows another, such as `read-level.ratings`. */
+  /** The value as text, or null if the setting inherits from another, as `read-level.ratings` does. */
   readonly value: string | null;
-  /** `environment`: a variable of the process. */
+  /** `environment` means an environment variable of the process. */
   readonly from: 'default' | 'environment' | 'changed';
   readonly about: string;
   readonly expected: string;
-  /** Only of one that was changed. */
+  /** Present only if the setting was changed at run time. */
   readonly changed?: { readonly version: number; readonly at: string; readonly by: string; readonly reason?: string };
 }
 
-/** @param ordered all changes   @param variables that this process was given   @param untilMs leaves out later changes */
+/**
+ * @param ordered all changes, in order
+ * @param variables the environment variables that are set for this process
+ * @param untilMs ignore changes after this time
+ */
 export function describeSettings(
   ordered: readonly SettingsChange[],
   own: OwnSettings,
@@ -26,7 +30,7 @@ export function describeSettings(
   return [...names].flatMap((name): DescribedSetting[] => {
     const definition = definitionOf(name);
     const found = changed.get(name);
-    // Of a later release.
+    // Skip settings that were introduced by a later release.
     if (definition === undefined) return [];
     const { kind, about, variable } = definition;
     const described = { name, about, expected: kind.expected };
@@ -56,11 +60,11 @@ export interface DescribedChange {
   readonly at: string;
   readonly by: string;
   readonly reason?: string;
-  /** Null: the process's own value. */
+  /** Null means unset: each process uses its local value. */
   readonly settings: readonly { readonly name: string; readonly from: string | null; readonly to: string | null }[];
 }
 
-/** All changes, the latest last. */
+/** Describes all changes, oldest first. */
 export function describeHistory(ordered: readonly SettingsChange[]): DescribedChange[] {
   const before = new Map<string, string | null>();
   return ordered.map(({ version, atMs, by, reason, set }) => {

@@ -1,9 +1,9 @@
 /**
- * Keeps the settings of a process like those in the store. The store sends each change within milliseconds, so nothing is polled.
+ * Keeps a process's settings in sync with the store, which pushes each change within milliseconds.
  *
- * The changes are a row of the table `catalog`, which has what all users share. With a table of their own, a cluster could not return to
- * the release before them: a new table is a feature (libs/store, features.ts) that is in use as soon as every member knows it. Gateways of
- * that release do not look at this row, and use their own settings.
+ * The changes are stored in a row of the shared `catalog` table. A dedicated table would prevent a rollback to the release that
+ * predates run-time settings, because a new table is a feature (features.ts in libs/store) that is activated as soon as every
+ * member supports it. Gateways of that release ignore this row and use their local settings.
  */
 import { catchError, concat, concatMap, defer, EMPTY, expand, ignoreElements, type Observable, of, repeat, tap } from 'rxjs';
 import { pause } from '@app/circuit';
@@ -23,11 +23,11 @@ const READ_TIMEOUT_MS = 1_000;
 const RETRY_MS = 250;
 const PAGE = 500;
 
-/** Subscribe once, when the process starts. Never completes or fails: while the store cannot be reached, what was read last counts. */
+/** Subscribe once at startup. Never completes or fails: while the store is unreachable, the last known settings apply. */
 export function followSettings(settings: LiveSettings, { store, clock }: FollowSettingsPorts): Observable<never> {
   const context = (deadlineMs: number): CallContext => ({ ...BACKGROUND_CALL, deadlineMs });
   const follow$ = defer(() =>
-    // A single replica may have been away while the settings changed. So it has to know as much as a quorum, if there is one.
+    // The watched replica may have missed changes, so require it to catch up with a quorum read, if one is possible.
     store.list({ ...SETTINGS_ROW, limit: 1, level: 'QUORUM', fallback: 'ONE' }, context(clock.monotonicMs() + READ_TIMEOUT_MS)),
   ).pipe(
     concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity))),
@@ -40,7 +40,9 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
   );
 }
 
-/** Takes all changes from a quorum. Completes when those that were acknowledged before are known here. Errors: those of a read. */
+/**
+ * Reads all changes from a quorum. On completion, every change acknowledged before the call is known. Fails like a store read.
+ */
 export function readSettings(
   settings: Pick<LiveSettings, 'take'>,
   { store, clock }: { readonly store: Pick<ListStore, 'list'>; readonly clock: Clock },
@@ -58,8 +60,8 @@ export function readSettings(
 }
 
 /**
- * Repeats `readSettings` until it finds nothing new. During a migration, only one of the two stores may have the latest changes. If the first
- * read is from the other one, the settings there say where to read next.
+ * Repeats `readSettings` until it finds nothing new. During a migration, only one of the two stores may have the latest changes.
+ * If the first read goes to the other store, the settings found there redirect the next read.
  */
 export function readLatestSettings(
   settings: Pick<LiveSettings, 'take' | 'version'>,

@@ -1,4 +1,4 @@
-/** Settings that change at run time, for all processes of a cluster at once. docs/OPERATIONS.md lists them. */
+/** Cluster-wide settings that can be changed at run time. See docs/operate/settings.md. */
 export { type ChangedSettings, type ChangeRequest, changeSettings, type ChangeSettingsPorts } from './change-settings.js';
 export {
   DEFAULT_SETTINGS,

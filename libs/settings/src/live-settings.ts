@@ -1,15 +1,15 @@
-/** The settings as one process knows them: its own values, and the changes that it has read from the store. */
+/** One process's view of the settings: its local values, overridden by the changes that it has read from the store. */
 import type { RowEvent } from '@app/list-store';
 import { DEFAULT_SETTINGS, type OwnSettings, type Settings, settingsFrom } from './definitions.js';
 import { completeVersion, decodeChange, forgettable, inForce, inOrder, type StoredChange } from './settings-history.js';
 
 export class LiveSettings {
-  /** Replaced at each change, never modified. */
+  /** Immutable; replaced on each change. */
   current: Settings;
   #changes: readonly StoredChange[] = [];
   #version: number | null = null;
 
-  /** @param onChange is told of each new version */
+  /** @param onChange called with each new version */
   constructor(
     readonly own: OwnSettings = DEFAULT_SETTINGS,
     private readonly onChange: (version: number) => void = () => {},
@@ -17,19 +17,19 @@ export class LiveSettings {
     this.current = settingsFrom(new Map(), own);
   }
 
-  /** All changes up to this one are in force here. Null: they have not been read yet, so this process uses its own values. */
+  /** All changes up to this version are in effect. Null until the first read, during which time the local values apply. */
   get version(): number | null {
     return this.#version;
   }
 
-  /** In the order in which they count. */
+  /** In the order in which they apply. */
   get changes(): readonly StoredChange[] {
     return this.#changes;
   }
 
   /**
-   * Takes what the store says of the row with the changes. A change that was read once stays, because a replica without it may only be
-   * behind; or it was forgotten, which alters nothing.
+   * Merges an event from the settings row. A known change is kept even if the event lacks it: either the replica is lagging, or
+   * the change was pruned, which does not affect the result.
    */
   take(event: RowEvent): void {
     const known = new Map(this.#changes.map((change) => [change.item, change]));

@@ -1,16 +1,16 @@
-/** What the value of a setting may be. Values are stored as text, which people can read and later releases can still understand. */
+/** The type of a setting's value. Values are stored as text, so that both people and later releases can read them. */
 import type { ConsistencyLevel } from '@app/contracts';
 
 export interface ValueKind<T> {
   /** Completes the sentence "expected ...". */
   readonly expected: string;
-  /** Undefined if the text is something else. */
+  /** Parses the text. Returns undefined if it is invalid. */
   read(text: string): T | undefined;
-  /** The shortest text that is read as this value. */
+  /** Returns the shortest text that parses to this value. */
   write(value: T): string;
 }
 
-/** The levels of a request that names none itself. Without any: the table's own. */
+/** Default levels for a request that specifies none. If empty, the table's level applies. */
 export interface Levels {
   readonly level?: ConsistencyLevel;
   readonly fallback?: ConsistencyLevel;
@@ -18,7 +18,7 @@ export interface Levels {
 
 const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 };
 
-/** Whole milliseconds, both bounds included. */
+/** A duration in whole milliseconds. Both bounds are inclusive. */
 export function duration(leastMs: number, mostMs: number): ValueKind<number> {
   const write = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
   return {
@@ -32,7 +32,7 @@ export function duration(leastMs: number, mostMs: number): ValueKind<number> {
   };
 }
 
-/** A rate of requests. `none` is Infinity. */
+/** A request rate. `none` is parsed as Infinity. */
 export function requestsPerSecond(most: number): ValueKind<number> {
   return {
     expected: `a whole number of requests a second from 1 to ${most}, or none for no limit`,
@@ -45,7 +45,7 @@ export function requestsPerSecond(most: number): ValueKind<number> {
   };
 }
 
-/** A share or a factor, as a number: 5% is 0.05. At most two decimals of a percent. */
+/** A percentage with at most two decimals, parsed as a fraction: 5% is 0.05. */
 export function percent(least: number, most: number): ValueKind<number> {
   return {
     expected: `a percentage from ${least}% to ${most}%`,
@@ -58,7 +58,7 @@ export function percent(least: number, most: number): ValueKind<number> {
   };
 }
 
-/** One of some words. */
+/** One of a fixed set of words. */
 export function choice<Word extends string>(...words: readonly Word[]): ValueKind<Word> {
   return {
     expected: `${words.slice(0, -1).join(', ')} or ${words.at(-1)}`,
@@ -67,7 +67,7 @@ export function choice<Word extends string>(...words: readonly Word[]): ValueKin
   };
 }
 
-/** A consistency level and an optional fallback, as in the header `Consistency`. */
+/** A consistency level and an optional fallback, as in the `Consistency` header. */
 export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Levels> {
   const names = allowed.map((level) => level.toLowerCase());
   return {

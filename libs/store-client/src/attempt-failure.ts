@@ -1,4 +1,4 @@
-/** Errors for the caller when no attempt succeeded. The code says whether a write may have taken effect, `attempts` what nodes answered. */
+/** Builds the error for a request whose attempts all failed. `details.attempts` lists the result from each node. */
 import { TriptychError, type ErrorCode } from '@app/contracts';
 import { type PendingWrite, UncertainWrite } from '@app/list-store';
 import type { AttemptsFailed } from './attempt-run.js';
@@ -6,16 +6,18 @@ import type { AttemptsFailed } from './attempt-run.js';
 const SPECIFIC: ReadonlySet<ErrorCode> = new Set(['STORE_SESSION_AHEAD', 'STORE_LINEARIZE_TIMEOUT', 'STORE_TABLE_UNKNOWN']);
 
 /**
- * For a request that has had no effect and will have none. In this order: a node's refusal of the request; STORE_SESSION_AHEAD,
- * STORE_LINEARIZE_TIMEOUT or STORE_TABLE_UNKNOWN from a coordinator; STORE_READ_TIMEOUT at the deadline; STORE_QUORUM_UNAVAILABLE. The last has the highest
- * count of live replicas that a coordinator has reported, or 0.
- * @param needed replicas that the level needs
+ * Returns the error for a request that definitely had no effect. In order of precedence:
+ * - a node's rejection of the request itself;
+ * - STORE_SESSION_AHEAD, STORE_LINEARIZE_TIMEOUT or STORE_TABLE_UNKNOWN from a coordinator;
+ * - STORE_READ_TIMEOUT if the deadline passed;
+ * - STORE_QUORUM_UNAVAILABLE, with the highest number of live replicas that any coordinator reported, or 0.
+ * @param needed the number of replicas that the level requires
  */
 export function plainFailure(failed: AttemptsFailed, needed: number): TriptychError {
   const errors = failed.attempts.flatMap(({ failure }) => failure?.error ?? []);
   const refusal = errors.find((error) => error.about === 'request');
   if (failed.why === 'refused' && refusal !== undefined) return refusal;
-  // From a coordinator that reached the others, so it says more than that some could not be reached.
+  // These errors come from a coordinator that reached its peers, so they are more informative than a connection error.
   const specific = errors.findLast(({ code }) => SPECIFIC.has(code));
   if (specific !== undefined) return specific;
   const attempts = attemptsText(failed);
@@ -29,7 +31,7 @@ export function plainFailure(failed: AttemptsFailed, needed: number): TriptychEr
   return new TriptychError('STORE_QUORUM_UNAVAILABLE', message, { needed, alive: 0, ...best?.details, attempts }, { cause });
 }
 
-/** For a write that was sent and whose outcome is unknown. @param pending what the caller needs to continue it; absent if it cannot */
+/** Returns the error for a write that was sent and has an unknown outcome. `pending` is given if the caller can retry it. */
 export function uncertainFailure(failed: AttemptsFailed, pending?: PendingWrite, seen?: Uint8Array): TriptychError {
   const isLate = failed.why === 'deadline';
   const code = isLate ? 'DEADLINE_EXCEEDED' : 'STORE_WRITE_UNCERTAIN';
@@ -41,7 +43,7 @@ export function uncertainFailure(failed: AttemptsFailed, pending?: PendingWrite,
     : new UncertainWrite(code, message, details, pending, seen, options);
 }
 
-/** "b1 WIRE_UNREACHABLE", in the order of the attempts. */
+/** Formats each attempt like "b1 WIRE_UNREACHABLE", in order. */
 const attemptsText = ({ attempts }: AttemptsFailed): string[] =>
   attempts.map(({ node, failure }) => `${node} ${failure?.error.code ?? 'pending'}`);
 

@@ -1,54 +1,55 @@
 /**
- * Which replica to ask next, and when to stop asking: the whole of retry, failover and hedging as one pure function over
- * what was tried so far. attempt-run.ts acts on what it says.
+ * Decides which replica to try next and when to give up. All retry, failover and hedging logic is this one pure function of the
+ * attempts so far; attempt-run.ts executes its decisions.
  *
- * 1. The best replica first. When it fails, the next one at once.
- * 2. When every pending attempt is late (unanswered for `hedgeAfterMs`) or at a node that is out of reach (down, or silent:
- *    node-standing.ts), the next one beside them. The first success wins; an error never beats an attempt that may still succeed
- *    (cassandra-gocql-driver#1707 is the bug refused here).
- * 3. A refusal of the request itself would be the same everywhere: nobody else is asked.
- * 4. A coordinator that cannot reach a quorum may be the one cut off, so the others are asked, all at once. When two say so it is
- *    so, and also when one does and all the others are out of reach from here as well: then the one cut off is the client.
- * 5. Each replica is asked once, and one that is down is better told at once than waited for. Only a write that may have
- *    been applied asks on, round after round with growing pauses: there every answer is worth more than an early one, but not
- *    where rule 4 says that none will come. The caller does better with the delta elsewhere.
+ * 1. Try the best replica first. If it fails, try the next one immediately.
+ * 2. Start another attempt in parallel once every pending attempt is late (older than `hedgeAfterMs`) or its node is unreachable
+ *   (down or silent, see node-standing.ts). The first success wins. An error never ends the request while another attempt may
+ *   still succeed (the bug in cassandra-gocql-driver#1707).
+ * 3. If the request itself is rejected, stop, because every node would reject it.
+ * 4. A coordinator that cannot reach a quorum may itself be partitioned, so try all the others at once. Give up if two report no
+ *   quorum, or if one does and the client cannot reach the others either, which means that the client is partitioned.
+ * 5. Try each replica once, and fail fast instead of waiting for one that is down. The exception is a write that may have been
+ *   applied, where a definite outcome matters more than a fast one. It is retried in rounds with backoff, unless rule 4 shows
+ *   that it cannot succeed and the caller should retry the delta elsewhere.
  *
- * So a read makes at most N attempts and a COMMIT N times `attemptsPerReplica`, never two at one replica at a time.
+ * With N replicas, a read makes at most N attempts, and a COMMIT at most N * `attemptsPerReplica`. A replica never has two
+ * attempts in flight.
  */
 import type { NodeId, TriptychError } from '@app/contracts';
 import { backoffMs } from '@app/time';
 
 export interface AttemptPolicy {
   /**
-   * How long an attempt may go unanswered before another is made beside it, ms. Lower cuts the tail and costs load: set
-   * it above what nearly all answers take, so that a healthy cluster hedges hardly ever.
+   * How long to wait for a response before starting a parallel attempt, in ms. A lower value reduces tail latency but adds load.
+   * Set it above nearly all response times, so that a healthy cluster rarely hedges.
    */
   readonly hedgeAfterMs: number;
-  /** How long an attempt goes unanswered before its node may count as out of reach, ms; then signs of life are asked for. */
+  /** How long to wait for a response before probing the node and possibly treating it as unreachable, in ms. */
   readonly doubtAfterMs: number;
-  /** Attempts at one replica while the outcome of a write is unknown, a count >= 1. */
+  /** Maximum attempts per replica while the outcome of a write is unknown, >= 1. */
   readonly attemptsPerReplica: number;
-  /** Pause before a replica is asked for the second time, ms; twice as long before each later time. */
+  /** Delay before the second attempt on a replica, in ms. It doubles for each further attempt. */
   readonly retryPauseMs: number;
 }
 
 export interface Attempt {
   readonly node: NodeId;
   readonly startedAtMs: number;
-  /** How it ended. Absent: pending. A success ends the plan, so it is never recorded. */
+  /** Absent while the attempt is pending. A success ends the plan, so it is never recorded. */
   readonly failure?: { readonly error: TriptychError; readonly atMs: number };
 }
 
 export interface AttemptPlan {
-  /** Replicas that may be asked, best first; may change from step to step with the ring. */
+  /** Eligible replicas, best first. The list can change between steps if the ring changes. */
   readonly candidates: readonly NodeId[];
-  /** In the order they were started. */
+  /** In start order. */
   readonly attempts: readonly Attempt[];
-  /** A write may have been applied already: asking on is worth the wait. */
+  /** Whether a write may already have been applied, which makes further retries worthwhile. */
   readonly uncertain: boolean;
-  /** Whether the budget allows another attempt beside pending ones. */
+  /** Whether the hedge budget allows another parallel attempt. */
   readonly mayHedge: boolean;
-  /** From when on a node is out of reach if nothing is heard of it until then: -Infinity where it is down, Infinity where it answers. */
+  /** When a node becomes unreachable if it stays silent: -Infinity if it is down, Infinity if it is responding. */
   readonly outOfReachFromMs: (node: NodeId) => number;
   readonly nowMs: number;
   readonly deadlineMs: number;
@@ -57,16 +58,16 @@ export interface AttemptPlan {
 
 export type NextStep =
   | { readonly kind: 'try'; readonly node: NodeId; readonly why: 'first' | 'failover' | 'hedge' }
-  /** Nothing to do until an attempt ends or that moment comes. */
+  /** Wait until an attempt ends, or until `untilMs`. */
   | { readonly kind: 'wait'; readonly untilMs: number }
   | { readonly kind: 'give-up'; readonly why: GiveUp };
 
 export type GiveUp = 'deadline' | 'refused' | 'exhausted';
 
-/** Coordinators that must say so before a quorum counts as out of reach. */
+/** Number of coordinators that must report no quorum before the client gives up. */
 const QUORUM_REFUSALS = 2;
 
-/** How long the first attempt is left alone while nothing happens, ms: `nextStep` would say no more than to wait. */
+/** Returns how long the first attempt can be pending, in ms, before `nextStep` could decide anything but to wait. */
 export const firstLookAfterMs = ({ hedgeAfterMs, doubtAfterMs }: AttemptPolicy): number => Math.min(hedgeAfterMs, doubtAfterMs);
 
 export function nextStep(plan: AttemptPlan): NextStep {
@@ -74,7 +75,7 @@ export function nextStep(plan: AttemptPlan): NextStep {
   if (nowMs >= deadlineMs) return { kind: 'give-up', why: 'deadline' };
   const pending = attempts.filter(({ failure }) => failure === undefined);
   if (attempts.some(({ failure }) => failure !== undefined && failure.error.about === 'request')) {
-    // A write still on its way may yet be acknowledged; that answer is better than "unknown".
+    // A write in flight may still be acknowledged, which is a better result than an unknown outcome.
     const awaited = plan.uncertain && pending.length > 0;
     return awaited ? { kind: 'wait', untilMs: deadlineMs } : { kind: 'give-up', why: 'refused' };
   }
@@ -96,13 +97,13 @@ export function nextStep(plan: AttemptPlan): NextStep {
   return plan.mayHedge ? { kind: 'try', node: next.node, why: 'hedge' } : waitUntil(deadlineMs);
 }
 
-/** When a pending attempt is to be looked at although nothing happened: its node may be out of reach by then. */
+/** Returns when to re-examine a pending attempt, because its node may have become unreachable by then. */
 function nextLookMs({ node, startedAtMs }: Attempt, { outOfReachFromMs, nowMs, policy: { doubtAfterMs } }: AttemptPlan): number {
   const doubtedMs = startedAtMs + doubtAfterMs;
   return doubtedMs > nowMs ? doubtedMs : Math.min(outOfReachFromMs(node), nowMs + doubtAfterMs);
 }
 
-/** What follows when coordinators have said that too few replicas can be reached; null where nothing does so far. */
+/** Applies rule 4 after a coordinator has reported no quorum. Returns null if the rule does not decide the next step. */
 function afterNoQuorum(
   { candidates, attempts, uncertain, outOfReachFromMs, nowMs, policy }: AttemptPlan,
   pending: readonly Attempt[],
@@ -113,7 +114,7 @@ function afterNoQuorum(
   const unasked = others.find((node) => !attempts.some((attempt) => attempt.node === node));
   if (unasked !== undefined && (uncertain || told.length < QUORUM_REFUSALS))
     return { kind: 'try', node: unasked, why: 'failover' };
-  // A read has nothing to hope for from one that failed; a write may ask it again.
+  // A read never returns to a node that failed, but an uncertain write may.
   const hopes = uncertain ? others : others.filter((node) => pending.some((attempt) => attempt.node === node));
   if (hopes.length === 0) return null;
   const isHopeless =
@@ -122,7 +123,7 @@ function afterNoQuorum(
   return isHopeless ? { kind: 'give-up', why: 'exhausted' } : null;
 }
 
-/** The candidate asked least often so far, the better one of equals, and when it may be asked. */
+/** Returns the candidate with the fewest attempts, preferring the higher-ranked one, and the earliest time to try it. */
 function nextCandidate(
   { candidates, attempts, uncertain, policy }: AttemptPlan,
   pending: readonly Attempt[],
@@ -146,8 +147,8 @@ function nextCandidate(
 }
 
 /**
- * Whether a write may have taken effect through these attempts: one is pending, or ended without saying that it did not.
- * Damage does not say so: a coordinator may have found it when the write was already on its way to the others.
+ * Whether any attempt may have applied the write: it is pending, or its error does not rule that out. Corruption errors do not
+ * rule it out, because the coordinator may detect the damage after forwarding the write to other replicas.
  */
 export function mayBeApplied(attempts: readonly Attempt[]): boolean {
   return attempts.some(

@@ -1,8 +1,7 @@
 /**
- * Carries out an attempt plan: starts attempts when the plan says so, passes on the first success and cancels the other attempts. All
- * decisions are in attempt-plan.ts.
+ * Executes the decisions of attempt-plan.ts: starts attempts, emits the first success and cancels the rest.
  *
- * Cold: each subscription is a separate run. Unsubscribing cancels every pending attempt, on the wire with a CANCEL each.
+ * Each subscription is a separate run. Unsubscribing sends a CANCEL for every pending attempt.
  */
 import { InvariantViolation, type NodeId, TriptychError } from '@app/contracts';
 import type { TimedCall, TimeoutQueue } from '@app/circuit';
@@ -11,19 +10,21 @@ import { Observable, Subscriber } from 'rxjs';
 import { type Attempt, type AttemptPolicy, firstLookAfterMs, type GiveUp, mayBeApplied, nextStep } from './attempt-plan.js';
 
 export interface AttemptRun<T, R> {
-  /** Best first. Called again whenever an attempt fails or is late, since the ring or the nodes may have changed. */
+  /**
+   * Returns the eligible nodes, best first. Called again when an attempt fails or is late, since the ranking may have changed.
+   */
   candidates(): readonly NodeId[];
-  /** Whom to ask first; absent: the first of the candidates, which are not needed otherwise while all goes well. */
+  /** The node to try first, which avoids calling `candidates` on the fast path. Defaults to the first candidate. */
   readonly first?: NodeId | undefined;
   attempt(node: NodeId, nowMs: number): Observable<T>;
-  /** Turn the first success, or the lack of one, into what the caller gets. */
+  /** `answer` and `failure` map the first success, or the overall failure, to the caller's result. */
   answer(value: T, node: NodeId): R;
   failure(failed: AttemptsFailed): unknown;
-  /** 'write': attempts may take effect. 'sent-write': so may those of an earlier run. */
+  /** 'write': attempts may take effect. 'sent-write': in addition, an attempt from an earlier run may take effect. */
   readonly effect: 'none' | 'write' | 'sent-write';
   readonly deadlineMs: number;
   readonly policy: AttemptPolicy;
-  /** When to look at first attempts that were not answered. Only runs with this policy use it. */
+  /** Timer queue for first attempts that have no response yet. Shared only by runs with the same policy. */
   readonly firstLooks: TimeoutQueue;
 }
 
@@ -36,9 +37,9 @@ export interface AttemptSurroundings {
 
 export interface Reach {
   outOfReachFromMs(node: NodeId): number;
-  /** An attempt has been waiting for some time: the node is probed, unless it has answered just now. */
+  /** Called when an attempt is slow. Probes the node unless it has just responded. */
   doubted(node: NodeId): void;
-  /** The event loop of this process was blocked for this long until now, ms. */
+  /** Reports that this process's event loop was just blocked for `lateMs`. */
   stoodStill(lateMs: number): void;
 }
 
@@ -47,25 +48,25 @@ export interface AttemptListener {
   started(node: NodeId, why: 'first' | 'failover' | 'hedge', nowMs: number): void;
   answered(node: NodeId): void;
   failed(node: NodeId, error: TriptychError): void;
-  /** An attempt was late, and one that started after it answered first. */
+  /** Called when a late attempt on this node lost to an attempt that started after it. */
   overtaken(node: NodeId): void;
 }
 
-/** Why a run ended without an answer. `AttemptRun.failure` turns it into an error for the caller. */
+/** Describes why a run failed. `AttemptRun.failure` converts it to the caller's error. */
 export class AttemptsFailed extends Error {
   override readonly name = 'AttemptsFailed';
 
   constructor(
     readonly why: GiveUp,
     readonly attempts: readonly Attempt[],
-    /** A write may have taken effect, or may still do so. */
+    /** Whether a write may have taken effect, or still may. */
     readonly uncertain: boolean,
   ) {
     super(`no attempt succeeded: ${why}`);
   }
 }
 
-/** Errors: what `AttemptRun.failure` returns. A broken invariant ends the run at once, unchanged. */
+/** Fails with the result of `AttemptRun.failure`. An InvariantViolation ends the run immediately and is passed on unchanged. */
 export function runAttempts<T, R>(run: AttemptRun<T, R>, surroundings: AttemptSurroundings): Observable<R> {
   return new Observable((subscriber) => {
     const runner = new AttemptRunner(run, surroundings, subscriber);
@@ -82,12 +83,12 @@ class AttemptRunner<T, R> implements TimedCall {
   younger: TimedCall | null = null;
   dueMs = 0;
   #isInQueue = false;
-  /** As the plan sees them, in the order of their start; `#live` has their subscriptions at the same places. */
+  /** In start order. `#live` holds the corresponding subscriptions at the same indexes. */
   readonly #attempts: Attempt[] = [];
   readonly #live: LiveAttempt<T, R>[] = [];
   #candidates: readonly NodeId[] | null = null;
   #cancelTimer: Cancel | null = null;
-  /** An attempt may end while it is being subscribed to. The current step then repeats. */
+  /** Guards against re-entry: if an attempt ends synchronously, the current step is repeated. */
   #stepping = false;
   #again = false;
   #over = false;
@@ -101,7 +102,7 @@ class AttemptRunner<T, R> implements TimedCall {
     surroundings.budget.earn();
   }
 
-  /** Nearly every request is answered by the first node asked, before anybody looks at it. All else goes by the plan. */
+  /** Starts the first attempt without consulting the plan, because nearly every request succeeds on the first node in time. */
   begin(): void {
     const { run } = this;
     const nowMs = this.surroundings.clock.monotonicMs();
@@ -118,7 +119,7 @@ class AttemptRunner<T, R> implements TimedCall {
     run.firstLooks.startTimer();
   }
 
-  /** The first attempt is late. */
+  /** Called when the first attempt is late. */
   timeOut(): void {
     this.#look(this.dueMs);
   }
@@ -171,7 +172,7 @@ class AttemptRunner<T, R> implements TimedCall {
     }
   }
 
-  /** @param dueMs when this was to happen */
+  /** @param dueMs when this check was scheduled to run */
   #look(dueMs: number): void {
     const { clock, reach } = this.surroundings;
     const stoodStillMs = stoodStillSince(dueMs, clock.monotonicMs());
@@ -242,8 +243,8 @@ class AttemptRunner<T, R> implements TimedCall {
 }
 
 /**
- * The subscription to one attempt. It is a Subscriber, as in rxjs's own operators, because an attempt may end before `subscribe` has
- * returned. It unsubscribes before it reports a failure.
+ * The subscription to one attempt. Like the RxJS operators, it extends Subscriber, because an attempt can end before `subscribe`
+ * returns. It unsubscribes before reporting a failure.
  */
 class LiveAttempt<T, R> extends Subscriber<T> {
   constructor(

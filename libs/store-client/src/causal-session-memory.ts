@@ -1,24 +1,26 @@
 /**
- * How a session remembers rows of the replicated store: by causal contexts. When one no longer fits into the token, a mark takes its
- * place, because the session must still not see an older state. Reads of the row then ask a quorum, or all replicas if perhaps only
- * one of them held what was seen. Asking all fails while a zone is down, so it is avoided: a session whose token is half full reads
- * at a quorum, rows that a quorum holds are dropped first, and others are shortened one by one before any of them is dropped.
+ * Session memory for the built-in engine, based on causal contexts. A context that no longer fits in the token is replaced by a
+ * marker, because the session must still never see an older state. Reads of that row then go to a quorum, or to all replicas if
+ * the state may have been on only one of them.
+ *
+ * Reading from all replicas fails while a zone is down, so three rules avoid it: a session reads at a quorum once its token is
+ * half full, rows held by a quorum are evicted first, and all other rows are shortened before any of them is evicted.
  */
 import type { SeenRows, SessionMemory } from '@app/list-store';
 import { CausalContext, decodeSeen, encodeSeen, mergeSeen, namesOf, NOTHING_SEEN, type SeenRow } from '@app/store';
 
 type Forgotten = SeenRow['forgotten'];
 
-/** By the byte that the token has for it. */
+/** Indexed by the token's `forgotten` byte. */
 const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 
 export const causalSessionMemory: SessionMemory = {
   rowId: (key) => namesOf(key).token,
   merge: (one, other) => encodeSeen(mergeSeen(decodeSeen(one), decodeSeen(other))),
-  /** The bytes also hold the coordinator's clock, which every write to any row moves. */
+  /** Compares only the contexts. The bytes also contain the coordinator's clock, which advances on a write to any row. */
   isSameState: (one, other) => decodeSeen(one).context.equals(decodeSeen(other).context),
   recall: (forgotten) => encodeSeen({ ...NOTHING_SEEN, forgotten: FORGOTTEN[forgotten]! }),
-  /** Read at a quorum, which then holds what is shown. */
+  /** Forces a quorum read, which ensures that a quorum holds whatever the session sees. */
   whenCrowded(bytes) {
     const seen = decodeSeen(bytes);
     return encodeSeen({ ...seen, forgotten: most(seen.forgotten, 'on-quorum') });
@@ -26,7 +28,7 @@ export const causalSessionMemory: SessionMemory = {
   forgetSome,
 };
 
-/** How `encodeSeen` begins. After a move from another engine, a token can still have what that one gave. */
+/** Checks the first byte that `encodeSeen` writes. After a migration, a token can still hold entries from another engine. */
 const isOwn = ({ seen: [first] }: SeenRows['rows'][number]): boolean => first === 1;
 
 /**
@@ -55,7 +57,7 @@ function forgetSome({ rows, forgotten }: SeenRows): SeenRows {
   return { rows: rows.map((row) => (row.id === shortened.id ? { id: row.id, seen: encodeSeen(less) } : row)), forgotten };
 }
 
-/** What a session no longer knows of a row when its context is given up. */
+/** Returns the `forgotten` marker for a row whose context is discarded. */
 function lostWith({ context, isOnQuorum, forgotten }: SeenRow): Forgotten {
   return context.isEmpty ? forgotten : most(forgotten, isOnQuorum ? 'on-quorum' : 'anywhere');
 }

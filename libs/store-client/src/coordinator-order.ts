@@ -1,14 +1,14 @@
 /**
- * Ranks the replicas of a row as coordinators of a request: healthy nodes before late ones, and unreachable ones last. Equals are ranked
- * by distance: the client's zone, its region, the rest.
+ * Ranks a row's replicas as coordinators: healthy nodes first, then late ones, then unreachable ones. Ties are broken by
+ * distance: the client's zone, then its region, then the rest.
  *
- * Unreachable nodes stay in the list, because what the client knows may be out of date, and a failed try costs less than a refusal
- * (scylladb#2014). Between other zones the row's preference order decides. It differs from row to row, which spreads the load of a dead
- * zone over all others (EVCache takes turns instead).
+ * Unreachable nodes stay in the list, because the client's view may be stale and a failed attempt costs less than a rejected
+ * request (scylladb#2014). Among other zones, the row's preference order decides. That order varies by row, which spreads a
+ * failed zone's load over all the others (EVCache uses round robin instead).
  */
 import type { RingMember, ZoneId } from '@app/contracts';
 
-/** `late`: lost a race a moment ago. `avoided`: known to be unreachable, or its circuit is open. */
+/** `late`: recently overtaken by a hedged request. `avoided`: known to be unreachable, or its circuit is open. */
 export type Standing = 'good' | 'late' | 'avoided';
 
 const RANK: Record<Standing, number> = { good: 0, late: 1, avoided: 2 };
@@ -18,12 +18,12 @@ export interface Place {
   readonly region: string | null;
 }
 
-/** Sorted by distance from the client. Does not change while the ring does not. */
+/** Sorts members by distance from the client. The result changes only when the ring changes. */
 export function nearestFirst(members: readonly RingMember[], client: Place): readonly RingMember[] {
   return members.toSorted((a, b) => distance(client, a) - distance(client, b));
 }
 
-/** @param nearest replicas of the row, in preference order, then nearest first */
+/** @param nearest the row's replicas, sorted by distance, with ties in preference order */
 export function coordinatorOrder(
   nearest: readonly RingMember[],
   standingOf: (member: RingMember) => Standing,

@@ -1,11 +1,11 @@
 /**
- * Counts the rows that have an item, over the whole ring: the sum of the counts that one replica of each range keeps (item-counts.ts of
- * the store). There is no coordinator.
+ * Counts the rows that contain an item by summing the counts from one replica of each range (item-counts.ts in libs/store). There
+ * is no coordinator.
  *
- * The nodes of one zone hold every range once, so all nodes of the client's own zone are asked first. When some do not answer, or are
- * unsure of a range, nodes of the next zone that hold what is missing are asked too. Ranges still missing near the deadline are left out of
- * the sum and named. While the ring changes, nodes may divide it differently. Such counts are not added up; the division that covers most
- * is the answer.
+ * One zone holds every range once, so the client first queries all nodes in its own zone. If a node does not respond or has no
+ * exact count for a range, the client also queries the replicas of the missing ranges in the next zone. Ranges still missing near
+ * the deadline are omitted from the sum and listed in the result. During a ring change, nodes may divide the ring differently.
+ * Counts from different divisions are never mixed; the division with the best coverage wins.
  */
 import {
   type CallContext,
@@ -26,14 +26,14 @@ export interface CountGatherPorts {
   readonly ring: ReplicaSets;
   readonly call: (node: RingMember, request: CountRequest, context: CallContext) => Observable<CountReply>;
   readonly clock: Clock;
-  /** How long a zone may take before the next one is asked too, ms. */
+  /** How long to wait for a zone before also querying the next one, in ms. */
   readonly nextZoneAfterMs: number;
 }
 
-/** The sum so far is returned this long before the deadline, so that it arrives in time. */
+/** A partial sum is returned this long before the deadline, so that it reaches the caller in time. */
 const ANSWER_BEFORE_DEADLINE_MS = 50;
 
-/** Cold. Unsubscribing cancels the calls. Errors: STORE_QUORUM_UNAVAILABLE if no node answered for any range. */
+/** Cold; unsubscribing cancels the calls. Fails with STORE_QUORUM_UNAVAILABLE if no range could be counted. */
 export function gatherCount(ports: CountGatherPorts, request: CountRequest, context: CallContext): Observable<ItemCount> {
   return new Observable((subscriber) => {
     const gathering = new Gathering(ports, request, context, subscriber);
@@ -82,7 +82,7 @@ class Gathering {
     }
     this.#cancelNext = clock.after(nextZoneAfterMs, () => this.#askZone());
     const asked = zone.filter((member) => this.#isWanted(member.node)).map((member) => ({ member, asking: new Subscription() }));
-    // All are added before the first call, which may end at once and must not count as the last one.
+    // Register all calls first, so that a call that ends synchronously is not mistaken for the last one.
     for (const { asking } of asked) this.#calls.add(asking);
     for (const { member, asking } of asked) {
       asking.add(
@@ -115,7 +115,7 @@ class Gathering {
     else if (this.#calls.size === 0) this.#askZone();
   }
 
-  /** Whether a node holds, or may hold, a missing range. It may if the nodes divide the ring in a way unknown here. */
+  /** Whether a node may hold a missing range. Any node may if a reply used a ring division that this client does not know. */
   #isWanted(node: NodeId): boolean {
     const { name, sets } = this.ports.ring;
     const isDivisionKnown = [...this.#received.keys()].every((division) => division === name);

@@ -1,9 +1,10 @@
 /**
- * Tells after a start whether lists can be read. Store nodes that start from copies or on lost disks compare their rows before they count
- * towards a quorum, and until enough of them are done no connection shows that most lists answer 503.
+ * Determines at startup whether lists are readable. A node that starts from a backup or an empty disk must sync its rows before
+ * it counts toward a quorum. Until enough nodes have synced, most reads fail with 503 even though every connection is healthy.
  *
- * So one row in each of 64 parts of the ring is read, until each was read once. Nobody has to have written them. Later failures are outages,
- * and no reason to send clients away. If some parts can be read and no further one for a minute, some lists are better than none.
+ * The check reads one row, which need not exist, in each of 64 parts of the ring until each has been read once. Later failures
+ * are outages and do not affect readiness. If some parts are readable and no more become readable for a minute, the check passes
+ * anyway, because serving some lists is better than serving none.
  */
 import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -35,7 +36,7 @@ export class FirstReads {
     this.#waiting = new Set(rowInEachPart(ports.table));
   }
 
-  /** Begins to read. Returns a function that ends it. */
+  /** Starts reading. Returns a function that stops it. */
   begin(): Cancel {
     this.#lastSuccessMs = this.ports.clock.monotonicMs();
     this.#readSome();
@@ -45,7 +46,7 @@ export class FirstReads {
     };
   }
 
-  /** Null once lists can be read, and from then on. */
+  /** Returns why lists are not readable yet, or null. Once it has returned null, it always does. */
   obstacle(): TriptychError | null {
     if (this.#waiting.size === 0) return null;
     const percent = Math.floor((100 * (PARTS - this.#waiting.size)) / PARTS);
@@ -63,7 +64,7 @@ export class FirstReads {
     this.#reading = forkJoin(rows.map((row) => this.#canRead(row))).subscribe((readable) => {
       for (const [at, row] of rows.entries()) {
         this.#waiting.delete(row);
-        // Behind the others, which may be readable.
+        // Move the row to the back of the queue, since other rows may be readable.
         if (!readable[at]) this.#waiting.add(row);
       }
       if (readable.includes(true)) this.#lastSuccessMs = clock.monotonicMs();

@@ -1,4 +1,4 @@
-/** The ListStore over the replicated store: which replica to ask, retries, hedges, and what sessions remember. */
+/** The ListStore client for the built-in engine: replica selection, retries, hedging and session memory. */
 export type {
   ListStoreConnection,
   ListStoreConnectionOptions,

@@ -1,13 +1,12 @@
 /**
- * How healthy each node is, judged only by this client's own experience: its connection, its circuits, whether it was overtaken by a hedge
- * a moment ago, and whether it is silent.
+ * Tracks each node's health from this client's own observations: its connection, its circuits, whether a hedged request recently
+ * overtook it, and whether it is silent.
  *
- * Hedges hide a node that hangs: it loses every race, its attempts are cancelled, and a circuit learns nothing from a cancelled call. Each
- * request would then wait for the hedge again. So an overtaken node is ranked after the others for a while, until one request tries it
- * again.
+ * Hedging masks a hung node: its attempts always lose and are cancelled, and a circuit ignores cancelled calls. To keep every
+ * request from paying the hedge delay, an overtaken node is ranked after the others for a while, and then tried again.
  *
- * A node that answers nothing, not even a probe, is silent (Silence in @app/store) and ranked last until it answers. That is also how a
- * client notices that it is cut off itself.
+ * A node that does not even respond to probes is silent (see Silence in @app/store) and is ranked last until it responds. This is
+ * also how a client detects that it is partitioned itself.
  */
 import { type NodeId, PATTERNS, type RingMember, type TriptychError } from '@app/contracts';
 import type { Circuit, CircuitRegistry } from '@app/circuit';
@@ -17,7 +16,7 @@ import type { Reach } from './attempt-run.js';
 import type { Standing } from './coordinator-order.js';
 import type { StoreTransport } from './store-transport.js';
 
-/** Names in the circuit registry; each node has both circuits, because one with a full disk fails only writes. */
+/** Circuit names in the registry. Each node has both circuits, because a node with a full disk fails only writes. */
 export type StoreDependency = 'store-read' | 'store-write';
 
 export interface NodeStandingsOptions {
@@ -32,10 +31,10 @@ export const SIGN_OF_LIFE = 'sign-of-life';
 const SIGN_OF_LIFE_TIMEOUT_MS = 1_000;
 
 interface KnownNode {
-  /** Saves a lookup by a composed name in the registry for each call. */
+  /** Cached to avoid a registry lookup on every call. */
   readonly circuits: { [Dependency in StoreDependency]?: Circuit };
   readonly silence: Silence;
-  /** Until then it is ranked after the others, because it was overtaken. */
+  /** An overtaken node is ranked after the others until this time. */
   lateUntilMs: number;
 }
 
@@ -48,7 +47,7 @@ export class NodeStandings implements Reach {
     return (this.#known(node).circuits[dependency] ??= this.options.circuits.circuit(dependency, node));
   }
 
-  /** @param needed circuits that must not be open; a write needs the one for reads as well */
+  /** @param needed the circuits that must not be open. A write also needs the read circuit. */
   standingOf(member: RingMember, needed: readonly StoreDependency[]): Standing {
     const { node } = member;
     if (this.options.transport.isDown(member)) return 'avoided';
@@ -64,7 +63,7 @@ export class NodeStandings implements Reach {
     this.#known(node).silence.asked(nowMs);
   }
 
-  /** The node answered, perhaps with an error. */
+  /** Records a response from the node, including an error response. */
   heard(node: NodeId): void {
     this.#known(node).silence.heard(this.options.clock.monotonicMs());
   }
@@ -88,7 +87,7 @@ export class NodeStandings implements Reach {
     if (member === undefined || !silence.isProbeDue(nowMs)) return;
     silence.probed(nowMs);
     const context = backgroundCall(clock, SIGN_OF_LIFE, SIGN_OF_LIFE_TIMEOUT_MS);
-    // The cheapest request there is: a node has its ring in memory.
+    // A ring request is the cheapest probe, because nodes keep the ring in memory.
     transport
       .call(member, PATTERNS.ring, {}, context)
       .subscribe({ next: () => this.heard(node), error: (error: TriptychError) => this.failed(node, error) });
@@ -112,18 +111,18 @@ export class NodeStandings implements Reach {
     }
   }
 
-  /** Nodes that are ranked lower now because they were overtaken. */
+  /** Returns the nodes that are currently ranked lower because they were overtaken. */
   late(): readonly NodeId[] {
     const nowMs = this.options.clock.monotonicMs();
     return [...this.#nodes].filter(([, { lateUntilMs }]) => nowMs < lateUntilMs).map(([node]) => node);
   }
 
-  /** Called when a request could use the node, so a silent one is probed. */
+  /** Also probes a silent node, since this is called whenever a request could use it. */
   #isSilent(node: NodeId, silence: Silence): boolean {
     const nowMs = this.options.clock.monotonicMs();
     if (nowMs < silence.fromMs(nowMs)) return false;
     this.doubted(node);
-    // In virtual time the answer may have come already.
+    // In virtual time, the probe may already have completed.
     return silence.isProbed;
   }
 

@@ -1,6 +1,6 @@
 /**
- * The ring as the nodes describe it, and which of them hold a row. Placement is the store's own code: a client with other rules would ask
- * the wrong nodes.
+ * Maps rows to their replicas on the ring that the nodes reported. It reuses the store's placement code, so that the client and
+ * the nodes always agree.
  */
 import {
   assert,
@@ -19,7 +19,7 @@ export class PlacedRing {
   readonly #regions: ReadonlyMap<ZoneId, string>;
   #sets: ReplicaSets | null = null;
 
-  /** @throws if no row can be placed on it */
+  /** @throws if rows cannot be placed on the ring */
   constructor(readonly reply: RingReply) {
     const { members, replicationFactor } = reply;
     assert(members.length > 0, 'a ring has at least one member');
@@ -31,7 +31,7 @@ export class PlacedRing {
     return this.#tokens.replicas(namesOf(key).token);
   }
 
-  /** The other members, in preference order. At level ANY they may keep a write for the replicas. */
+  /** Returns the non-replica members in preference order. At level ANY, they can hold a write on behalf of the replicas. */
   sparesOf(key: RowKey): readonly RingMember[] {
     const { token } = namesOf(key);
     return this.#tokens.preferenceList(token).slice(this.#tokens.replicas(token).length);
@@ -41,7 +41,7 @@ export class PlacedRing {
     return this.#tokens.member(node);
   }
 
-  /** @throws InvariantViolation for a node that is no member */
+  /** @throws InvariantViolation if the node is not a member */
   member(node: NodeId): RingMember {
     const member = this.find(node);
     if (member === undefined) throw new InvariantViolation(`${node} is no member of the ring`);
@@ -52,7 +52,7 @@ export class PlacedRing {
     return this.#regions.get(zone) ?? null;
   }
 
-  /** The parts of the ring, each held by the same nodes. */
+  /** The ring, divided into parts that each have the same replicas. */
   get sets(): ReplicaSets {
     return (this.#sets ??= replicaSets(this.#tokens));
   }

@@ -1,22 +1,23 @@
 /**
- * The ListStore over the replicated store. A request goes straight to a replica of its row, in the client's own zone if that one is
- * healthy, and to another replica when the first fails or is late (attempt-plan.ts).
+ * The ListStore for the built-in engine. A request goes directly to a replica of its row, in the client's zone if that replica is
+ * healthy, and to another replica if the first one fails or is late (attempt-plan.ts).
  *
- * Reads and PREPARE have no effect, so any replica may get them any number of times. A write is one operation however often it is tried:
+ * Reads and PREPARE have no effect, so they can be repeated on any replica. A write remains one operation across all retries:
  *
- *     PREPARE ──> delta ──> COMMIT(delta) at the same coordinator, then at any other, the same bytes each time
+ *     PREPARE ──> delta ──> COMMIT(delta) at the same coordinator, then at any other, always with the same bytes
  *
- * A request never asks for a second delta. That would be a second operation, which could arrive after the item was removed and bring it
- * back (33 steps in the model). When no COMMIT can have taken effect, the write fails with a plain error, otherwise with an
- * UncertainWrite that carries the delta. A single call that prepares and writes would halve the round trips, but could not be retried.
+ * A request never prepares a second delta. That would be a separate operation, which could arrive after a remove and bring the
+ * item back (a 33-step counterexample in the model). If no COMMIT can have taken effect, the write fails with a plain error;
+ * otherwise it fails with an UncertainWrite that carries the delta. Combining both steps would halve the round trips, but the
+ * call could not be retried safely.
  *
- * There is one exception. After a restore from a backup, the delta of a removal may name versions that do not exist any more, and not those
- * that are there instead. So a write that is sent again begins anew if no replica has the state that it was based on.
+ * The one exception follows a restore from a backup, when the delta of a remove may refer to versions that no longer exist
+ * instead of the current ones. A retried write therefore starts over if no replica has the state on which it was based.
  *
- * A request with a fallback is tried at its level for a while, then at the fallback until the deadline. That is done here and not by a
- * coordinator, which may be the one that is cut off when it finds no quorum. A write keeps its delta.
+ * A request with a fallback is tried at its own level for `fallbackAfterMs`, and then at the fallback level until the deadline. A
+ * write keeps its delta. The client does this because a coordinator that finds no quorum may itself be partitioned.
  *
- * At the deadline the code tells whether anything may have been applied: STORE_READ_TIMEOUT if not, DEADLINE_EXCEEDED if so.
+ * At the deadline, a request fails with STORE_READ_TIMEOUT if nothing was applied, or DEADLINE_EXCEEDED if a write may have been.
  */
 import {
   type AddAllRequest,
@@ -86,19 +87,20 @@ import { runWatch, type WatchPolicy } from './watch-run.js';
 export interface ListStorePolicy {
   readonly read: AttemptPolicy;
   readonly commit: AttemptPolicy;
-  /** How long a request with a fallback is tried at its own level, ms. */
+  /** How long to try the requested level before using the fallback, in ms. */
   readonly fallbackAfterMs: number;
   readonly hedgeBudget: TokenBucketPolicy;
-  /** How long a node that a hedge has overtaken is ranked after the others, ms. */
+  /** How long a node is ranked after the others once a hedged request has overtaken it, in ms. */
   readonly lateForMs: number;
   readonly ring: RingPolicy;
   readonly watch: WatchPolicy;
 }
 
 /**
- * A read takes a few ms in a zone, and a quorum two trips between zones: after 60 ms it is late. A COMMIT waits for disks, and another
- * attempt costs every replica a second (idempotent) write: 200 ms. The burst of hedges covers what a gateway may have in flight to one
- * node when that node hangs. A fallback after 150 ms leaves time for a second coordinator at either level and an answer within 250 ms.
+ * A read takes a few ms within a zone, plus two cross-zone trips for a quorum, so it is hedged after 60 ms. A COMMIT waits for
+ * disks, and hedging it costs every replica a second (idempotent) write, so it is hedged after 200 ms. The hedge burst covers the
+ * requests that a gateway may have in flight to a node that hangs. Falling back after 150 ms leaves time to try a second
+ * coordinator at either level and still respond within 250 ms.
  */
 export const defaultListStorePolicy: ListStorePolicy = {
   read: { hedgeAfterMs: 60, doubtAfterMs: 60, attemptsPerReplica: 1, retryPauseMs: 0 },
@@ -112,34 +114,34 @@ export const defaultListStorePolicy: ListStorePolicy = {
 
 export interface ReplicatedListStoreOptions extends Omit<RingViewOptions, 'policy'> {
   readonly zone: ZoneId;
-  /** Has policies for `store-read` and `store-write`. Each node gets a circuit of both. */
+  /** Must have policies for `store-read` and `store-write`. Each node gets one circuit of each kind. */
   readonly circuits: CircuitRegistry;
   readonly policy: ListStorePolicy;
 }
 
-/** As the port has it, with all that this engine knows of an answer. */
+/** Like the port's WriteReply, but with every field of `achieved` present. */
 export interface WriteReply extends RowReply {
   readonly item: Item | null;
 }
 
-/** Counts since the start. A device's read is one request, its write a PREPARE and usually a COMMIT. */
+/** Counters since startup. A read is one request; a write is a PREPARE and usually a COMMIT. */
 export interface AttemptStats {
-  /** Requests to the store: reads, PREPAREs and COMMITs, however often each was tried. */
+  /** Reads, PREPAREs and COMMITs, each counted once regardless of retries. */
   readonly requests: number;
   readonly attempts: number;
   readonly failovers: number;
-  /** Attempts started because another one was late. */
+  /** Attempts started because an earlier attempt was late. */
   readonly hedges: number;
-  /** Late attempts that one started later overtook. */
+  /** Late attempts that lost to a later attempt. */
   readonly overtaken: number;
   readonly uncertainWrites: number;
-  /** Writes sent again that had to begin anew, because the store had lost what they were based on. */
+  /** Retried writes that had to start over because the store had lost their basis. */
   readonly begunAnew: number;
 }
 
 interface KnownWrite {
   readonly pending: PendingWrite;
-  /** What the session has seen, including this write as one of unknown outcome. */
+  /** The session's `seen`, which records this write as having an unknown outcome. */
   readonly seen: Uint8Array | undefined;
   readonly first?: NodeId;
   /** 'sent-write' once a COMMIT may have had an effect. */
@@ -149,7 +151,7 @@ interface KnownWrite {
 interface Phase {
   readonly pattern: string;
   readonly dependency: StoreDependency;
-  /** Circuits that must be closed for a node to be a good choice. */
+  /** The circuits that must not be open for a node to be preferred. */
   readonly needed: readonly StoreDependency[];
   readonly policy: AttemptPolicy;
   readonly firstLooks: TimeoutQueue;
@@ -159,7 +161,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   readonly ring: RingView;
   readonly standings: NodeStandings;
   readonly #surroundings: AttemptSurroundings;
-  /** Members sorted by distance, by their array: a ring has one array for all rows of a slot. */
+  /** Caches the members sorted by distance. The key is the replica array, which all rows in a slot share. */
   readonly #nearest = new WeakMap<readonly RingMember[], readonly RingMember[]>();
   readonly #read: Omit<Phase, 'pattern'>;
   readonly #list: Phase;
@@ -230,7 +232,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     this.#surroundings = { clock, budget: new TokenBucket(policy.hedgeBudget), reach: this.standings, listener };
   }
 
-  /** Starts to fetch the ring. Until it is known every request fails with STORE_QUORUM_UNAVAILABLE. */
+  /** Starts fetching the ring. Until the ring is known, every request fails with STORE_QUORUM_UNAVAILABLE. */
   start(): void {
     this.ring.start();
   }
@@ -245,8 +247,8 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 
   /**
-   * Unsubscribing cancels what is in flight, at the node too. A COMMIT that a coordinator has started continues there; one that it has not
-   * started is dropped. The caller does not learn which, as after an UncertainWrite, and has no delta to retry.
+   * Unsubscribing cancels the call in flight, including on the node. The coordinator finishes a COMMIT that it has started and
+   * drops one that it has not. The outcome is then unknown, as after an UncertainWrite, but the caller has no delta to retry.
    */
   write(request: WriteRequest, context: CallContext): Observable<WriteReply> {
     const counted = (error: unknown): unknown => {
@@ -285,7 +287,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       };
       if (known === null) return begin();
       const earlier = known;
-      // ANY promises nothing, and may find no replica to ask.
+      // Skip the check at ANY, which guarantees nothing and may have no reachable replica.
       if (isChecked || level === 'ANY') return this.#commitDelta(earlier, terms, until);
       return deferThen(
         () => this.#isBasisLost(earlier, until),
@@ -300,7 +302,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     });
   }
 
-  /** Asks one replica, and others only if it lacks the basis. The outcome of the write stays unknown if too few of them answer. */
+  /** Queries one replica, and others only if it lacks the basis. If too few respond, the write's outcome remains unknown. */
   #isBasisLost({ pending, seen }: KnownWrite, context: CallContext): Observable<boolean> {
     const { table, row, item, basis } = pending;
     const payload: GetRequest = { table, row, items: [item], level: 'ONE', seen: basis };
@@ -369,7 +371,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
     return runWatch({
       request,
       candidates: () => this.#candidates(request, { ...this.#read, pattern: PATTERNS.watch }, undefined),
-      // Not through a circuit, which would wait for the end of the stream.
+      // Bypasses the circuit, which would wait for the stream to end.
       call: (node, asked) =>
         transport.call(this.ring.ring!.member(node), PATTERNS.watch, asked, context) as Observable<WatchEvent>,
       onFailure: (node, error) => {
@@ -444,7 +446,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
       candidates: () => this.#candidates(payload, phase, first),
       attempt: (node, nowMs) => {
         const circuit = this.standings.circuit(dependency, node);
-        // The coordinator gets no more time than the circuit waits, so that its answer, or what it has found by then, still arrives.
+        // Cap the coordinator's deadline at the circuit timeout, so that its reply or partial result still arrives.
         const deadlineMs = nowMs + circuit.policy.timeoutMs;
         const until = deadlineMs < context.deadlineMs ? { ...context, deadlineMs } : context;
         return circuit.protect(transport.call(this.ring.ring!.member(node), pattern, payload, until) as Observable<T>);
@@ -466,7 +468,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   ): readonly NodeId[] {
     const ring = this.ring.ring;
     if (ring === null) return [];
-    // At ANY any node may keep a prepared write, but only a replica prepares it.
+    // At ANY, any node can accept a COMMIT, but only a replica can handle a PREPARE.
     const isKept = pattern === PATTERNS.commit && key.level === 'ANY';
     const nodes: NodeId[] = [];
     for (const { node } of this.#order(ring, ring.replicasOf(key), needed)) nodes.push(node);
@@ -488,7 +490,7 @@ export class ReplicatedListStore implements ListStore, TableScan {
   }
 }
 
-/** Many items take a node longer than one, and no device waits for them. */
+/** Batches take longer than single writes, and no user is waiting for them. */
 const MANY_HEDGE_AFTER_MS = 1_000;
 
 const ringUnknown = (): TriptychError =>

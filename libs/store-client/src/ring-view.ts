@@ -1,14 +1,14 @@
 /**
- * Keeps the client's copy of the ring up to date. It comes from the seeds at first, then from the members, every few seconds, and at once
- * when a node answers that it does not hold the row. The highest epoch wins. The last good ring stays in use however long nobody answers,
- * because a client that forgets its nodes needs a restart (cassandra-gocql-driver#915).
+ * Keeps the client's copy of the ring up to date. The ring is first fetched from the seeds. It is then refreshed from the members
+ * every few seconds, and immediately when a node reports that it does not hold a row. The highest epoch wins. The last good ring
+ * remains in use indefinitely, because a client that forgets its nodes needs a restart (cassandra-gocql-driver#915).
  *
- * Stores that were restored from copies, or founded anew, can be in a lower epoch. A single node in a lower one may just lag behind, so the
- * ring in use is given up only when a majority of its members describe another one, and none this one. Nodes never return to a lower epoch
- * by themselves.
+ * A cluster that was restored from a backup or bootstrapped again can have a lower epoch; otherwise epochs never decrease. A
+ * single node with a lower epoch may just be lagging, so the current ring is abandoned only when a majority of its members report
+ * a different ring and none confirms it.
  *
- * Each refresh starts with another member, so that one that is cut off cannot keep the client on an old ring. The seeds come last, in case
- * the cluster has moved away from all known members.
+ * Each refresh starts with a different member, so that a partitioned node cannot keep the client on an old ring. The seeds are
+ * tried last, in case all known members have been replaced.
  */
 import { type CallContext, PATTERNS, type RingReply } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
@@ -20,28 +20,28 @@ export interface RingPolicy {
   readonly refreshMs: number;
   readonly refreshAtMostEveryMs: number;
   readonly requestTimeoutMs: number;
-  /** Pause after a round without an answer, ms: starts at the first value and doubles up to the second. */
+  /** Initial and maximum delay after a failed round, in ms. The delay doubles with each failure. */
   readonly retryMs: readonly [number, number];
 }
 
 export interface RingViewOptions {
-  /** Nodes to ask for the ring at first. */
+  /** Nodes from which to fetch the initial ring. */
   readonly seeds: readonly NodeAddress[];
-  /** Rings of other clusters are ignored. Absent: the cluster of the first answer. */
+  /** Rings from other clusters are ignored. Defaults to the cluster of the first response. */
   readonly clusterId?: string;
-  /** The client's name towards the nodes. */
+  /** The name that the client presents to the nodes. */
   readonly nodeName: string;
   readonly transport: StoreTransport;
   readonly clock: Clock;
   readonly random: Random;
   readonly policy: RingPolicy;
-  /** Called with the ring in use after each answer, whether or not it changed. */
+  /** Called with the current ring after each response, even if the ring did not change. */
   readonly onRing?: (ring: PlacedRing) => void;
 }
 
 export class RingView {
   #ring: PlacedRing | null = null;
-  /** Addresses of members that have described another ring since one last described this one. */
+  /** Addresses of the members that have reported a different ring since the current ring was last confirmed. */
   readonly #dissenters = new Set<string>();
   #lastFailure: string | null = null;
   #failedRounds = 0;
@@ -57,7 +57,7 @@ export class RingView {
     return this.#ring;
   }
 
-  /** Why the last node asked gave no usable ring; null if it did. */
+  /** Why the last attempt to fetch the ring failed, or null if it succeeded. */
   get lastFailure(): string | null {
     return this.#lastFailure;
   }
@@ -135,7 +135,7 @@ export class RingView {
     this.#roundIn(this.options.policy.refreshMs);
   }
 
-  /** @throws Error if the ring belongs to another cluster or is unusable; the one in use stays */
+  /** @throws Error if the ring is unusable or belongs to another cluster. The current ring is then kept. */
   #adopt(reply: RingReply, source: NodeAddress): void {
     const clusterId = this.options.clusterId ?? this.#ring?.reply.clusterId ?? reply.clusterId;
     if (reply.clusterId !== clusterId) throw new Error(`belongs to cluster ${reply.clusterId}, not to ${clusterId}`);
@@ -159,7 +159,7 @@ export class RingView {
     this.#roundIn(backoffMs(++this.#failedRounds, ...policy.retryMs, random.fraction()));
   }
 
-  /** Nodes to ask, in order: the members, starting with the next one each time, those that are down last; then the seeds. */
+  /** Returns the nodes to try: reachable members in rotating order, then members that are down, then the seeds. */
   #sources(): readonly NodeAddress[] {
     const { seeds, transport } = this.options;
     const members: readonly NodeAddress[] = this.#ring?.reply.members ?? [];

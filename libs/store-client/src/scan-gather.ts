@@ -1,9 +1,9 @@
 /**
- * Finds the rows of a part of the ring. An acknowledged write may be missing at some replicas, so all nodes are asked, and enough replicas of
- * each slot have to answer that no quorum of writers fits beside them: two of three.
+ * Lists the rows in a part of the ring. Some replicas may lack an acknowledged write, so all replicas are queried, and enough of
+ * them must respond for each slot to overlap every write quorum (two of three).
  *
- * Each node returns its rows in the order of their tokens, a page at a time. What all of them have looked at is complete, and the next page
- * begins there.
+ * Each node returns its rows in token order, one page at a time. The merged page ends at the last row that every node has
+ * reached, and the next page starts there.
  */
 import {
   type CallContext,
@@ -21,7 +21,7 @@ import { catchError, defer, forkJoin, map, type Observable, of, throwError } fro
 export interface ScanGatherPorts {
   readonly members: readonly RingMember[];
   readonly ring: ReplicaSets;
-  /** Replicas of a slot that may be silent. */
+  /** Maximum number of replicas per slot that may fail to respond. */
   readonly spare: number;
   readonly call: (node: RingMember, request: ScanRequest, context: CallContext) => Observable<ScanReply>;
 }
@@ -33,7 +33,7 @@ interface Answer {
   readonly reply: ScanReply;
 }
 
-/** Errors: STORE_QUORUM_UNAVAILABLE; REQUEST_INVALID for a part that does not exist */
+/** Fails with STORE_QUORUM_UNAVAILABLE, or with REQUEST_INVALID if the part does not exist. */
 export function gatherScan(
   { members, ring, spare, call }: ScanGatherPorts,
   { table, part, parts, after }: TableScanRequest,
@@ -94,7 +94,7 @@ function merged(replies: readonly ScanReply[], table: string): TableScanReply {
       versions.set(row, known.add(Buffer.from(digest).toString('base64')));
     }
   }
-  // Replicas that differ are about to be repaired, which changes the version once more.
+  // If the replicas differ, a repair will follow and change the version again.
   const rows = [...versions].map(([row, digests]): ScannedRow => ({ row, version: [...digests].sort().join() }));
   return { rows, next: end === null ? null : JSON.stringify(end.key) };
 }
@@ -104,7 +104,7 @@ interface PlacedKey {
   readonly token: Token;
 }
 
-/** As nodes order their rows. Two rows with one token are next to never; they are ordered by name. */
+/** Compares rows in the order that nodes use: by token, and by name in the rare case of a collision. */
 function isBefore(a: PlacedKey, b: PlacedKey): boolean {
   if (a.token !== b.token) return a.token < b.token;
   return Buffer.compare(Buffer.from(`${a.key.table}\0${a.key.row}`), Buffer.from(`${b.key.table}\0${b.key.row}`)) < 0;

@@ -24,7 +24,7 @@ export const read = (
   more: Partial<ReadOperation> = {},
 ): ReadOperation => ({ ...base(`read-${startMs}`, startMs, endMs), outcome: 'acknowledged', kind: 'read', films, ...more });
 
-/** Copies of the operations with these fields changed. */
+/** Returns copies of the operations with the given fields overridden. */
 export const each = (
   more: Partial<Pick<Operation, 'session' | 'level' | 'keptToken'>>,
   ...operations: Operation[]

@@ -1,4 +1,4 @@
-/** The part of the ListStore contract about adding many items at once. */
+/** The ListStore contract for `addAll`. */
 import { expect } from 'vitest';
 import type { Clause } from './contract-clause.js';
 

@@ -1,19 +1,19 @@
 import type { ListStoreDriver } from './list-store-driver.js';
 
-/** Promises that an engine may be unable to keep, or a harness unable to test. */
+/** Guarantees that an engine may not provide, or that a harness may be unable to test. */
 export type OptionalPromise =
-  /** An answer names the replicas that it rests on. */
+  /** A reply names the replicas that it is based on. */
   | 'names replicas'
-  /** A list takes a limited number of items. */
+  /** A list has a maximum number of items. */
   | 'limits lists'
-  /** A write whose reply was lost can be sent again, with one effect, or be overridden with what its failure returned. */
+  /** A write whose reply was lost can be retried idempotently, or overridden using the `pending` from its error. */
   | 'continues writes'
-  /** A session overrides its own write of unknown outcome, knowing only what it has seen. */
+  /** A session can override its own write with an unknown outcome using only `seen`. */
   | 'overrides by session'
-  /** A watcher is sent changes as they happen. */
+  /** A watcher receives changes as they happen. */
   | 'watches'
-  /** A watcher who comes back is sent only what it missed. */
+  /** A watcher that reconnects receives only the changes it missed. */
   | 'resumes watches';
 
-/** Declares a test. One that is named after an optional promise is left out, and says why, when the engine does not keep it. */
+/** Declares a test. If it depends on an optional guarantee that the engine lacks, it is skipped with the reason. */
 export type Clause = (title: string, test: (list: ListStoreDriver) => void, promise?: OptionalPromise) => void;

@@ -1,10 +1,10 @@
-/** How a session remembers rows that are kept in one place: by the count of operations that it has seen. */
+/** Session memory for an unreplicated store, where an operation count is enough to identify a row's state. */
 import type { SessionMemory } from '../session-memory.js';
 
 export interface Seen {
-  /** Operations on the row so far. */
+  /** Number of operations applied to the row. */
   readonly count: number;
-  /** Writes of this session whose outcome it was not told, the oldest first. */
+  /** The session's writes with unknown outcomes, oldest first. */
   readonly pending: readonly PendingWriteId[];
 }
 
@@ -31,7 +31,7 @@ export const countingSessionMemory: SessionMemory = {
     const pending = a.pending.filter(({ id }) => b.pending.some((write) => write.id === id));
     return encodeSeen({ count: Math.max(a.count, b.count), pending });
   },
-  /** Every answer shows all that there is, whatever the session has seen. */
+  /** Every reply reflects all writes, regardless of what the session has seen. */
   recall: () => undefined,
   whenCrowded: (seen) => seen,
   forgetSome({ rows, forgotten }) {

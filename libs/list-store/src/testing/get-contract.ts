@@ -1,4 +1,4 @@
-/** The part of the ListStore contract about reading several items at once. */
+/** The ListStore contract for `get`. */
 import { expect } from 'vitest';
 import type { Clause } from './contract-clause.js';
 
@@ -28,7 +28,7 @@ export function getContract(clause: Clause): void {
     };
     writeNext();
     for (let ms = 0; ms < 200; ms++) {
-      // The earliest first: read one by one, it would be missing where a later one is there.
+      // Items are requested oldest first, so a non-atomic read could miss an earlier item and still find a later one.
       list.get(...names).subscribe(({ items }) => readings.push(items.map((item) => item !== null)));
       list.clock.advance(1);
     }

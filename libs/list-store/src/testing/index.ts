@@ -1,4 +1,4 @@
-/** The contract that every ListStore keeps, and one in memory, for the tests of other packages. */
+/** The ListStore contract suite and an in-memory ListStore, for use in the tests of other packages. */
 export { countingSessionMemory } from './counting-session-memory.js';
 export { type ContractLimits, listStoreContract, type ListStoreHarnessOptions } from './list-store-contract.js';
 export type { ListStoreHarness } from './list-store-driver.js';

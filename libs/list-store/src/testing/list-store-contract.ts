@@ -1,7 +1,7 @@
 /**
- * What every ListStore promises, as one suite. It runs in virtual time: the harness owns a SimClock, and the suite waits for answers
- * by advancing it. An engine that cannot keep a promise says so, with the reason (`ContractLimits`); the report then names the
- * promise and the reason, and the rest of the suite still holds.
+ * The contract suite that every ListStore must pass. It runs in virtual time, advancing the harness's SimClock until each call
+ * completes. An engine declares the guarantees that it cannot provide in `ContractLimits`. Those tests are skipped and reported
+ * with the reason.
  */
 import fc from 'fast-check';
 import type { Observable, Subscription } from 'rxjs';
@@ -16,14 +16,14 @@ import { setContract } from './set-contract.js';
 import { watchContract } from './watch-contract.js';
 
 export interface ListStoreHarnessOptions {
-  /** The most items that a list may hold. */
+  /** Maximum number of items in a list. */
   readonly maxItems: number;
 }
 
-/** What an engine does not promise, each with the reason. */
+/** The guarantees that an engine does not provide, each with a reason. */
 export interface ContractLimits {
   readonly notKept?: Readonly<Partial<Record<OptionalPromise, string>>>;
-  /** Levels that the engine refuses. */
+  /** Consistency levels that the engine rejects. */
   readonly levelsRefused?: Readonly<Partial<Record<ConsistencyLevel, string>>>;
 }
 

@@ -1,4 +1,4 @@
-/** Asks a ListStore for one user, and lets virtual time pass until it has answered. */
+/** Drives a ListStore as a single user, advancing virtual time until each call completes. */
 import type { Observable, Subscription } from 'rxjs';
 import {
   assert,
@@ -16,11 +16,11 @@ import type { ListStore, ListStoreRequest, PendingWrite, RowEvent, WriteFailure,
 export interface ListStoreHarness {
   readonly store: ListStore;
   readonly clock: SimClock;
-  /** Makes the next write take effect (true) or not, and its outcome unknown to the caller. May be absent if 'continues writes' is not kept. */
+  /** Makes the next write fail with an unknown outcome, whether `applied` or not. Required only for 'continues writes'. */
   loseNextReply?(applied: boolean): void;
-  /** Makes the store forget past changes, but not the rows. */
+  /** Makes the store discard its change history but keep the rows. */
   forgetSteps(): void;
-  /** Stops what the harness started. */
+  /** Releases the harness's resources. */
   close?(): void;
 }
 
@@ -28,7 +28,7 @@ const ANSWER_WITHIN_MS = 5_000;
 const SETTLE_MS = 500;
 const encoder = new TextEncoder();
 
-/** A store may answer with Buffers; they are compared as plain bytes. */
+/** Converts Buffers, which a store may return, to plain Uint8Arrays for comparison. */
 const plainItem = (item: Item): Item => ({ ...item, value: Uint8Array.from(item.value) });
 
 function withPlainBytes<T>(reply: T): T {
@@ -36,10 +36,10 @@ function withPlainBytes<T>(reply: T): T {
   return { ...reply, ...(item && { item: plainItem(item) }), ...(items && { items: items.map((one) => one && plainItem(one)) }) };
 }
 
-/** Listens to a watch, and keeps the list up to date from its events. */
+/** Observes a watch and maintains a copy of the list from its events. */
 export class Watching {
   subscription!: Subscription;
-  /** Events since the last `take`: "full a b", "added c", "removed a + moved b", or the code of an error. */
+  /** Events since the last `take`, such as "full a b", "added c", "removed a + moved b", or an error code. */
   readonly heard: string[] = [];
   seen: Uint8Array | undefined;
   readonly list = new Map<string, Item>();
@@ -71,7 +71,7 @@ export class Watching {
     return this.heard.splice(0);
   }
 
-  /** In the order of their positions. */
+  /** Ordered by position. */
   get items(): Item[] {
     const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
     return [...this.list.values()].sort((a, b) => compare(a.position, b.position) || compare(a.item, b.item));
@@ -79,14 +79,13 @@ export class Watching {
 }
 
 export class ListStoreDriver {
-  /** Sent with all requests from now on. */
+  /** Applied to all subsequent requests. */
   terms: Pick<ListStoreRequest, 'level' | 'fallback' | 'seen'> = { level: 'QUORUM' };
-  /** The table of the list. */
   table = 'favorites';
   readonly #harness: ListStoreHarness;
   #lastValue = 0;
 
-  /** @param levels those that the engine offers */
+  /** @param levels the consistency levels that the engine supports */
   constructor(
     harness: ListStoreHarness,
     readonly levels: readonly ConsistencyLevel[],
@@ -98,7 +97,7 @@ export class ListStoreDriver {
     return this.#harness.clock;
   }
 
-  /** An add with a new value. */
+  /** Returns an add operation with a unique value. */
   add(): { readonly kind: 'add'; readonly value: Uint8Array } {
     return { kind: 'add', value: encoder.encode(`value-${++this.#lastValue}`) };
   }
@@ -135,7 +134,7 @@ export class ListStoreDriver {
     return this.#harness.store.get({ table: this.table, row: 'user-7', items, ...this.terms }, this.#context());
   }
 
-  /** Starts a watch, and waits for its first events. @param until its deadline, ms from now */
+  /** Starts a watch and waits for its first events. `until` is its deadline, in ms from now. */
   watch(seen?: Uint8Array, until = Infinity): Watching {
     const watching = new Watching();
     const request = { table: 'favorites', row: 'user-7', ...(seen && { seen }) };
@@ -145,7 +144,7 @@ export class ListStoreDriver {
     return watching;
   }
 
-  /** Long enough for watchers to hear of the last write. */
+  /** Advances time until watchers have received the last write. */
   settle(): void {
     this.clock.advance(SETTLE_MS);
   }
@@ -154,7 +153,7 @@ export class ListStoreDriver {
     this.#harness.forgetSteps();
   }
 
-  /** The whole list, in one page. */
+  /** Reads the whole list in one page. */
   itemsInFull(): readonly Item[] {
     return this.answer(this.page({ limit: 500 })).items;
   }
@@ -167,7 +166,7 @@ export class ListStoreDriver {
     return this.answer(this.get(item)).items[0]!;
   }
 
-  /** Sends a write whose reply is lost. Returns what its failure carries. */
+  /** Sends a write whose reply is lost, and returns the pending write from its error. */
   lose(item: string, operation: Operation, applied: boolean): PendingWrite {
     const { code, pending } = this.lost(item, operation, applied);
     assert(pending !== undefined, `${code} carries the pending write`);
@@ -195,12 +194,12 @@ export class ListStoreDriver {
     return error as TriptychError;
   }
 
-  /** All that the subscriber received, errors by their code. */
+  /** Returns every notification that the subscriber received, with errors as their codes. */
   endingOf(call$: Observable<unknown>): string[] {
     return this.#settle(call$).heard;
   }
 
-  /** Long enough for anything under way to end. */
+  /** Advances time until all calls in flight have ended. */
   rest(): void {
     this.clock.advance(ANSWER_WITHIN_MS);
   }

@@ -1,6 +1,6 @@
 /**
- * A ListStore in memory, for tests. It keeps the whole contract (list-store-contract.ts), and is as slow and fails as often as a test
- * wants. With a delay of 0 it answers within the subscription.
+ * An in-memory ListStore for tests, with configurable latency and failures. It passes the whole contract suite. With a delay of
+ * 0, it responds synchronously.
  */
 import {
   type AddAllRequest,
@@ -35,13 +35,13 @@ import { countingSessionMemory } from './counting-session-memory.js';
 import { MemoryRows } from './memory-rows.js';
 
 export class MemoryListStore implements ListStore, TableScan {
-  /** How long every call takes, ms. */
+  /** Latency of every call, in ms. */
   delayMs = 0;
   readonly #rows: MemoryRows;
   readonly #failures: TriptychError[] = [];
   readonly #lostReplies: boolean[] = [];
 
-  /** @param options.maxItems the most items that a list holds; 10,000 by default */
+  /** @param options.maxItems maximum number of items in a list; defaults to 10,000 */
   constructor(
     readonly clock: Clock,
     options: { readonly maxItems?: number } = {},
@@ -49,12 +49,12 @@ export class MemoryListStore implements ListStore, TableScan {
     this.#rows = new MemoryRows({ maxItems: options.maxItems ?? 10_000, wallMs: () => clock.wallMs() });
   }
 
-  /** Each of the next calls fails with one of these and does nothing, or answers at its fallback level if that helps. */
+  /** Queues one error per upcoming call. The call fails without effect, unless it has a fallback level that avoids the error. */
   failNext(...errors: TriptychError[]): void {
     this.#failures.push(...errors);
   }
 
-  /** The next write fails with STORE_WRITE_UNCERTAIN and `pending`. @param applied whether it takes effect all the same */
+  /** Makes the next write fail with STORE_WRITE_UNCERTAIN and `pending`. If `applied` is true, the write still takes effect. */
   loseNextReply(applied: boolean): void {
     this.#lostReplies.push(applied);
   }
@@ -113,7 +113,7 @@ export class MemoryListStore implements ListStore, TableScan {
     }));
   }
 
-  /** Answers at once, whatever the delay. */
+  /** Responds immediately, ignoring `delayMs`. */
   count(request: CountRequest): Observable<ItemCount> {
     return defer(() => {
       const failure = this.#failures.shift();
@@ -122,7 +122,7 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
-  /** The first event comes after the delay, even if nothing has changed, and each other one within the write that causes it. */
+  /** Emits the first event after `delayMs`, even if nothing changed. Later events are emitted synchronously by the write. */
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent> {
     return new Observable<RowEvent>((subscriber) => {
       let { seen } = request;
@@ -150,7 +150,7 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
-  /** Two rows at a time. */
+  /** Returns two rows per page. */
   scan({ table, part, parts, after = '' }: TableScanRequest): Observable<TableScanReply> {
     return defer(() => {
       const failure = this.#failures.shift();
@@ -164,17 +164,17 @@ export class MemoryListStore implements ListStore, TableScan {
     });
   }
 
-  /** How many watch at this moment. */
+  /** Number of active watches. */
   get watchers(): number {
     return this.#rows.listenerCount;
   }
 
-  /** Forgets past changes: a watcher who comes back is sent the whole list. */
+  /** Discards the change history, so that a resuming watcher receives the whole list. */
   forgetSteps(): void {
     this.#rows.forgetSteps();
   }
 
-  /** Takes effect at the end of the delay, so a call that is cancelled before has none. */
+  /** Runs `act` after the delay, so a call that is cancelled earlier has no effect. */
   #answer<T extends RowReply>(
     { level = 'QUORUM', fallback }: ListStoreRequest,
     context: CallContext,

@@ -1,9 +1,9 @@
 /**
- * Rows in a Map, for MemoryListStore and for doubles of an engine's nodes. A write has two steps: `prepare` has no effect and returns
- * the complete operation, `apply` carries it out once, however often it comes. So a write whose reply was lost can be sent again.
+ * In-memory rows for MemoryListStore and for fake store nodes. A write has two steps: `prepare` has no effect and returns the
+ * complete operation, and `apply` performs it idempotently. A write whose reply was lost can therefore be retried.
  *
- * Nobody may look into positions, operations or `seen`: here they are digits and JSON, elsewhere something else. There is one copy
- * of everything, so what a session has seen of a row is a count of its operations, and the session's own writes of unknown outcome.
+ * Callers must treat positions, operations and `seen` as opaque, because other engines encode them differently. Nothing is
+ * replicated, so `seen` is just the row's operation count plus the session's writes with unknown outcomes.
  */
 import {
   type AddAllRequest,
@@ -27,11 +27,11 @@ import { decodeSeen, encodeSeen } from './counting-session-memory.js';
 
 interface Row {
   readonly items: Map<string, Item>;
-  /** Ids of deltas that were applied, or superseded before they came. */
+  /** Ids of deltas that were applied, or superseded before they arrived. */
   readonly known: Set<number>;
-  /** What each of them did, in the order in which they came. */
+  /** The change history: one step per known delta, in arrival order. */
   readonly steps: Step[];
-  /** How many of the first steps are no longer known. */
+  /** Number of leading steps that are no longer available to watchers. */
   forgottenCount: number;
   readonly listeners: Set<() => void>;
 }
@@ -41,41 +41,41 @@ interface Step {
   readonly before: Item | null;
 }
 
-/** A change of one item, complete. */
+/** A self-contained change to one item. */
 interface Delta {
   readonly id: number;
-  /** Ids of deltas that have no effect after this one. */
+  /** Ids of deltas that must have no effect if they arrive after this one. */
   readonly supersedes: readonly number[];
   readonly item: string;
   /** Null removes the item. */
   readonly position: string | null;
   readonly valueHex: string;
   readonly writtenAtMs: number;
-  /** Only while the item is in the list. */
+  /** True for a move, which applies only if the item is still in the list. */
   readonly moves: boolean;
 }
 
 interface PrepareRequest extends RowRequest {
   readonly item: string;
   readonly operation: Operation;
-  /** An earlier delta for the item whose outcome is unknown: the new one supersedes it. */
+  /** An earlier delta for the item with an unknown outcome. The new delta supersedes it. */
   readonly pending?: Uint8Array | undefined;
   readonly writtenAtMs?: number | undefined;
 }
 
-/** Null: there is nothing to do. `item` is as the write leaves it. */
+/** `delta` is null if there is nothing to change. `item` is the item after the write. */
 interface Prepared {
   readonly delta: Uint8Array | null;
   readonly item: Item | null;
 }
 
-/** Tables in which an add of an item that is there replaces its value. */
+/** Tables in which adding an existing item replaces its value. */
 const REPLACED_BY_ADD: ReadonlySet<string> = new Set(
   FILM_TABLES.filter(({ siblings }) => siblings === 'latest').map(({ name }) => name),
 );
 const VALUE_MAX_BYTES = 8 * 1024;
 const PAGE_MAX_ITEMS = 500;
-/** How far ahead of this clock another one may be. */
+/** Maximum amount by which a supplied timestamp may be ahead of this clock. */
 const AHEAD_MAX_MS = 60_000;
 const WHOLE_DIGITS = 8;
 const MIDDLE = 50_000_000;
@@ -86,7 +86,7 @@ export class MemoryRows {
 
   constructor(readonly options: { readonly maxItems: number; readonly wallMs: () => number }) {}
 
-  /** Has no effect. `seen` has the write as one of unknown outcome. */
+  /** Has no effect. The returned `seen` records the write as having an unknown outcome. */
   prepare(request: PrepareRequest): Prepared & { readonly seen: Uint8Array } {
     const prepared = this.#prepare(request);
     if (prepared.delta === null) return { ...prepared, seen: this.seenAfter(request) };
@@ -138,7 +138,7 @@ export class MemoryRows {
     return { delta: encode(delta), item: { item, position, value, writtenAtMs: delta.writtenAtMs } };
   }
 
-  /** Each as if those before it were there. */
+  /** Prepares each add as if the preceding ones had been applied. */
   prepareAll({ items, ...key }: AddAllRequest): Uint8Array[] {
     const newCount = this.get({ ...key, items: items.map(({ item }) => item) }).filter((item) => item === null).length;
     const row = { ...this.#row(key), items: new Map(this.#row(key).items) };
@@ -150,7 +150,7 @@ export class MemoryRows {
     });
   }
 
-  /** Any number of times, with the effect of once. */
+  /** Applies a delta idempotently. */
   apply(key: RowKey, bytes: Uint8Array): void {
     const delta = decode(bytes);
     const row = this.#row(key);
@@ -169,7 +169,7 @@ export class MemoryRows {
     for (const listener of [...row.listeners]) listener();
   }
 
-  /** What a listener is to be told that has seen this much; null for nothing. */
+  /** Returns the event that brings a watcher from `seen` up to date, or null if nothing changed. */
   eventSince(key: RowKey, seen: Uint8Array | undefined): RowEvent | null {
     const row = this.#row(key);
     const after = this.seenAfter(key);
@@ -182,7 +182,7 @@ export class MemoryRows {
     return changes.length === 0 ? null : { kind: 'changes', changes, seen: after };
   }
 
-  /** Calls the listener after each change of the row. Returns a function that unsubscribes it. */
+  /** Calls the listener after each change to the row. Returns a function that unsubscribes it. */
   onChange(key: RowKey, listener: () => void): Cancel {
     const { listeners } = this.#row(key);
     listeners.add(listener);
@@ -193,7 +193,7 @@ export class MemoryRows {
     return [...this.#rows.values()].reduce((sum, { listeners }) => sum + listeners.size, 0);
   }
 
-  /** From now on earlier changes are unknown, and only the state of each row is known. */
+  /** Discards the change history, keeping only the current state of each row. */
   forgetSteps(): void {
     for (const row of this.#rows.values()) row.forgottenCount = row.steps.length;
   }
@@ -225,7 +225,7 @@ export class MemoryRows {
     return items.map((item) => this.#row(request).items.get(item) ?? null);
   }
 
-  /** What a session has seen after any reply about the row. */
+  /** Returns the session's `seen` after a reply for the row. */
   seenAfter(request: RowRequest): Uint8Array {
     const { steps, known } = this.#row(request);
     return encodeSeen({ count: steps.length, pending: decodeSeen(request.seen).pending.filter(({ id }) => !known.has(id)) });
@@ -236,7 +236,7 @@ export class MemoryRows {
     return rows.filter(([, { items }]) => items.has(item)).length;
   }
 
-  /** The rows of a table that were ever written, each with a version. */
+  /** Returns every row of the table that was ever written, with its version. */
   versions(table: string): { readonly row: string; readonly version: string }[] {
     return [...this.#rows].flatMap(([key, { steps }]) => {
       const [of, row] = JSON.parse(key) as [string, string];
@@ -270,7 +270,7 @@ const compareText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 
 const compare = (a: Place, b: Place): number => compareText(a.position, b.position) || compareText(a.item, b.item);
 const ordered = (row: Row): Item[] => [...row.items.values()].sort(compare);
 
-/** The attributes of a value: the members of the JSON object behind its first byte. */
+/** Whether the value matches `where`. Its attributes are the JSON object that follows its first byte. */
 function has(value: Uint8Array, where: Readonly<Record<string, string>>): boolean {
   const attributes = JSON.parse(new TextDecoder().decode(value.subarray(1)) || '{}') as Record<string, unknown>;
   return Object.entries(where).every(([name, wanted]) => attributes[name] === wanted);
@@ -279,7 +279,7 @@ function has(value: Uint8Array, where: Readonly<Record<string, string>>): boolea
 const encode = (delta: Delta): Uint8Array => new TextEncoder().encode(JSON.stringify(delta));
 const decode = (bytes: Uint8Array): Delta => JSON.parse(new TextDecoder().decode(bytes)) as Delta;
 
-/** A place for `moved`, which does not count as a neighbour of itself unless it is the one named. */
+/** Returns a position for `moved`. The item itself is ignored as a neighbour unless the placement names it. */
 function positionAt(placement: Placement, moved: string, list: readonly Item[]): string {
   const others = list.filter(({ item }) => item !== moved);
   if (placement === 'first') return wholePosition(others[0]?.position, -1);
@@ -299,7 +299,7 @@ function wholePosition(beside: string | undefined, step: -1 | 1): string {
   return String(whole).padStart(WHOLE_DIGITS, '0');
 }
 
-/** Digits strictly between `low` and `high`, low < high, neither ending in 0 beyond the whole digits. */
+/** Returns digits strictly between `low` and `high`. Requires low < high, and that neither has a fraction that ends in 0. */
 function between(low: string, high: string): string {
   let digits = '';
   for (let at = 0; ; at++) {

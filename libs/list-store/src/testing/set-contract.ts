@@ -1,4 +1,4 @@
-/** The part of the ListStore contract about tables in which an add replaces the item: bookmarks and ratings. The last one counts. */
+/** The ListStore contract for last-write-wins tables (bookmarks and ratings), where an add replaces the existing item. */
 import { expect } from 'vitest';
 import type { Clause } from './contract-clause.js';
 import type { ListStoreDriver } from './list-store-driver.js';

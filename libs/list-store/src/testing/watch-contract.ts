@@ -1,4 +1,4 @@
-/** The part of the ListStore contract about watching a list. */
+/** The ListStore contract for `watch`. */
 import { expect } from 'vitest';
 import type { Operation } from '@app/contracts';
 import { SeededRandom } from '@app/time';
@@ -55,7 +55,7 @@ export function watchContract(clauseOf: Clause): void {
       const before = list.watch();
       before.subscription.unsubscribe();
       const same = list.watch(before.seen);
-      // Only that the watch is on.
+      // A single empty event confirms that the watch is active.
       expect(same.heard).toEqual(['']);
       same.subscription.unsubscribe();
       list.added('c', 'gone');

@@ -1,4 +1,4 @@
-/** Connects a ListStore to a cluster over the wire. Clock, randomness and network are the real ones by default. */
+/** Connects a ListStore to a cluster over the wire protocol. Uses the real clock, randomness and network by default. */
 import { TriptychError, type NodeId, type ZoneId } from '@app/contracts';
 import { type CircuitMaker, CircuitRegistry, type CircuitStatistics, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { processIdentity, type TableSchema } from '@app/store';
@@ -15,15 +15,15 @@ import type { NodeAddress } from '../store-transport.js';
 import { WireStoreTransport } from './wire-store-transport.js';
 
 export interface ListStoreConnectionOptions {
-  /** Nodes to ask for the ring at first: at least one, better one in each zone. */
+  /** Nodes from which to fetch the initial ring: at least one, and preferably one per zone. */
   readonly seeds: readonly NodeAddress[];
   readonly clusterId: string;
-  /** This process's name towards the nodes: unique in the cluster, and not the name of a node. */
+  /** The name that this process presents to the nodes. It must be unique in the cluster, including among node names. */
   readonly nodeName: string;
   readonly zone: ZoneId;
-  /** As the nodes have them, or they refuse the connection. Absent: those of the films product. */
+  /** Must match the nodes' tables, or they reject the connection. Defaults to the tables of the films product. */
   readonly tables?: readonly TableSchema[];
-  /** The build that this process runs. The nodes see it. */
+  /** The build that this process runs, as reported to the nodes. */
   readonly release?: string;
   readonly policy?: ListStorePolicy;
   readonly circuitMaker?: CircuitMaker;
@@ -37,18 +37,18 @@ export interface ListStoreConnectionOptions {
 
 export interface ListStoreConnection {
   readonly store: ListStore & TableScan;
-  /** The ring is known, and not all of its members are down. */
+  /** Whether the ring is known and at least one member is not down. */
   ready(): boolean;
   obstacle(): TriptychError | null;
   state(): ListStoreState;
-  /** Closes every connection: calls in flight fail. Drain the requests first. */
+  /** Closes all connections. Calls in flight fail, so drain requests first. */
   close(): void;
 }
 
 export interface ListStoreState {
   readonly epoch: number | null;
   readonly nodes: readonly NodeState[];
-  /** Why the last node asked gave no usable ring; null if it did. */
+  /** Why the last attempt to fetch the ring failed, or null if it succeeded. */
   readonly ringFailure: string | null;
   readonly attempts: AttemptStats;
   readonly circuits: readonly CircuitStatistics[];
@@ -59,9 +59,9 @@ export interface NodeState {
   readonly node: NodeId;
   readonly zone: ZoneId;
   readonly address: string;
-  /** 'idle' until first used; 'down' from a failure until it is up again. */
+  /** 'idle' until first used, and 'down' from a failure until the connection is re-established. */
   readonly connection: WireState['kind'];
-  /** Overtaken a moment ago, so ranked after the others. */
+  /** Whether a hedged request recently overtook this node, so that it is ranked after the others. */
   readonly late: boolean;
 }
 
@@ -91,7 +91,7 @@ export function connectListStore(
     clock,
     random,
     policy,
-    // After each answer, because seeds that are no members may have been asked, and would stay connected.
+    // Prune after every response, because seeds that are not members would otherwise stay connected.
     onRing: ({ reply }) => transport.retain(reply.members),
   });
   store.start();

@@ -1,4 +1,4 @@
-/** Waits for a new connection: until it knows the ring, all calls fail. */
+/** Waits for a new connection to learn the ring. Until then, all calls fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { systemClock } from '@app/time';
 import type { ListStoreConnection } from './connect-list-store.js';
@@ -6,8 +6,8 @@ import type { ListStoreConnection } from './connect-list-store.js';
 const POLL_MS = 20;
 
 /**
- * Settles once the store can be used, or `signal` is aborted.
- * @param timeoutMs how long to wait at most, default 10,000   @throws TriptychError with the obstacle that remains after that
+ * Resolves when the store is usable or `signal` is aborted.
+ * @throws TriptychError with the reason if the store is still not ready after `timeoutMs` (default 10,000)
  */
 export async function whenReady(
   connection: Pick<ListStoreConnection, 'obstacle'>,

@@ -1,4 +1,4 @@
-/** Calls store nodes over the wire. Each has one connection, opened by the first call and kept open by its WireClient. */
+/** Calls store nodes over the wire protocol, using one persistent connection per node that is opened by the first call. */
 import { TriptychError, type CallContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest } from '@app/store';
 import type { Clock, Random } from '@app/time';
@@ -27,7 +27,7 @@ export interface WireStoreTransportOptions {
 
 interface Connection {
   readonly client: WireClient;
-  /** Stays the same during an attempt to connect, which proves nothing until it has ended. */
+  /** The last settled state. It does not change while a connection attempt is in progress. */
   state: WireState['kind'];
 }
 
@@ -53,7 +53,7 @@ export class WireStoreTransport implements StoreTransport {
     return this.#connections.get(keyOf(node))?.state === 'down';
   }
 
-  /** 'idle' until there was a connection; 'down' also during the next attempt to connect. */
+  /** Returns 'idle' until the first connection attempt ends. A node stays 'down' while the client reconnects. */
   stateOf(node: NodeAddress): WireState['kind'] {
     return this.#connections.get(keyOf(node))?.state ?? 'idle';
   }
@@ -62,7 +62,7 @@ export class WireStoreTransport implements StoreTransport {
     return sumOfAccounts([...this.#connections.values()].map(({ client }) => client.account()));
   }
 
-  /** Closes the connections to all other nodes: those that left the ring, and seeds that are not in it. */
+  /** Closes the connections to all nodes except these, such as former members and seeds that are not in the ring. */
   retain(nodes: readonly NodeAddress[]): void {
     const kept = new Set(nodes.map(keyOf));
     for (const [key, { client }] of [...this.#connections]) {
@@ -98,7 +98,7 @@ export class WireStoreTransport implements StoreTransport {
   }
 }
 
-/** Heartbeats never pause: no request should be the first to find a broken connection. */
+/** Keeps heartbeats running on idle connections, so that a broken connection is detected before a request needs it. */
 const NO_REST = { keepaliveMs: 0 };
 
 class Decoding implements CallSink {
@@ -131,14 +131,14 @@ class Decoding implements CallSink {
   }
 }
 
-/** A table that neither the node nor this process has: no other node will have it either. */
+/** Whether the table is unknown to both the node and this process, in which case trying another node cannot help. */
 const isMistakenTable = (error: unknown, { tables }: WireIdentity): error is TriptychError =>
   error instanceof TriptychError &&
   error.code === 'STORE_TABLE_UNKNOWN' &&
   tables !== undefined &&
   !Object.hasOwn(tables, String(error.details['table']));
 
-/** Includes the name: another node may later have the same address. */
+/** The key includes the node name, because another node may later reuse the address. */
 function keyOf(node: NodeAddress): string {
   let key = keys.get(node);
   if (key === undefined) keys.set(node, (key = `${addressText(node)}/${node.node ?? ''}`));
