@@ -16,7 +16,11 @@ const COMMANDS = {
   token: { program: 'cluster/cli', words: ['token'], does: 'prints a token for a cluster that was started with --auth' },
   drill: { program: 'drill/main', does: 'takes a zone away under load, and judges what happened' },
   migrate: { program: 'migrate/main', does: 'moves lists between stores while devices use them, or copies them from files' },
-  certificates: { program: 'certificates/main', does: 'makes and renews the TLS certificates of a cluster on several machines' },
+  certificates: {
+    program: 'cli/main',
+    words: ['certificates'],
+    does: 'makes and renews the TLS certificates of a cluster on several machines',
+  },
   store: { program: 'favorites-service/main', watchesUs: true, does: 'runs one store node, for a cluster on several machines' },
   gateway: { program: 'gateway/main', watchesUs: true, does: 'runs one gateway, for a cluster on several machines' },
   backup: { program: 'cluster/machines', words: ['backup'], does: 'backs up a cluster on several machines' },

@@ -95,6 +95,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   metrics: ['logging', 'time', 'wire'],
   migration: ['circuit', 'contracts', 'list-store', 'settings', 'time'],
   'migration-control': [
+    'cluster-admin',
     'circuit',
     'contracts',
     'engines',
@@ -115,7 +116,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   settings: ['circuit', 'contracts', 'list-store', 'time'],
   store: ['contracts', 'time', 'wire'],
   'store-client': ['circuit', 'contracts', 'list-store', 'store', 'time', 'wire'],
-  terminal: [],
+  terminal: ['time'],
   time: [],
   tracing: ['contracts', 'environment'],
   wire: ['contracts', 'time'],

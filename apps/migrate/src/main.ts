@@ -1,4 +1,5 @@
 /** `migrate`: moves lists from one store to another while devices use them. docs/MIGRATION.md describes the steps. */
+import { environmentOfCluster } from '@app/cluster-admin';
 import { hostname } from 'node:os';
 import path from 'node:path';
 import { CommandError, commandTo, userName } from '@app/terminal';
@@ -11,7 +12,6 @@ import { systemClock } from '@app/time';
 import { firstValueFrom, lastValueFrom, type Observable } from 'rxjs';
 import {
   checkLists,
-  environmentOfCluster,
   connect,
   type Connection,
   copyLists,

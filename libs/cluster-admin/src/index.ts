@@ -67,3 +67,5 @@ export { changeTls, type TlsHost } from './tls-change.js';
 export { TOKEN_ROLES, type TokenRequest } from './token-request.js';
 export { buildsAtStart, upgrade, type UpgradeCommand, type UpgradeHost } from './upgrade.js';
 export { type RestartLimits, type ZonedCluster } from './zone-restart.js';
+export { environmentOfCluster } from './client-variables.js';
+export { type ClusterConnection, connectCluster, dataDirectoryOf } from './cluster-connection.js';

@@ -8,3 +8,4 @@ export { parseJson } from './json-text.js';
 export * from './store-messages.js';
 export { isSystemFile } from './system-files.js';
 export type * from './tracing.js';
+export * from './service-context.js';

@@ -1,5 +1,4 @@
 export { checkLists } from './check-lists.js';
-export { environmentOfCluster } from './cluster-environment.js';
 export { BUILD, connect, type Connection, context } from './connection.js';
 export { copyLists, type CopyRequest } from './copy-lists.js';
 export { guarded, isCopying, markCopying } from './copy-mark.js';

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { writeEnginesFile } from '@app/environment';
 import type { MigrationSettings } from '@app/settings';
 import { CommandError } from '@app/terminal';
-import type { ClusterRecord } from './cluster-environment.js';
+import type { ClusterRecord } from '@app/cluster-admin';
 
 /**
  * Does nothing unless the directory is that of this cluster, and the cluster was started with both engines.

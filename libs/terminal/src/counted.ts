@@ -1,2 +1,3 @@
-/** `1 list`, `2 lists`. @param noun its plural ends in s */
-export const counted = (count: number, noun: string): string => `${count} ${noun}${count === 1 ? '' : 's'}`;
+/** Returns `1 list` or `2 lists`. */
+export const counted = (count: number, noun: string, plural: string = `${noun}s`): string =>
+  `${count} ${count === 1 ? noun : plural}`;

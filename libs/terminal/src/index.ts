@@ -5,3 +5,4 @@ export { counted } from './counted.js';
 export { tableOf } from './table.js';
 export { answerHelp, usageOfProcess } from './usage.js';
 export { userName } from './user-name.js';
+export { type Output, plainOutput, type Progress, streamOutput } from './output.js';

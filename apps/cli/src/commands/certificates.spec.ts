@@ -2,8 +2,8 @@ import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { afterEach, beforeEach, expect, it } from 'vitest';
-import { runCommand } from './certificates-command.js';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { triptych } from '../testing/triptych.js';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const NOW_MS = Date.parse('2026-12-21T12:00:00Z');
@@ -12,18 +12,23 @@ let directory: string;
 beforeEach(() => (directory = mkdtempSync(path.join(tmpdir(), 'certificates-'))));
 afterEach(() => rmSync(directory, { recursive: true }));
 
-function run(words: string, { atDay = 0 } = {}): string[] {
-  const lines: string[] = [];
-  runCommand([...words.split(' ').filter(Boolean), '--dir', path.join(directory, 'c')], NOW_MS + atDay * DAY_MS, (line) =>
-    lines.push(line),
-  );
+async function run(words: string, { atDay = 0 } = {}): Promise<string[]> {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(NOW_MS + atDay * DAY_MS);
+  const { code, lines, errors } = await triptych([
+    'certificates',
+    '--dir',
+    path.join(directory, 'c'),
+    ...words.split(' ').filter(Boolean),
+  ]);
+  now.mockRestore();
+  if (code !== 0) throw new Error(errors.join('\n'));
   return lines;
 }
 const at = (file: string): string => path.join(directory, 'c', file);
 const certificateAt = (file: string): X509Certificate => new X509Certificate(readFileSync(at(file)));
 
-it('makes a folder with all that a process needs, signed for its name', () => {
-  expect(run('--cluster prod store/a1 gateway/gateway-a')).toEqual([
+it('makes a folder with all that a process needs, signed for its name', async () => {
+  expect(await run('--cluster prod store/a1 gateway/gateway-a')).toEqual([
     'store/a1           made     valid until 2027-12-21',
     'gateway/gateway-a  made     valid until 2027-12-21',
     expect.stringContaining('TRIPTYCH_TLS_DIR'),
@@ -41,21 +46,21 @@ it('makes a folder with all that a process needs, signed for its name', () => {
   expect(statSync(at('ca.key')).mode & 0o777).toBe(0o600);
 });
 
-it('renews what is due when it runs again, and adds processes', () => {
-  run('--cluster prod store/a1');
-  expect(run('store/b1', { atDay: 200 })).toEqual([
+it('renews what is due when it runs again, and adds processes', async () => {
+  await run('--cluster prod store/a1');
+  expect(await run('store/b1', { atDay: 200 })).toEqual([
     expect.stringMatching(/^store\/a1 +kept /),
     expect.stringMatching(/^store\/b1 +made /),
     expect.anything(),
   ]);
   const before = certificateAt('store/a1/tls.crt').serialNumber;
-  expect(run('', { atDay: 250 })).toEqual([
+  expect(await run('', { atDay: 250 })).toEqual([
     expect.stringMatching(/^store\/a1 +renewed .*2028-08-27/),
     expect.stringMatching(/^store\/b1 +kept /),
     expect.anything(),
   ]);
   expect(certificateAt('store/a1/tls.crt').serialNumber).not.toBe(before);
-  expect(run('--renew --days 30', { atDay: 250 }).join()).toMatch(/a1 +renewed .*b1 +renewed/);
+  expect((await run('--renew --days 30', { atDay: 250 })).join()).toMatch(/a1 +renewed .*b1 +renewed/);
 });
 
 it.each([
@@ -63,25 +68,23 @@ it.each([
   ['--cluster a/b store/a1', /"a\/b" is not the id of a cluster/],
   ['--cluster prod a1', /"a1\/" is not a process/],
   ['--cluster prod store/..', /"store\/\.\." is not a process/],
-  ['--cluster prod store/a1/b', /"store\/a1\/b" is not a process/],
+  ['--cluster prod store/a1/b', /"store\/a1\/b" is not a valid process/],
   ['--cluster prod Store/a1', /"Store\/a1" is not a process/],
   ['--cluster prod --days 0 store/a1', /--days is "0"/],
-  ['--cluster prod', /usage:/],
-  ['--clusters prod store/a1', /Unknown option '--clusters'/],
-])('refuses `%s` and leaves no certificate', (words, message) => {
-  expect(() => run(words)).toThrow(expect.objectContaining({ name: 'CommandError', message: expect.stringMatching(message) }));
+  ['--cluster prod', /name the processes/],
+  ['--clusters prod store/a1', /unknown option '--clusters'\n\(Did you mean --cluster\?/],
+])('refuses `%s` and leaves no certificate', async (words, message) => {
+  await expect(run(words)).rejects.toThrow(message);
   expect(existsSync(at('store'))).toBe(false);
 });
 
-it('refuses a directory of another cluster, and one without the key', () => {
-  run('--cluster prod store/a1');
-  expect(() => run('--cluster test store/b1')).toThrow('has the certificates of cluster prod, not of test');
+it('refuses a directory of another cluster, and one without the key', async () => {
+  await run('--cluster prod store/a1');
+  await expect(run('--cluster test store/b1')).rejects.toThrow('has the certificates of cluster prod, not of test');
   rmSync(at('ca.key'));
-  expect(() => run('store/b1')).toThrow('ca.key is missing');
+  await expect(run('store/b1')).rejects.toThrow('ca.key is missing');
 });
 
-it.each(['', 's3://films/keys', '~ann/keys'])('--dir %j is rejected', (text) => {
-  expect(() => runCommand([`--dir=${text}`], NOW_MS, () => {})).toThrow(
-    `--dir is ${JSON.stringify(text)}: expected a local path`,
-  );
+it.each(['', 's3://films/keys', '~ann/keys'])('--dir %j is rejected', async (text) => {
+  await expect(run(`--dir=${text}`)).rejects.toThrow(`--dir is ${JSON.stringify(text)}: expected a local path`);
 });

@@ -1,0 +1,44 @@
+/** Parses a command line, runs its command, and maps the outcome to an exit code. */
+import { Command, CommanderError, type CommandUnknownOpts } from '@commander-js/extra-typings';
+import { CommandError, UsageError } from '@app/terminal';
+import { withoutAliases } from './aliases.js';
+import { COMMANDS } from './commands.js';
+import type { Context } from './context.js';
+
+export function programOf(context: Context): CommandUnknownOpts {
+  const program = new Command('triptych').description('A favorites queue that survives the loss of an availability zone.');
+  for (const [heading, commands] of Object.entries(COMMANDS)) {
+    for (const command of commands) program.addCommand(command(context).helpGroup(`${heading}:`));
+  }
+  configure(program, context);
+  return program;
+}
+
+function configure(command: CommandUnknownOpts, context: Context): void {
+  const { print, warn } = context.output;
+  command
+    .exitOverride()
+    .configureOutput({
+      writeOut: (text) => print(text.trimEnd()),
+      writeErr: (text) => warn(text.trimEnd()),
+      outputError: (text, write) => write(text.replace(/^error:/, 'triptych:')),
+    });
+  for (const subcommand of command.commands) configure(subcommand, context);
+}
+
+/**
+ * @returns 0 on success, 1 if the command failed, and 2 if its arguments or settings are invalid
+ * @throws any error that is not a CommandError, because it is a bug and needs its stack trace
+ */
+export async function runCommand(args: readonly string[], ports: Omit<Context, 'exitCode'>): Promise<number> {
+  const context: Context = { ...ports, exitCode: 0 };
+  try {
+    await programOf(context).parseAsync(withoutAliases(args), { from: 'user' });
+    return context.exitCode;
+  } catch (error) {
+    if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
+    if (!(error instanceof CommandError)) throw error;
+    context.output.warn(`triptych: ${error.message}`);
+    return error instanceof UsageError ? 2 : 1;
+  }
+}

@@ -1,0 +1,55 @@
+/** How every command reaches a cluster, whether it is a local cluster or a production deployment. */
+import { backupConfiguration, type Environment, localPath } from '@app/environment';
+import { CommandError } from '@app/terminal';
+import { systemClock } from '@app/time';
+import { tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
+import { adminCall, type AdminCall } from './admin-call.js';
+import { readStatus } from './admin-socket.js';
+import { environmentOfCluster } from './client-variables.js';
+import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
+import { adminSocketIn, secretFilesIn } from './directory-layout.js';
+
+export interface ClusterConnection {
+  /** The data directory of a local cluster; null for a production deployment. */
+  readonly dataDirectory: string | null;
+  /** The variables with which a gateway of this cluster reaches the lists: cluster id, seeds, engines and TLS. */
+  variables(): Environment;
+  /** The network for calls to store nodes, with TLS if the cluster uses it. */
+  network(): WireNetwork;
+  /** @throws CommandError if the cluster is not running, or is a production deployment */
+  status(): Promise<ClusterRecord>;
+  /** @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out */
+  admin<T>(process: ProcessRecord, call: AdminCall): Promise<T>;
+}
+
+/**
+ * Selects a cluster; nothing is read or opened until a method is called.
+ * @param data the value of `--data`. Without it, TRIPTYCH_SEEDS selects a production deployment, and TRIPTYCH_DATA or
+ *   `.triptych` is the fallback.
+ */
+export function connectCluster(data: string | undefined, environment: Environment): ClusterConnection {
+  const isLocal = data !== undefined || !environment['TRIPTYCH_SEEDS'];
+  const dataDirectory = isLocal ? dataDirectoryOf(data, environment) : null;
+  const variables = (): Environment => (dataDirectory === null ? environment : environmentOfCluster(dataDirectory, environment));
+  const localDirectory = (): string => {
+    if (dataDirectory !== null) return dataDirectory;
+    throw new CommandError(
+      'this command needs a local cluster, but TRIPTYCH_SEEDS names a production deployment: add --data DIR',
+    );
+  };
+  return {
+    dataDirectory,
+    variables,
+    network: () => {
+      const { tls } = backupConfiguration(variables());
+      return tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
+    },
+    status: async () => readStatus(adminSocketIn(localDirectory())),
+    admin: async (process, call) => adminCall(secretFilesIn(localDirectory()).adminTokenFile, process, call),
+  };
+}
+
+/** Returns the absolute path of a local cluster's data directory. */
+export function dataDirectoryOf(data: string | undefined, environment: Environment): string {
+  return data === undefined ? localPath(environment['TRIPTYCH_DATA'] || '.triptych', 'TRIPTYCH_DATA') : localPath(data, '--data');
+}

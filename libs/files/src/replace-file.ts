@@ -1,0 +1,26 @@
+import { closeSync, fsyncSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import path from 'node:path';
+
+/**
+ * Creates or replaces a file atomically and durably: readers see either the old content or the new, also after a power loss.
+ * The content is first written to `<file>.next`, so only one process at a time may replace a given file.
+ * @param mode the permissions of the new file; by default, only the owner can read it
+ */
+export function replaceFile(file: string, content: string | Uint8Array, mode: number = 0o600): void {
+  const next = `${file}.next`;
+  // A file left by an interrupted attempt would keep its old permissions.
+  rmSync(next, { force: true });
+  writeFileSync(next, content, { mode, flush: true });
+  renameSync(next, file);
+  syncDirectory(path.dirname(file));
+}
+
+/** Makes the creation, renaming and removal of the directory's entries durable. */
+export function syncDirectory(directory: string): void {
+  const descriptor = openSync(directory, 'r');
+  try {
+    fsyncSync(descriptor);
+  } finally {
+    closeSync(descriptor);
+  }
+}
