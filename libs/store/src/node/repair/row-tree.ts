@@ -1,12 +1,12 @@
 /**
- * The Merkle tree over the rows of this node, updated with every durable change: the row's old hash comes out, its new one goes in. Both
- * are computed when the tree is next read, so a row that was written a hundred times by then is hashed once (row model, C9). Rows that were
- * never written and damaged rows add nothing.
+ * Maintains the Merkle tree over this node's rows. Each durable change XORs the row's old hash out and its new hash in. Hashing
+ * is deferred until the tree is next read, so many writes to one row cost only one update (row model, C9). Rows that are damaged
+ * or were never written are excluded.
  *
- * The tree lives in memory. After a start it is built from the records, leaf by leaf, in the background and paced; until it is complete,
- * this node compares itself with nobody. A single leaf is read again in the same way when the old hash is unknown, because a row was found
- * damaged and its header may be lost. That happens when the tree is next read, never within a callback of the engine, so that the records
- * match the changes reported so far.
+ * The tree is kept in memory. After startup it is rebuilt from the records, leaf by leaf, as a throttled background task. The
+ * node takes no part in anti-entropy until the tree is complete. When a row is found damaged, its old hash may be lost with its
+ * header, so its leaf is recomputed from the records. This also waits for the next read of the tree and never runs inside an
+ * engine callback, so that the records match the changes reported so far.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -19,13 +19,13 @@ import { tokenIndexKey } from '../../core/row/token-index.js';
 import { rowId } from '../rows/row-records.js';
 import { isEmpty, type RowStore } from '../rows/row-store.js';
 
-/** Rows read at a time, about 3 ms of work, and the pause after them: a million rows take two minutes. */
+/** Rows per build step (about 3 ms of work), and the pause between steps. A million rows take two minutes. */
 const BUILD_ROWS = 256;
 const BUILD_PAUSE_MS = 25;
-/** While rows cannot be read until the tree is complete. */
+/** The pause used when reads are blocked until the tree is complete. */
 const SHORT_PAUSE_MS = 1;
 const BUILD_RETRY_MS = 1_000;
-/** Changed rows that may wait to be hashed. */
+/** Maximum number of changed rows waiting to be hashed. */
 const CHANGES_MAX = 4_096;
 
 export interface LeafPage {
@@ -41,13 +41,13 @@ export class RowTree {
     string,
     { readonly key: RowKey; readonly leaf: number; readonly before: RowHeader; after: RowHeader }
   >();
-  /** The header after one write is the one before the next, so its hash is found again. */
+  /** Caches hashes by header, because the `after` header of one write is the `before` header of the next. */
   readonly #hashes = new WeakMap<RowHeader, Uint8Array>();
   #cancelBuild: Cancel;
 
   /**
-   * @param hashKey 16 bytes, the same on all nodes of the cluster
-   * @param isAwaited whether the node waits for the tree before it can vote
+   * @param hashKey 16 bytes, identical on all nodes of the cluster
+   * @param isAwaited whether the node needs the tree before it can vote
    */
   constructor(
     private readonly rows: RowStore,
@@ -80,13 +80,17 @@ export class RowTree {
     this.#stale.add(leafOf(tokenOf(key.table, key.row)));
   }
 
-  /** The tree over some slots. Must not be called within a callback of the engine. */
+  /** Returns the tree restricted to the given slots. Must not be called inside an engine callback. */
   over(slots: Uint8Array): SharedTree {
     this.#refresh();
     return { hash: (level, index) => this.#tree.hash(level, index, slots) };
   }
 
-  /** The rows in some leaves, in token order, from after `after` through `until`. @param leaves ascending   @param limit a count of rows */
+  /**
+   * Lists the rows of the given leaves in token order, from `after` (exclusive) to `until` (inclusive).
+   * @param leaves in ascending order
+   * @param limit maximum number of rows
+   */
   list(leaves: readonly number[], after: RowKey | null, until: RowKey | null, limit: number): LeafPage {
     const afterLeaf = after === null ? -1 : leafOf(tokenOf(after.table, after.row));
     const untilEntry = until === null ? null : tokenIndexKey(until);
@@ -136,7 +140,7 @@ export class RowTree {
     }
     let putRight = 0;
     for (const [leaf, sum] of sums) {
-      // A leaf whose row was just found damaged is read again with the next refresh.
+      // Skip a leaf in which a row was just found damaged. The next refresh recomputes it.
       if (this.#stale.has(leaf) || Buffer.compare(sum, this.#tree.leaf(leaf)) === 0) continue;
       this.#tree.overwriteLeaf(leaf, sum);
       putRight++;
@@ -145,7 +149,10 @@ export class RowTree {
     return { putRight, rows: rows.length, upTo };
   }
 
-  /** Whole leaves from `from` on, about BUILD_ROWS rows, with their durable headers. @throws STORE_RECORD_CORRUPT */
+  /**
+   * Reads the durable headers of about BUILD_ROWS rows, in whole leaves, starting at leaf `from`.
+   * @throws STORE_RECORD_CORRUPT
+   */
   #readFrom(from: number): { rows: { leaf: number; key: RowKey; header: RowHeader }[]; upTo: number } {
     const { rows, upTo } = this.rows.rowsOfLeaves(from, BUILD_ROWS);
     return { rows: rows.map(({ leaf, key }) => ({ leaf, key, header: this.rows.header(key, false) })), upTo };
@@ -181,7 +188,7 @@ export class RowTree {
       this.rows.rowsByToken(firstTokenOf(leaf), firstTokenOf(leaf + 1), (key) => keys.push(key) > 0);
       this.#stale.delete(leaf);
       for (const key of keys) {
-        const header = this.rows.header(key); // may find the row damaged, and then the leaf is read again
+        const header = this.rows.header(key); // may detect damage, which marks the leaf stale again
         if (hasHash(header)) xorInto(hash, this.#hash(key, header));
       }
       if (leaf < this.#builtCount) this.#tree.set(leaf, hash);

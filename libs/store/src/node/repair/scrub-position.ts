@@ -1,4 +1,4 @@
-/** How far the scrubber has come, stored on disk so that a pass of a week continues after a restart. */
+/** The scrubber's progress. It is stored on disk so that a week-long pass can resume after a restart. */
 import { ByteReader } from '../../core/codec/byte-reader.js';
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import { nodeKey } from '../../core/row/row-keys.js';
@@ -11,7 +11,7 @@ export interface ScrubPosition {
   readonly leaf: number;
 }
 
-/** In this order; `done` until the next pass is due. */
+/** The phases of a pass, in order. `done` lasts until the next pass is due. */
 export const SCRUB_PHASES = ['records', 'tree', 'files', 'done'] as const;
 export type ScrubPhase = (typeof SCRUB_PHASES)[number];
 

@@ -1,15 +1,16 @@
 /**
- * Finds rot in data that nobody reads: checks records and rows (row-check.ts), the Merkle tree, and the files that a recovery would need,
- * again and again in the background.
+ * Detects corruption in data that is never read. The scrubber repeatedly checks records and rows (row-check.ts), the Merkle tree,
+ * and the files needed for recovery, all in the background.
  *
- * What is derived from other data is corrected at once: the order index, the index by token, leaves of the tree. Lost data can only come
- * from other replicas: the row is marked damaged, loses its vote, and is rebuilt (F8, row-rebuild.ts). An intact entry by token whose row
- * is gone is such a loss.
+ * Derived data (the order index, the token index and tree leaves) is repaired immediately. Lost data can come only from other
+ * replicas, so the row is marked damaged, loses its vote and is rebuilt (F8, row-rebuild.ts). An intact token index entry whose
+ * row is missing counts as lost data.
  *
- * Records are read in the order of their keys. A walk in the order of tokens would never find a row that is missing from the index by
- * token. The tree comes after the records, because it is checked through the index that they have repaired.
+ * Records are scanned in key order, because a scan in token order would skip any row that is missing from the token index. The
+ * tree is checked after the records, because that check uses the repaired index.
  *
- * Damaged records that a checkpoint comes across are repaired at once. No checkpoint succeeds before that, and a pass takes days.
+ * Damaged records found by a checkpoint are repaired immediately. No checkpoint can succeed until they are, and a pass takes
+ * days.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -34,18 +35,18 @@ import {
 } from './scrub-position.js';
 
 export interface ScrubSettings {
-  /** Average rate in the first half of the time that a pass has. Each record counts for 64 bytes more than its size. */
+  /** Average rate during the first half of `passEveryMs`. Each record is charged its size plus 64 bytes. */
   readonly bytesPerSecond: number;
   readonly hurriedBytesPerSecond: number;
-  /** From the start of one pass to the start of the next, ms. A pass that takes longer is followed by the next one at once. */
+  /** Interval between the starts of two passes. If a pass takes longer, the next starts as soon as it ends. */
   readonly passEveryMs: number;
   readonly startAfterMs: number;
   readonly savePositionEveryMs: number;
 }
 
 /**
- * A pass takes up to a week: 5 GB at a rate that no request notices, and up to 80 GB with the second half. It may not take longer, because
- * two copies of a row could rot within one pass.
+ * A pass takes up to a week. The normal rate covers 5 GB without affecting requests, and the higher rate in the second half of
+ * the week covers up to 80 GB. Longer passes would risk two copies of a row becoming corrupt within one pass.
  */
 export const SCRUB_SETTINGS: ScrubSettings = {
   bytesPerSecond: 16 * 1024,
@@ -61,12 +62,12 @@ export interface ScrubberPorts extends RowCheckPorts {
   readonly clock: Clock;
   readonly isReplica: (key: RowKey) => boolean;
   readonly indexesRewritten: (key: RowKey) => void;
-  /** One of the node's own records cannot be read: rewrites them from memory. Until then no checkpoint can be taken. */
+  /** Rewrites the node's own records from memory. Called when one is unreadable, which blocks all checkpoints. */
   readonly rewriteNodeRecords: () => void;
   readonly dropHint: (recordKey: Uint8Array) => void;
 }
 
-/** Counts since the start of the node; `passes` since the directory was created. */
+/** Counts since the node started, except `passes`, which counts since the data directory was created. */
 export interface ScrubStats {
   readonly passes: number;
   readonly position: string;
@@ -75,7 +76,7 @@ export interface ScrubStats {
   readonly bytes: number;
   readonly failingRecords: number;
   readonly damagedRows: number;
-  /** Includes dropped entries by token that led nowhere. */
+  /** Includes dangling token index entries that were deleted. */
   readonly indexesRepaired: number;
   readonly leavesRepaired: number;
   readonly hintsDropped: number;
@@ -83,7 +84,7 @@ export interface ScrubStats {
   readonly unreadable: number;
 }
 
-/** Read in one turn of the event loop, about 0.4 ms; then other work gets its turn. */
+/** Bytes read per event loop turn (about 0.4 ms of work). */
 const STEP_BYTES = 4 * 1024;
 const STEP_PAUSE_MS = 5;
 const RECORD_COST_BYTES = 64;
@@ -171,7 +172,7 @@ export class Scrubber {
       case 'done': {
         const nowMs = this.ports.clock.wallMs();
         const dueInMs = at.beganAtMs + this.settings.passEveryMs - nowMs;
-        // If the clock was set back, the next pass does not wait for it to catch up.
+        // If the clock was set back, start the next pass instead of waiting for the clock to catch up.
         if (dueInMs > 0 && dueInMs <= this.settings.passEveryMs) return Math.min(dueInMs, LONGEST_SLEEP_MS);
         this.#at = { beganAtMs: Math.max(0, nowMs), passes: at.passes, phase: 'records', key: START, leaf: 0 };
         this.#savedAtMs = this.ports.clock.monotonicMs();
@@ -200,7 +201,7 @@ export class Scrubber {
       if (found === null) strays.push(new Uint8Array(recordKey));
       return found === null;
     });
-    // A key that no version of the store writes has rotted. The record that it belonged to is missed where it should be.
+    // No release writes such keys, so they are corrupt. The missing original is detected when its own row is checked.
     this.#counts.failingRecords += strays.length;
     this.#drop(strays);
     return found === null ? null : new RowCheck(this.ports, found, this.#counts);
@@ -229,17 +230,17 @@ export class Scrubber {
   #repairRow(key: RowKey, { kind, isMarked }: RowFinding): void {
     const { rows, indexesRewritten } = this.ports;
     if (kind === 'damaged') {
-      // Even if another node holds the row now: it may be given back, and would then be taken for intact.
+      // Mark the row even if it has moved to another node: if it were assigned back, it would otherwise look intact.
       this.#counts.damagedRows++;
       rows.markDamaged(key);
     } else if (kind === 'indexes') {
       this.#counts.indexesRepaired++;
       rows.rewriteIndexes(key, () => indexesRewritten(key));
     }
-    if (isMarked) rows.header(key); // reports a row marked damaged that nobody has read since the start
+    if (isMarked) rows.header(key); // reading the header queues the marked row for a rebuild
   }
 
-  /** Checks hints and entries by token. The node's other records are rewritten from memory by their owners. */
+  /** Checks hints and token index entries. The node's other records are rewritten from memory by the components that own them. */
   #checkNodeRecords(at: ScrubPosition): void {
     const counts = this.#counts;
     const found: { key: Uint8Array; value: Uint8Array | null }[] = [];
@@ -290,7 +291,7 @@ export class Scrubber {
       this.#counts.indexesRepaired++;
       rows.rewriteIndexes(key, () => indexesRewritten(key));
     } else if (value !== null && isReplica(key)) {
-      this.#counts.damagedRows++; // it was written with the row's first record, so the row is lost
+      this.#counts.damagedRows++; // the entry was written together with the row, so the row is lost
       rows.markDamaged(key);
     } else {
       this.#counts.indexesRepaired++;
@@ -299,7 +300,7 @@ export class Scrubber {
   }
 
   #hasHeader({ table, row }: RowKey): boolean {
-    return unlessCorrupt(() => this.ports.engine.get(new RowKeys(table, row).header()) !== undefined, true); // damage is checked with the row
+    return unlessCorrupt(() => this.ports.engine.get(new RowKeys(table, row).header()) !== undefined, true); // the row check handles damage
   }
 
   #drop(keys: readonly Uint8Array[]): void {
@@ -391,7 +392,7 @@ const startsWith = (key: Uint8Array, prefix: Uint8Array): boolean => Buffer.comp
 const HINTS = nodeKey('hint\0');
 const ENTRIES = nodeKey('t\0');
 
-/** Null for records that their owners rewrite. */
+/** Returns null for records that their owning component rewrites from memory. */
 function kindOfNodeRecord(key: Uint8Array): 'hint' | 'entry' | 'stray' | null {
   if (startsWith(key, HINTS)) return 'hint';
   if (startsWith(key, ENTRIES)) return 'entry';

@@ -1,8 +1,8 @@
 /**
- * One step of a sync: lists some slots with the same sources at one source after another, page by page, until enough of them are durable
- * here. If all rows are equal, so are the hashes of both Merkle trees, and one message is enough. Otherwise a row with an equal digest costs
- * only its name, and any other is pulled until nothing is missing. Nothing is pushed, because this node has no vote in these slots and is no
- * source.
+ * One step of a slot sync: copies a batch of slots from one source at a time, page by page, until enough sources have been
+ * durably merged. If the Merkle hashes of the slots match, a single message is enough. Otherwise the source lists its row
+ * digests, and each differing row is pulled until nothing is missing. Nothing is pushed, because a node without a vote in these
+ * slots cannot be a source.
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
@@ -18,21 +18,24 @@ import type { Pace } from './pace.js';
 
 export interface SlotPullPorts extends RowPeerPorts {
   readonly askSlots: SendToPeer<SlotsRequestBody>;
-  /** Whether this node has the table. A peer of another release may have more. */
+  /** Whether this node has the table. A peer that runs another release may have more tables. */
   readonly hasTable: (table: string) => boolean;
-  /** Of all rows in these slots; null if it is not known, or a row is damaged. @param slots for each slot of the ring 1 if it is meant */
+  /**
+   * Returns the Merkle hash of all rows in the slots, or null if the tree is not ready or a row is damaged.
+   * @param slots a mask over the ring, with 1 for each selected slot
+   */
   readonly hashOver: (slots: Uint8Array) => Uint8Array | null;
 }
 
 export interface SlotBatch {
   readonly slots: readonly number[];
   readonly sources: readonly NodeId[];
-  /** Sources with a vote; all sources together are enough even without. */
+  /** Number of voting sources required. Syncing from every source is also sufficient, even if they have no vote. */
   readonly needed: number;
   readonly question: Uint8Array;
 }
 
-/** Pulled rows that arrive together share a sync of the disk. */
+/** Rows are pulled concurrently so that they can share a disk sync. */
 const PULLS_AT_ONCE = 32;
 const ANSWER_TIMEOUT_MS = 2_000;
 
@@ -44,7 +47,7 @@ export class SlotPull {
   #source!: NodeId;
   #hasVoted = true;
   #hasKept = true;
-  /** The sources that were read in full, but had themselves lost data in these slots. */
+  /** Sources that were read completely but had themselves lost data in these slots. */
   readonly amnesicSources: NodeId[] = [];
   #waiting: RowKey[] = [];
   #pulling = 0;
@@ -59,7 +62,7 @@ export class SlotPull {
     private readonly batch: SlotBatch,
     private readonly pace: Pace,
     private readonly counts: { rowsCompared: number; rowsPulled: number; bytes: number },
-    /** `damaged`: a row in these slots is damaged at a source; there may be no other problem. */
+    /** `damaged`: the step failed, possibly only because a source has a damaged row in these slots. */
     private readonly settle: (outcome: 'complete' | 'damaged' | 'failed') => void,
   ) {
     this.#sources = [...batch.sources];
@@ -69,7 +72,7 @@ export class SlotPull {
     this.#nextSource();
   }
 
-  /** Cancels the step; it will not settle. Writes on their way to disk are completed. */
+  /** Cancels the step without calling `settle`. Pending disk writes still complete. */
   stop(): void {
     this.#isDone = true;
     this.#cancelTimer();
@@ -105,9 +108,9 @@ export class SlotPull {
           const last = rows.at(-1)?.key ?? null;
           this.counts.rowsCompared += rows.length;
           for (const { key, digest } of rows) {
-            // Such a table is not in use yet, so the slot is complete without it.
+            // A table that this node lacks is not active yet, so the slot is complete without it.
             if (!this.ports.hasTable(key.table)) continue;
-            // A damaged row cannot come from this source, which counts again once it has rebuilt the row.
+            // The row is damaged at the source, so the source does not count until it has rebuilt the row.
             if (digest === null) this.#hasFailed = this.#hasMetDamage = true;
             else if (ours.header(key).isDamaged || !sameBytes(digest, ours.digest(key))) this.#waiting.push(key);
           }
@@ -177,7 +180,7 @@ export class SlotPull {
   #pulled(isTaken: boolean): void {
     if (!isTaken) this.#hasFailed = true;
     this.#pulling--;
-    // In a turn of its own, outside the callback in which the pull ended, because the next one may end at once too.
+    // Continue in a new event loop turn to avoid recursion, because the next pull may also end synchronously.
     if (this.#pulling === 0 || this.#waiting.length > 0) {
       this.#cancelTimer();
       this.#cancelTimer = this.ports.clock.after(0, () => this.#pullSome());
@@ -190,7 +193,7 @@ export class SlotPull {
     this.pace.sent(byteCount, this.ports.clock.monotonicMs());
   }
 
-  /** The step fails when a reply cannot be decoded or the table cannot be read. It is tried again later. */
+  /** Fails the step if a reply cannot be decoded or the table cannot be read. The step is retried later. */
   #attempt(step: () => void): void {
     try {
       step();
@@ -207,7 +210,7 @@ export class SlotPull {
   }
 }
 
-/** For each slot of the ring 1 if it is one of these, else 0. */
+/** Returns a mask over the ring, with 1 for each of the given slots. */
 export function slotMap(slots: Iterable<number>): Uint8Array {
   const map = new Uint8Array(SLOT_COUNT);
   for (const slot of slots) map[slot] = 1;

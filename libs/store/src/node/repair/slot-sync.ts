@@ -1,20 +1,23 @@
 /**
- * Syncs whole slots of the ring to this node, and withholds its vote until they are complete: after a lost or outdated disk, after an
- * unclean stop for periodic tables, and for slots that a membership change gives to it.
+ * Syncs whole ring slots to this node, and withholds the node's vote for them until they are complete. Slots are synced after a
+ * lost or old disk, after an unclean stop (periodic tables only), and when a membership change assigns them to this node.
  *
- * In an unsynced slot, rows may lack writes that this node itself acknowledged. So it has no vote in reads there, and is no source for
- * repair, anti-entropy or another node's sync. It still takes and acknowledges writes.
+ * Rows in an unsynced slot may lack writes that this node acknowledged. The node therefore does not vote in reads of the slot,
+ * and is not a source for repair, anti-entropy or another node's sync. It still accepts and acknowledges writes.
  *
- * A slot is synced when all its rows are durable here from N - W + 1 other replicas that have a vote for it: every acknowledged write is on
- * at least one of them (row model, F9b). All the other replicas together are also enough, even without a vote, because then this node holds
- * whatever still exists. Otherwise a cluster whose nodes all lost power under `periodic` would wait for each other for ever. If W replicas
- * had lost their data, that may not be everything, and the node reports it (possible-loss.ts). A sync after a
- * loss starts only when every write in flight at that time is over: one of them may have counted the lost copy and reach the others only
- * now (F9c). A new owner has acknowledged nothing and does not wait; there the new epoch is the fence.
+ * A slot is synced once its rows have been durably merged from N - W + 1 other replicas that have a vote, because every
+ * acknowledged write is on at least one of them (row model, F9b). Merging from all other replicas is also sufficient, even if
+ * they have no vote, because this node then holds everything that still exists. Without this exception, nodes that all lost power
+ * under `periodic` would wait for each other forever. If W replicas lost their data, acknowledged writes may be gone, and the
+ * node reports this (possible-loss.ts).
  *
- * Slots are compared by their hashes, then by the digests of their rows, and only rows that differ are pulled. So an outdated disk costs what
- * it lacks. Its old rows are merged, not
- * discarded: an old state of a replica is still a valid state. Only its dots must not be used again, hence a fresh actor (F10).
+ * After a loss, the sync starts only when every write that was in flight has ended. Such a write may have counted the lost copy
+ * towards its quorum and not yet reached the other replicas (F9c). A new owner does not wait: it has acknowledged nothing, and
+ * the new epoch fences off earlier writes.
+ *
+ * Slots are compared by hash and then by row digest, and only differing rows are pulled, so an old disk transfers only what it
+ * lacks. Its existing rows are merged rather than discarded, because an old replica state is still valid. Its dots must not be
+ * reused, so the node switches to a fresh actor (F10).
  */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -57,7 +60,7 @@ export interface SlotSyncPorts extends SlotPullPorts {
   readonly wasPeriodic: (table: string) => boolean;
   readonly renewActor: () => void;
   readonly isDirectoryKnown: () => boolean;
-  /** Whether the Merkle tree is complete, and hashes can be compared. */
+  /** Whether the Merkle tree is complete, so that slots can be compared by hash. */
   readonly isTreeReady: () => boolean;
 }
 
@@ -74,12 +77,15 @@ export interface SlotSyncStats {
 }
 
 const RECORD_KEY = nodeKey('n\0unsynced');
-/** Divided by four after each step that a damaged row held up, until no slot waits, so that the row's slot is soon tried alone. */
+/**
+ * Slots per batch. Each step blocked by a damaged row divides the batch size by four, which soon isolates that row's slot. The
+ * size is reset once all slots are synced.
+ */
 const SLOTS_AT_ONCE = 256;
 const SLOTS_PER_ANSWER = 256;
 const ROWS_PER_ANSWER = 256;
 const RETRY_MS = 1_000;
-/** The tree is built while earlier writes end. It is worth waiting for: listing all rows takes much longer. */
+/** The tree is built while in-flight writes drain. Waiting for it is much faster than listing all rows. */
 const TREE_LOOK_MS = 100;
 const TREE_PATIENCE_MS = 60_000;
 
@@ -89,7 +95,10 @@ export class SlotSync {
   #unsyncedCount: number;
   #reason: UnsyncedReason;
   #notBeforeMs = 0;
-  /** Where the search for the next batch starts, so that a slot whose sources are away does not hold up the others. */
+  /**
+   * Where the search for the next batch starts. It advances after a failure, so that unreachable sources do not block other
+   * slots.
+   */
   #nextSlot = 0;
   #slotsAtOnce = SLOTS_AT_ONCE;
   readonly #pace: Pace;
@@ -108,7 +117,7 @@ export class SlotSync {
     ({ slots: this.#slots, reason: this.#reason } = loadUnsynced(ports.engine));
     this.#unsyncedCount = this.#slots.reduce((sum, slot) => sum + Number(slot !== SYNCED), 0);
     if (this.#unsyncedCount === 0) return;
-    // The loss happened before this start; when exactly is unknown.
+    // The loss happened at some unknown time before this start, so wait for the full period.
     this.#notBeforeMs = ports.clock.monotonicMs() + LONGEST_WRITE_MS;
     this.#schedule(LONGEST_WRITE_MS);
   }
@@ -120,12 +129,15 @@ export class SlotSync {
     return slot === SYNCED || (slot === PERIODIC_UNSYNCED && !this.ports.wasPeriodic(key.table));
   }
 
-  /** Whether this node has the row, except perhaps the last writes to a periodic table before an unclean stop. */
+  /** Returns whether this node has all writes to the row, except possibly the last periodic writes before an unclean stop. */
   hasKept(key: RowKey): boolean {
     return this.ports.isDirectoryKnown() && this.#slots[slotOf(tokenOf(key.table, key.row))] !== UNSYNCED;
   }
 
-  /** Whether all of these slots can be compared with a peer. @param slots for each slot of the ring 1 if it is meant */
+  /**
+   * Returns whether this node has a vote in all the given slots.
+   * @param slots a mask over the ring, with 1 for each selected slot
+   */
   hasVoteForAll(slots: Uint8Array): boolean {
     if (!this.ports.isDirectoryKnown()) return false;
     if (this.#unsyncedCount === 0) return true;
@@ -146,10 +158,11 @@ export class SlotSync {
   }
 
   /**
-   * Marks slots whose rows may lack acknowledged writes: no vote from this moment on, and `settled` once that is durable. A node that is
-   * given a slot, or given one back, calls this before it serves the slot; old rows that it still has are merged.
-   * @param scope PERIODIC_UNSYNCED: only periodic tables
-   * @param beside written in the same batch
+   * Marks slots whose rows may lack acknowledged writes. The node loses its vote for them immediately. A node that gains or
+   * regains a slot calls this before serving it; any old rows that it still has are merged.
+   * @param scope PERIODIC_UNSYNCED to affect only periodic tables
+   * @param beside mutations to write in the same batch
+   * @param settled called once the change is durable
    */
   markUnsynced(
     slots: Iterable<number>,
@@ -193,9 +206,9 @@ export class SlotSync {
   }
 
   /**
-   * A node cannot be a sync source until its directory is confirmed. It may have lost data, or hold rows that its
-   * peers reject, such as those of another restore point.
-   * @throws TriptychError STORE_NOT_SYNCED until then
+   * Lists rows for a peer that is syncing. A node cannot be a source until its data directory is confirmed, because it may have
+   * lost data or may hold rows that its peers reject, such as rows from another restore point.
+   * @throws TriptychError STORE_NOT_SYNCED if the directory is not confirmed yet
    */
   answer(request: SlotsRequestBody): PeerReplyBody {
     if (!this.ports.isDirectoryKnown())
@@ -287,7 +300,7 @@ export class SlotSync {
     pull.start();
   }
 
-  /** The next unsynced slots that have the same sources. Slots that are not this node's wait until they are. */
+  /** Returns the next unsynced slots that share the same sources. Skips slots that this node does not currently hold. */
   #nextBatch(): { slots: number[]; sources: readonly NodeId[] } | null {
     const slots: number[] = [];
     let sources: readonly NodeId[] | null = null;
@@ -302,7 +315,7 @@ export class SlotSync {
     return sources === null ? null : { slots: slots.sort((a, b) => a - b), sources };
   }
 
-  /** Whether this node may have lost durable writes in one of these slots. A slot that it is only now gaining does not count. */
+  /** Returns whether this node may have lost durable writes in any of the slots. Newly gained slots do not count. */
   #hasLost(slots: readonly number[]): boolean {
     return isWorse(this.#reason, 'unclean-stop') && slots.some((slot) => this.#slots[slot] === UNSYNCED);
   }
@@ -315,7 +328,7 @@ export class SlotSync {
     for (const slot of slots) this.#slots[slot] = SYNCED;
     this.#unsyncedCount -= slots.length;
     this.#counts.syncedSlots += slots.length;
-    // The vote does not wait for this record: losing it only costs another sync.
+    // The node votes without waiting for this write, because losing it would only repeat the sync.
     this.ports.engine.write([this.#record(), ...(mayLackWrites ? [this.possibleLoss.record()] : [])], () => {
       if (this.waitingSlots > 0) return this.#schedule(0);
       this.#reason = 'joining';

@@ -1,13 +1,13 @@
 /**
- * One comparison with one peer: down both trees to the leaves that differ, then through their rows, making each row that differs equal on
- * both sides. The trees only say where to look; they decide nothing.
+ * One anti-entropy comparison with one peer. It descends both Merkle trees to the differing leaves, lists their rows, and repairs
+ * each differing row on both sides. The trees only locate differences; they never decide which side is right.
  *
- * A write still on its way to the peer is not a difference, so a pause lets it arrive before rows are compared. There is one for each answer
- * about the trees, which names up to a thousand leaves: one for each page of rows would take half an hour if most leaves differ.
+ * A pause before rows are compared lets in-flight writes reach the peer. There is one pause per tree response, which covers up to
+ * 1,000 leaves. A pause per page of rows would add half an hour when most leaves differ.
  *
- * The repair itself is read repair: pull what this node lacks, make it durable, push what the peer lacks. Removals travel like adds, so the
- * side that missed one does not send the item back. A row damaged on either side is left to row-rebuild.ts, and rows of a table that one side
- * lacks are left alone.
+ * Rows are repaired with read repair: pull what this node lacks, make it durable, and push what the peer lacks. Removals
+ * replicate like adds, so the side that missed a removal does not send the item back. Rows that are damaged on either side are
+ * left to row-rebuild.ts, and tables that one side lacks are skipped.
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
@@ -26,7 +26,7 @@ export interface TreeExchangePorts extends RowPeerPorts {
   readonly view: Pick<ClusterView, 'self'>;
   readonly tree: RowTree;
   readonly askTree: SendToPeer<TreeRequestBody>;
-  /** Whether this node has the table. A peer of another release may have more. */
+  /** Whether this node has the table. A peer that runs another release may have more tables. */
   readonly hasTable: (table: string) => boolean;
 }
 
@@ -34,13 +34,14 @@ export interface ExchangeCounts {
   rowsCompared: number;
   rowsRepaired: number;
   messages: number;
-  /** Payload of requests and replies, both ways: keys, hashes, knowledge and differences, without envelopes. */
+  /** Payload sent and received (keys, hashes, knowledge and differences), excluding message envelopes. */
   bytes: number;
 }
 
 /**
- * `compared`: all differences were looked at, and repaired where possible. `unready`: the peer is still building its tree. `unwritable`: the
- * disk of either side takes no writes.
+ * - `compared`: all differences were examined, and repaired where possible.
+ * - `unready`: the peer is still building its tree.
+ * - `unwritable`: the disk on either side is rejecting writes.
  */
 export type ExchangeOutcome = 'equal' | 'compared' | 'unready' | 'unwritable' | 'failed';
 
@@ -58,13 +59,13 @@ export class TreeExchange {
   readonly #repairs = new Set<ReadRepair<void>>();
   #differing: RowKey[] = [];
   #afterRepairs: () => void = () => {};
-  /** Tables that the peer turned out to lack. */
+  /** Tables that the peer reported as unknown. */
   readonly #lackedThere = new Set<string>();
   #isDone = false;
   #hasDiffered = false;
   #isUnwritable = false;
 
-  /** @param isBrief ends with the first write that a disk refuses, since the last exchange has brought over all that there is */
+  /** @param isBrief stop at the first rejected disk write, because the previous exchange already transferred all it could */
   constructor(
     private readonly ports: TreeExchangePorts,
     private readonly peer: NodeId,
@@ -81,7 +82,7 @@ export class TreeExchange {
     this.#descend();
   }
 
-  /** Cancels the comparison; it will not settle. Writes that were already requested are carried out. */
+  /** Cancels the comparison without calling `settle`. Writes that were already requested still take effect. */
   stop(): void {
     this.#isDone = true;
     this.#cancelTimer();
@@ -124,7 +125,7 @@ export class TreeExchange {
     const differing: RowKey[] = [];
     for (const { key, digest } of theirs) {
       const id = rowId(key);
-      // A row missing from the index by token may still be here, if its entry was lost.
+      // A row that was not listed may still exist here if its token index entry was lost.
       const ourDigest = listed.has(id) ? listed.get(id)!.digest : this.ports.tree.digest(key);
       listed.delete(id);
       if (digest !== null && ourDigest !== null && Buffer.compare(digest, ourDigest) !== 0) differing.push(key);
@@ -175,7 +176,7 @@ export class TreeExchange {
         if (outcome.kind === 'repaired') this.counts.rowsRepaired++;
         if (outcome.kind === 'failed' && outcome.error.code === 'STORE_FAILED') this.#isUnwritable = true;
         if (this.#isUnwritable && this.isBrief) return this.#end('unwritable');
-        // In a turn of its own, outside the callback in which the repair ended, because the next one may end at once too.
+        // Continue in a new event loop turn to avoid recursion, because the next repair may also end synchronously.
         this.#after(0, () => this.#repairSome());
       },
     );
@@ -197,7 +198,7 @@ export class TreeExchange {
         try {
           onReply(reply);
         } catch (error) {
-          // The reply cannot be decoded, or the table cannot be read, which is handled elsewhere.
+          // The reply is malformed or the table is unreadable. An unreadable table is handled elsewhere.
           if (!(error instanceof TriptychError)) throw error;
           this.#end('failed');
         }

@@ -1,4 +1,4 @@
-/** One run of a client's request at the coordinator: where its answer goes, and what to stop if nobody waits for it any more. */
+/** One attempt at a client request on the coordinator. Delivers the response, and stops the current step if cancelled. */
 import type { Subscriber } from 'rxjs';
 import { TriptychError } from '@app/contracts';
 import { asStoreError } from '../store-error.js';
@@ -7,7 +7,7 @@ export class ClientCall<T> {
   #isCancelled = false;
   #stop: (() => void) | null = null;
 
-  /** @param mayBeApplied an earlier run of this write may have taken effect, so no error may say that it has not */
+  /** @param mayBeApplied an earlier attempt at this write may have taken effect, so every error must report an unknown outcome */
   constructor(
     private readonly subscriber: Subscriber<T>,
     private readonly mayBeApplied: boolean,
@@ -34,13 +34,13 @@ export class ClientCall<T> {
     }
   }
 
-  /** Names what stops the step in progress, in place of the step before. It runs at once if the call is already cancelled. */
+  /** Sets the function that stops the current step, replacing the previous one. Runs it immediately if already cancelled. */
   onCancel(stop: () => void): void {
     if (this.#isCancelled) stop();
     else this.#stop = stop;
   }
 
-  /** From now on its answer goes nowhere. */
+  /** Stops the current step and discards any later response. */
   cancel(): void {
     this.#isCancelled = true;
     this.#stop?.();

@@ -1,13 +1,13 @@
 /**
- * Coordinates clients' requests for the rows that this node replicates: reads at a quorum, and writes in two calls.
+ * Coordinates client requests for the rows that this node replicates. Reads use a quorum, and writes take two calls.
  *
- * PREPARE has no effect: it returns the operation's complete delta. COMMIT applies exactly those bytes, at this replica or any other, any
- * number of times, however late. So an operation that was tried at two coordinators is still one operation. If each attempt minted its own
- * dot, a forgotten one could surface hours later and undo what happened since (row model, 3b).
+ * PREPARE has no effect: it returns the operation's complete delta. COMMIT applies exactly those bytes, and may be sent to any
+ * replica, any number of times, however late. An operation that is tried on two coordinators therefore remains one operation. If
+ * each attempt minted its own dot, an abandoned attempt could surface hours later and undo newer writes (row model, 3b).
  *
- * Only the replicas of a row coordinate it, because only they mint dots. Any other node answers STORE_NOT_REPLICA.
+ * Only a row's replicas can coordinate it, because only they mint dots. Any other node responds with STORE_NOT_REPLICA.
  *
- * Each request is answered through its call. A method may also throw the error that the call is to fail with.
+ * Each method responds through its `call` argument. A method can also fail the call by throwing.
  */
 import {
   ITEMS_AT_ONCE_MAX,
@@ -101,7 +101,10 @@ export class Coordinator {
     this.#preparation = new DeltaPreparation(ports);
   }
 
-  /** One page of a row. Cancelling the call cancels the read. Errors: those of ListStore.list, STORE_NOT_REPLICA, STORE_ROW_DAMAGED. */
+  /**
+   * Reads one page of a row. Cancelling the call cancels the read. Fails with the errors of ListStore.list, STORE_NOT_REPLICA or
+   * STORE_ROW_DAMAGED.
+   */
   list(request: ListRequest, context: CallContext, call: ClientCall<ListReply>): void {
     const terms = readTermsOf(request, this.ports);
     check(
@@ -131,7 +134,10 @@ export class Coordinator {
     });
   }
 
-  /** Some items, all from the same state of the row. Cancelling the call cancels the read. Errors: those of ListStore.get, and as for `list`. */
+  /**
+   * Reads several items from one state of the row. Cancelling the call cancels the read. Fails with the errors of ListStore.get,
+   * STORE_NOT_REPLICA or STORE_ROW_DAMAGED.
+   */
   get(request: GetRequest, context: CallContext, call: ClientCall<GetReply>): void {
     const terms = readTermsOf(request, this.ports);
     checkItems(request.items);
@@ -142,11 +148,12 @@ export class Coordinator {
   }
 
   /**
-   * Returns the complete delta of an operation, or the final answer when there is nothing to write. It may be repeated and hedged.
+   * Responds with the operation's complete delta, or with the final result if there is nothing to write. Safe to retry and hedge.
    *
-   * An add always rests on a quorum. The item found at this replica alone may be an add that failed, or one whose removal has not arrived
-   * yet; answering from it would lose acknowledged adds. If a quorum has the item, nothing is written, so the item keeps its date and
-   * place. A remove of unknown outcome, or one acknowledged at ONE, may still take it away afterwards.
+   * An add is skipped only if a quorum holds the item. An item found only on this replica may come from a failed add, or its
+   * removal may not have arrived yet, so relying on it would lose acknowledged adds. A skipped add leaves the item's timestamp
+   * and position unchanged. An earlier remove whose outcome is unknown, or that was acknowledged at ONE, may still remove the
+   * item afterwards.
    */
   prepare(request: PrepareRequest, context: CallContext, call: ClientCall<PrepareReply>): void {
     const terms = writeTermsOf(request, this.ports);
@@ -161,9 +168,9 @@ export class Coordinator {
       const after = delta === null ? before : seenAfterPrepare(before, delta);
       call.answer({ achieved, seen: encodeSeen(after), delta: delta === null ? null : encodeDelta(delta), item });
     };
-    // A new item that is not placed next to another depends on nothing, so it is prepared without asking anyone. Two exceptions: a write
-    // that must follow all earlier ones reads first, and so does one for which too few replicas seem to be up, since it is best refused
-    // while it has had no effect.
+    // A new item that is not placed relative to another depends on no existing state, so it is prepared without a read. There are
+    // two exceptions: a write that must be ordered after all earlier writes, and a write for which too few replicas appear to be
+    // up. The latter is best rejected now, while it has had no effect.
     const latest =
       operation.kind === 'add' && !isRelative(operation.placement)
         ? this.ports.rows.latestVersions(namesOf(request), request.item)
@@ -179,15 +186,15 @@ export class Coordinator {
         dots: operation.kind === 'remove' ? rows.versions(request, request.item).map(({ dot }) => dot) : [],
       };
     };
-    // SESSION lets a read rest on one replica, but never a write.
+    // SESSION allows a read from a single replica, but the read behind a write needs a quorum.
     this.#read(call, request, terms, level === 'SESSION' ? 'QUORUM' : level, context, readValue, (read) =>
       answer({ ...read.value, row: read.row }, this.#basisOf(terms, read)),
     );
   }
 
   /**
-   * PREPARE of up to 200 adds to one row, after a single read. Each item gets a delta and a dot of its own. Minting and writing in one call
-   * would be cheaper, but a retry would be a second operation (row model, 3b).
+   * Prepares up to 200 adds to one row after a single read. Each item gets its own delta and dot. Minting and writing in one call
+   * would be cheaper, but a retry would then be a second operation (row model, 3b).
    */
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
     const terms = writeTermsOf(request, this.ports);
@@ -204,7 +211,7 @@ export class Coordinator {
         request.items.flatMap(({ item }, at) => (isNew[at] ? [item] : [])),
       );
       const prepared = request.items.map(({ item, value, writtenAtMs }, at) => {
-        // An item whose removal is on its way to disk here is added anew, even if the other replicas still show it.
+        // If a removal of the item is being written here, add the item again, even if the other replicas still show it.
         const found = { item: isNew[at] ? null : answer.value[at]!, dots: [], row: answer.row };
         return this.#preparation.prepare(
           { ...request, item, writtenAtMs, operation: { kind: 'add', value } },
@@ -220,12 +227,12 @@ export class Coordinator {
     });
   }
 
-  /** Sends a prepared delta to all replicas. Cancelling the call only stops waiting; the write continues. */
+  /** Sends a prepared delta to all replicas. Cancelling the call only stops the wait; the write continues. */
   commit(request: CommitRequest, context: CallContext, call: ClientCall<CommitReply>): void {
     const { schema, level, seen } = writeTermsOf(request, this.ports);
     const delta = decodeRequestDelta(request.delta);
     this.ports.checkWritable(request);
-    // At ANY, one durable copy anywhere is enough: if this node is not a replica, it stores the write as hints for those that are.
+    // At ANY, one durable copy anywhere is enough, so a node that is not a replica stores the write as hints.
     if (level === 'ANY' && this.ports.view.placementOf(request) === null) return this.#storeHints(call, request, delta, seen);
     this.#replicate(
       call,
@@ -305,16 +312,16 @@ export class Coordinator {
     }
   }
 
-  /** Pending writes to a damaged row can no longer count this node's copy, and its next dots need a fresh actor. */
+  /** Stops counting the local copy for in-flight writes to a damaged row, and switches to a fresh actor. */
   rowDamaged(key: RowKey): void {
     this.ports.minter.renewActor();
     for (const write of [...(this.#writes.get(rowId(key)) ?? [])]) write.ownCopyDamaged();
   }
 
   /**
-   * A SESSION read needs a quorum while this node has a write to the row in flight, and after one that no quorum acknowledged: only this
-   * replica may hold it. If its zone were then cut off, no other zone could show the session what it has already seen, and all would answer
-   * STORE_SESSION_AHEAD. Not covered: writes at ONE and ANY, and from before a restart.
+   * Upgrades a SESSION read to QUORUM while this node has a write to the row that is in flight or failed to reach a quorum. This
+   * replica may hold the only copy of that write. If a session saw it and this zone were then cut off, every other zone would
+   * respond with STORE_SESSION_AHEAD. This does not cover writes at ONE or ANY, or writes from before a restart.
    */
   #readLevel(key: RowKey, { level }: Terms): ConsistencyLevel {
     return level === 'SESSION' && (this.#writes.has(rowId(key)) || this.#unacknowledged.has(key)) ? 'QUORUM' : level;
@@ -354,7 +361,7 @@ export class Coordinator {
     read.start();
   }
 
-  /** For a node that cannot write: leaves a SESSION read to the other replicas if they have moved on. */
+  /** On a read-only node, fails a SESSION read if the other replicas have newer data, so that the client uses one of them. */
   #readUnlessStale<T>(
     call: ClientCall<unknown>,
     key: RowKey,
@@ -383,7 +390,10 @@ export class Coordinator {
     });
   }
 
-  /** Checks that this node can mint dots for the row. @throws STORE_NOT_REPLICA, STORE_NOT_SYNCED, STORE_READ_ONLY */
+  /**
+   * Checks that this node can mint dots for the row.
+   * @throws STORE_NOT_REPLICA, STORE_NOT_SYNCED, STORE_READ_ONLY
+   */
   #checkCanMint(key: RowKey): void {
     this.#placementOf(key);
     this.ports.checkWritable(key);
@@ -404,7 +414,7 @@ export class Coordinator {
     return this.ports.view.sparesOf(key).filter((node) => !this.ports.detector.isDown(node));
   }
 
-  /** Whether enough replicas, or stand-ins for them, seem to be up. Only their answers can tell for certain. */
+  /** Estimates whether enough replicas or stand-ins are up. Only their responses can confirm it. */
   #seemsReachable(key: RowKey, { schema, level }: Terms): boolean {
     const { self, detector } = this.ports;
     const { sets, others } = this.#placementOf(key);

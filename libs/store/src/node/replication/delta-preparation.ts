@@ -1,6 +1,6 @@
 /**
- * PREPARE without its read: turns an add, a move or a remove into its complete delta, from this replica's row and what a quorum showed of
- * the item.
+ * The part of PREPARE that follows the read. Builds the complete delta for an add, move or remove from the local row and the item
+ * as read at a quorum.
  */
 import { TriptychError, type Item, type Placement, type PrepareRequest, type RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -50,7 +50,11 @@ export class DeltaPreparation {
     this.#promised = new PromisedAdds(ports.rows, ports.clock);
   }
 
-  /** @param items that will be new in the row   @throws LIST_FULL */
+  /**
+   * Checks that the row has room for the items.
+   * @param items the items that are not in the row yet
+   * @throws LIST_FULL
+   */
   requireRoom(key: RowKey, { maxItemsPerRow: max }: TableSchema, items: readonly string[]): void {
     if (items.length === 0) return;
     const count = this.ports.rows.latestHeader(key).itemCount + this.#promised.count(key, items) + items.length;
@@ -58,9 +62,9 @@ export class DeltaPreparation {
   }
 
   /**
-   * @param atQuorum the item as a quorum holds it; null when none was asked. An add relies on this alone, because what only this replica
-   * holds may still be lost.
-   * @param latest the item's latest versions here, if the caller has just read them
+   * @param atQuorum the item as read at a quorum, or null if there was no read. An add trusts only this, because state held by
+   *   this replica alone may still be lost.
+   * @param latest the item's latest local versions, if the caller has just read them
    */
   prepare(
     request: PrepareRequest,
@@ -72,7 +76,7 @@ export class DeltaPreparation {
     const { rows, minter, hlc, clock } = this.ports;
     const { schema } = terms;
     const { operation, item } = request;
-    // An add leaves an existing item as it is, except in tables whose adds set a value.
+    // An add leaves an existing item unchanged, except in tables where an add overwrites the value.
     const found = schema.siblings === 'latest' ? null : (atQuorum?.item ?? null);
     const removed = atQuorum?.dots ?? [];
     const isPending = pending.dots.length > 0;
@@ -98,8 +102,8 @@ export class DeltaPreparation {
     if (operation.kind === 'remove') dots = supersededByRemove(known, removed);
     else {
       const position = this.#place(request, operation.placement, shown, reading, dot);
-      // An item that a quorum holds keeps its value and date: a move only adds a place, which counts as long as the cell it is based on
-      // does. After a pending removal, which may still delete the cell, an add writes the cell anew; a move never does (F13).
+      // An item that a quorum holds keeps its value and timestamp. A move writes only a place, which stays valid as long as its
+      // base cell is live. If a pending removal may still delete the cell, an add rewrites the cell, but a move never does (F13).
       if (shown !== null && (operation.kind === 'move' || (found !== null && !isPending))) {
         version = { facet: 'place', position, bases: basesOfPlace(known) };
         dots = supersededByPlace(known);
@@ -108,9 +112,9 @@ export class DeltaPreparation {
         dots = supersededByCell(known);
       }
     }
-    // A write that follows another in real time also gets a later date, whatever the clocks say (F16, F20).
+    // A write that follows another in real time must get a later timestamp, regardless of clock skew (F16, F20).
     const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
-    // A copy may come from a machine whose clock is ahead.
+    // A supplied timestamp may come from a machine whose clock is ahead.
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
     const date = readsItemFirst(terms)
       ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))
@@ -143,9 +147,9 @@ export class DeltaPreparation {
 }
 
 /**
- * Whether a write first reads its item at a quorum, to supersede what it finds and be dated after it: LINEARIZABLE writes, and adds to
- * tables whose adds set a value. With one clock an hour ahead, a set prepared without a read would lose to the one before it, though it was
- * acknowledged (F20).
+ * Returns whether a write must first read its item at a quorum, so that it supersedes the existing versions and gets a later
+ * timestamp. This applies to LINEARIZABLE writes and to tables where an add overwrites the value. Without the read, an
+ * acknowledged write could lose to an earlier write from a node whose clock is ahead (F20).
  */
 export const readsItemFirst = ({ level, schema }: Terms): boolean => level === 'LINEARIZABLE' || schema.siblings === 'latest';
 

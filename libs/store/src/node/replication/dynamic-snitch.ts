@@ -1,9 +1,9 @@
 /**
- * Orders the replicas that a coordinator asks: the nearest first, unless it is much slower than another (core/snitch/replica-order.ts).
+ * Orders the replicas for a read: nearest first, unless the nearest is much slower than another (core/snitch/replica-order.ts).
  *
- * A replica that is passed over gets no reads, so its recovery would go unnoticed. It is therefore sent a digest request in the
- * background, one per heartbeat whatever the traffic, and moves back up when it answers fast enough. Heartbeats cannot show that: they
- * touch no storage, so a replica with slow reads still answers them quickly.
+ * A demoted replica gets no reads, so its recovery would go unnoticed. It is therefore probed with one background digest request
+ * per heartbeat, regardless of traffic, and is promoted once it responds quickly enough. Heartbeats themselves cannot show
+ * recovery, because they touch no storage and stay fast even when reads are slow.
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -39,7 +39,7 @@ export class DynamicSnitch {
       : [...ordered, ...nearestFirst.filter((node) => !ordered.includes(node))];
   }
 
-  /** Called at each heartbeat: lets the replicas that were passed over show that they have recovered. */
+  /** Probes the demoted replicas to detect their recovery. Called on each heartbeat. */
   probe(): void {
     const { clock, ask } = this.ports;
     for (const [node, key] of this.#passedOver)

@@ -1,4 +1,4 @@
-/** The hints on this node's disk, one queue per target, bounded in bytes. Only counts are kept in memory; records are read in pages. */
+/** Stores hints on disk in one size-limited queue per target. Only totals are kept in memory; records are read in pages. */
 import type { NodeId } from '@app/contracts';
 import { decodeHint, encodeHint, hintKey, hintRange, hlcOf, targetOf, type Hint } from '../../core/hints/hint-record.js';
 import type { Delta } from '../../core/row/delta.js';
@@ -26,9 +26,9 @@ const COUNTED_AT_ONCE = 512;
 
 export class HintQueue {
   readonly #sizes = new Map<NodeId, TargetSize>();
-  /** Records on their way to disk, and other callers waiting for the same one. */
+  /** Records that are being written, each with the other callers waiting for the same record. */
   readonly #pending = new Map<string, { readonly hint: Hint; readonly others: ((outcome: 'duplicate' | 'dropped') => void)[] }>();
-  /** Records of an earlier run are counted up to here; null when all are. */
+  /** The key up to which hints from earlier runs have been counted. Null once all have been counted. */
   #countedTo: Uint8Array | null = new Uint8Array(0);
 
   constructor(
@@ -58,12 +58,12 @@ export class HintQueue {
         return false;
       });
     } catch {
-      // A gauge need not report that storage is closed or cannot be read.
+      // This only feeds a gauge, so ignore closed or unreadable storage.
     }
     return hlc;
   }
 
-  /** Counts the next page of hints left by an earlier run. Returns true when all are counted; nothing may be removed before. */
+  /** Counts the next page of hints left by earlier runs. Returns true once all are counted; remove no hint before then. */
   countSome(): boolean {
     if (this.#countedTo === null) return true;
     const range = hintRange(null, this.#countedTo.length === 0 ? null : this.#countedTo);
@@ -78,10 +78,11 @@ export class HintQueue {
   }
 
   /**
-   * Stores a hint unless it is already stored. `settle` is called when it is durable, or immediately if nothing is written. A stored hint
-   * stays until its owner has it: over the budget, the new one is dropped, never one on disk.
-   * @param isReaddressed it replaces a hint for a node that has left. One such hint may exceed the whole budget, or hints for nodes that
-   * have left could fill it for ever
+   * Stores a hint unless it is already stored. If the budget is exceeded, the new hint is dropped: a stored hint always remains
+   * until its owner has received it.
+   * @param isReaddressed the hint replaces one for a node that has left. It may exceed the total budget by its own size, because
+   *   hints for departed nodes could otherwise fill the budget forever.
+   * @param settle called once the hint is durable, or immediately if nothing is written
    */
   put(
     target: NodeId,
@@ -115,14 +116,14 @@ export class HintQueue {
         for (const other of others) other('dropped');
         return;
       }
-      // Unless the initial count has yet to reach it.
+      // Count the hint now, unless the startup count has yet to reach its key.
       if (this.#countedTo === null || Buffer.compare(recordKey, this.#countedTo) <= 0) this.#count(target, 1, byteCount);
       settle('stored');
       for (const other of others) other('duplicate');
     });
   }
 
-  /** The next hints for a target by date, starting after a record; at least one if there is any. */
+  /** Returns a target's next hints after the given record, in timestamp order. Returns at least one hint if any remain. */
   page(target: NodeId, after: Uint8Array | null, maxCount: number, maxBytes: number): QueuedHint[] {
     const page: QueuedHint[] = [];
     let bytes = 0;
@@ -146,7 +147,7 @@ export class HintQueue {
     );
   }
 
-  /** Undefined when there is none, null when it is damaged. */
+  /** Returns undefined if the record is missing, and null if it is damaged. */
   #stored(recordKey: Uint8Array): Hint | null | undefined {
     try {
       const value = this.engine.get(recordKey);
@@ -159,7 +160,7 @@ export class HintQueue {
   #count(target: NodeId, count: number, bytes: number): void {
     const held = this.#sizeOf(target);
     held.count += count;
-    // The length of a damaged record is unknown, so the sum may be off: it never goes below zero, and is zero when no hint is left.
+    // The size of a damaged record is unknown, so the total can drift. Clamp it at zero, and reset it when the queue is empty.
     held.bytes = held.count === 0 ? 0 : Math.max(0, held.bytes + bytes);
   }
 
@@ -171,7 +172,8 @@ export class HintQueue {
 }
 
 /**
- * Two operations of one actor on two rows can have the same date, after a message from a clock that is ahead. The second one is dropped.
+ * After a message from a clock that is ahead, one actor's operations on two rows can get the same timestamp, and so the same hint
+ * key. The second hint is then dropped.
  */
 const isForSameRow = ({ key }: Hint, kept: Hint | null): boolean => kept === null || rowId(kept.key) === rowId(key);
 

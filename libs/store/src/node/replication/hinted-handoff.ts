@@ -1,14 +1,17 @@
 /**
- * Hinted handoff: a write that a replica did not acknowledge is stored as a hint and replayed when the replica is back.
+ * Hinted handoff: a write that a replica did not acknowledge is stored as a hint, and replayed when the replica returns.
  *
- * The hint is the delta exactly as it was sent. It is stored as soon as that is known, not when the write is over, because this node may
- * die in between. Replay sends the hints in the order of their dates, up to 128 in a message, paced and at background priority. Deltas
- * commute and are applied once, however late, so hints never expire and a stale one undoes nothing (row model, F2).
+ * A hint is the delta exactly as it was sent. It is stored as soon as the replica fails, without waiting for the write to finish,
+ * because this node could crash in between. Replay sends hints in timestamp order, up to 128 per message, throttled and at
+ * background priority. Deltas are commutative and idempotent, so hints never expire and a stale hint undoes nothing (row model,
+ * F2). Expiry (3 hours in Cassandra) would make the outcome depend on a clock.
  *
- * Hints only speed up what read repair and anti-entropy do anyway, and count towards no level (F17). So they are bounded in bytes; one over
- * the budget is dropped, counted, and its row left to repair. The exception is a hint stored by a stand-in of a sloppy quorum. It counts,
- * so it is refused when there is no room, and never dropped. Source: DeCandia et al., Dynamo (SOSP 2007), 4.6. Not chosen: hints with a
- * lifetime (Cassandra: 3 h), because a clock would decide.
+ * Hints only speed up what read repair and anti-entropy would do anyway, and do not count towards a consistency level (F17).
+ * Their total size is therefore limited: a hint over the budget is dropped and counted, and its row is left to repair. The
+ * exception is a hint stored by a stand-in for a sloppy quorum. That hint does count, so it is rejected if there is no room, and
+ * never dropped later.
+ *
+ * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
 import type { Subscription } from 'rxjs';
 import type { NodeId, RowKey } from '@app/contracts';
@@ -42,7 +45,7 @@ export interface HintedHandoffPorts {
   readonly view: Pick<ClusterView, 'self' | 'isMember' | 'replicasOf'>;
   readonly applyLocally: (key: RowKey, delta: Delta, settled: (error?: Error) => void) => void;
   readonly isDown: (node: NodeId) => boolean;
-  /** A hint was dropped, so the row is left to repair; null when it may be any row of this target. */
+  /** Called when a hint is dropped, which leaves its row to repair. `key` is null if the row is unknown. */
   readonly onDropped: (target: NodeId, key: RowKey | null) => void;
 }
 
@@ -52,7 +55,7 @@ export interface HintCounts {
   readonly dropped: number;
   readonly waitingCount: number;
   readonly waitingBytes: number;
-  /** Age of the oldest waiting operation, ms, as far as clocks can be trusted; 0 when none waits. */
+  /** Age of the oldest waiting hint, subject to clock skew. 0 if there is none. */
   readonly oldestAgeMs: number;
 }
 
@@ -65,11 +68,11 @@ interface TargetState {
   stored: number;
   replayed: number;
   dropped: number;
-  /** The next replay starts after this record, so that a hint that its owner refuses does not hold up the others. */
+  /** The next replay starts after this record, so that a hint that its owner rejects does not block the others. */
   after: Uint8Array | null;
   replay: HintReplay | null;
   isReaddressing: boolean;
-  /** The new owners that already have each hint, by record: if there is no room for all at once, the next round continues. */
+  /** For each hint being readdressed, the new owners already covered. If space runs out, the next round resumes with the rest. */
   readonly readdressedTo: Map<string, Set<NodeId>>;
   failures: number;
   notBeforeMs: number;
@@ -97,14 +100,20 @@ export class HintedHandoff {
     this.#schedule(0);
   }
 
-  /** Over the budget, the hint is dropped. @param bytes the encoded delta, as it was sent */
+  /**
+   * Stores a hint, or drops it if the budget is exceeded.
+   * @param bytes the encoded delta, as it was sent
+   */
   storeHint(target: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array): void {
     this.#store(target, key, delta, bytes, false, (isKept) => {
       if (!isKept) this.#dropped(this.#target(target), key);
     });
   }
 
-  /** Stores a write as a stand-in, where it counts towards the level. It is refused over the budget, and never dropped once stored. */
+  /**
+   * Stores a write as a stand-in for `owner`. The hint counts towards the level, so it is rejected if over budget and never
+   * dropped.
+   */
   storeAsStandIn(owner: NodeId, key: RowKey, delta: Delta, bytes: Uint8Array, settle: (isKept: boolean) => void): void {
     if (this.#isStopped) return settle(false);
     this.#store(owner, key, delta, bytes, false, settle);
@@ -128,7 +137,7 @@ export class HintedHandoff {
     });
   }
 
-  /** Drops a hint whose record was found damaged. During a replay to its target, the replay deals with it. */
+  /** Drops a hint whose record is damaged. If a replay to its target is running, the replay drops it instead. */
   dropDamaged(recordKey: Uint8Array): void {
     const target = this.#target(targetOf(recordKey));
     if (this.#isStopped || target.replay !== null || !this.#queue.countSome()) return;
@@ -178,7 +187,7 @@ export class HintedHandoff {
     try {
       if (!this.#queue.countSome()) return this.#schedule(0);
     } catch {
-      return this.#schedule(RETRY_MAX_MS); // the table cannot be read, which is handled elsewhere
+      return this.#schedule(RETRY_MAX_MS); // an unreadable table is handled elsewhere
     }
     for (const node of this.#queue.targets) {
       const target = this.#target(node);
@@ -208,7 +217,7 @@ export class HintedHandoff {
         readdressed.push(queued);
       }
       if (--left > 0 || this.#isStopped) return;
-      // Without room it stays under the old target: a write may have counted it.
+      // A hint that did not fit stays under its old target, because a write may have counted it.
       if (readdressed.length === 0) target.isReaddressing = false;
       else {
         this.#queue.remove(target.node, readdressed, () => {
@@ -293,7 +302,7 @@ const nameOf = ({ recordKey }: QueuedHint): string => Buffer.from(recordKey).toS
 interface ReplayEvents {
   readonly delivered: (count: number) => void;
   readonly damaged: () => void;
-  /** @param after null when the whole queue was sent, else the last record tried: the target needs a pause */
+  /** @param after null if the whole queue was sent; otherwise the last record tried, and replay must back off */
   readonly ended: (after: Uint8Array | null) => void;
 }
 
@@ -350,7 +359,7 @@ class HintReplay {
     });
   }
 
-  /** @param isAll whether that is the whole message; if not, the target needs a pause */
+  /** @param isAll whether `done` covers the whole message; if not, replay backs off */
   #remove(done: readonly QueuedHint[], isAll: boolean): void {
     if (done.length === 0) return this.events.ended(this.after);
     this.queue.remove(this.target, done, (error) => {

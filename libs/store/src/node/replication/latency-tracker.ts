@@ -1,34 +1,34 @@
 /**
- * Measures how long each replica takes to answer this node's digest requests, which are what reads send. Writes are left out: they wait for
- * a disk and go to every replica, so they would push one with a slow disk behind the others for reads that touch no disk. Heartbeats are
- * left out because they touch nothing that can be slow.
+ * Measures each replica's latency for digest requests, which are what reads send. Writes are excluded, because a slow disk would
+ * then demote a replica even for reads that never touch the disk. Heartbeats are excluded because they do no work that can be
+ * slow.
  *
- * A replica that hangs must look slow at once, so the age of its oldest unanswered request counts as much as its average. A hedge hides a
- * slow replica, because the request that loses is cancelled. So a cancelled request counts as having taken at least that long, and several
- * in a row without a reply as no answer at all.
+ * A hung replica must look slow immediately, so its latency is the greater of its average and the age of its oldest outstanding
+ * request. Hedging can hide a slow replica, because the losing request is cancelled. A cancelled request therefore counts as
+ * having taken at least its elapsed time, and several in a row mark the replica as unresponsive.
  */
 import type { NodeId } from '@app/contracts';
 import { type Clock, type InFlightEntry, InFlightList } from '@app/time';
 import { LatencyEstimate } from '../../core/snitch/latency-estimate.js';
 
-/** For a peer with too few replies so far, ms. */
+/** Hedge delay for a peer with too few latency samples. */
 const HEDGE_DELAY_UNKNOWN_MS = 30;
-/** A shorter delay costs more than it saves: every garbage collection would cause a hedge, ms. */
+/** With a shorter delay, every garbage collection pause would trigger a hedge. */
 const HEDGE_DELAY_MIN_MS = 5;
-/** A reader never waits longer than this for one replica alone, however slow it usually is, ms. */
+/** A read never waits longer than this before hedging, however slow the replica usually is. */
 const HEDGE_DELAY_MAX_MS = 100;
 /**
- * A reply is late when it takes longer than 99% of this replica's replies, and longer than twice its median. The quantile alone would
- * creep down: it only knows replies that were waited for, so ever more of them would count as late.
+ * A reply is late if it exceeds both the replica's 99th percentile and twice its median. The percentile alone would drift
+ * downwards, because it samples only the replies that were waited for.
  */
 const LATE_QUANTILE = 0.99;
 const LATE_TIMES_MEDIAN = 2;
-/** After this many late requests in a row without a reply, a replica counts as not answering. */
+/** After this many consecutive late requests without a reply, a replica is considered unresponsive. */
 const LATE_IN_A_ROW = 3;
 const QUANTILE_EVERY_MS = 100;
 
 export interface PeerLatency {
-  /** Over the last 5 to 10 s, ms; null when there were too few replies. */
+  /** Measured over the last 5 to 10 s. Null if there were too few replies. */
   readonly p50Ms: number | null;
   readonly p99Ms: number | null;
 }
@@ -50,7 +50,7 @@ export class LatencyTracker {
     return new TimedRequest(this.#peer(node), this.clock);
   }
 
-  /** How long a reply takes at the moment, ms; Infinity when the replica does not answer, null when unknown. */
+  /** Returns the replica's current latency: Infinity if it is unresponsive, null if unknown. */
   latencyMs(node: NodeId): number | null {
     const peer = this.#peers.get(node);
     if (peer === undefined) return null;
@@ -136,7 +136,7 @@ export class TimedRequest {
     this.#end();
   }
 
-  /** After this process stood still: how long this reply took then says nothing about the peer. */
+  /** Discards this request's timing after a local process stall, which says nothing about the peer. */
   restart(): void {
     this.#isUntimed = true;
     this.startedAtMs = this.clock.monotonicMs();

@@ -1,6 +1,7 @@
 /**
- * Answers requests from peers; the counterpart of peer-calls.ts. A request about rows is answered only in the epoch in which it was sent,
- * both when it arrives and when the reply is ready: if the epoch changed in between, the row's new owners have not seen its effect.
+ * Responds to requests from peers; the counterpart of peer-calls.ts. A row request is served only in the epoch in which it was
+ * sent. The epoch is checked on arrival and again when the reply is ready, because if it changed in between, the row's new owners
+ * have not seen the request's effect.
  */
 import { Observable } from 'rxjs';
 import type { TriptychError } from '@app/contracts';
@@ -19,7 +20,7 @@ export class PeerAnswers {
     private readonly clock: Clock,
   ) {}
 
-  /** Unsubscribing drops the reply; a write is carried out all the same. */
+  /** Unsubscribing discards the reply, but a write still takes effect. */
   answer(request: PeerRequest): Observable<PeerReply> {
     return new Observable((subscriber) => {
       const isInEpoch = isFenced(request);
@@ -40,7 +41,7 @@ export class PeerAnswers {
   }
 }
 
-/** The replies of every add and list are spelled out, so that each has one shape. */
+/** Adds the clock to a reply. The two hot-path replies use object literals so that each keeps a single V8 object shape. */
 function stamped(body: PeerReplyBody, hlc: number): PeerReply {
   if (body.kind === 'applied') return { hlc, kind: 'applied' };
   return body.kind === 'digest' ? { hlc, kind: 'digest', vote: body.vote, digest: body.digest } : { ...body, hlc };

@@ -1,6 +1,6 @@
 /**
- * Sends all of this node's requests to its peers, so that each carries its clock and epoch, and the latency tracker and the failure
- * detector learn of each reply. Requests about rows are answered in the sender's epoch or not at all (cluster-members.ts).
+ * Sends all of this node's peer requests. Each request carries the node's clock and epoch, and each reply is reported to the
+ * latency tracker and the failure detector. A row request is served only in the sender's epoch (cluster-members.ts).
  */
 import { Subscriber, type Subscription } from 'rxjs';
 import type { CallContext, ErrorCode, NodeId, RowKey, TriptychError } from '@app/contracts';
@@ -27,7 +27,7 @@ export interface PeerCallsPorts {
   readonly clock: Clock;
   readonly hlc: HybridLogicalClock;
   readonly latencies: Pick<LatencyTracker, 'requestSent'>;
-  /** Functions, because both are constructed with this object's methods. */
+  /** These two are functions because the components are constructed later, from this object's methods. */
   readonly detector: () => Pick<FailureDetector, 'requestSent' | 'replyReceived' | 'connectionFailed'>;
   readonly fence: () => Pick<ClusterMembers, 'reconcile' | 'mark'>;
 }
@@ -72,11 +72,11 @@ export class PeerCalls {
   readonly ask = (to: NodeId, key: RowKey, body: RowRequestBody, context: CallContext, settle: SettleReply): Subscription =>
     this.#start(to, requestAbout(key, body, this.ports.hlc.last, this.ports.fence().mark), context, settle, 'first');
 
-  /** A peer that is behind is sent this node's epoch first, then asked again. */
+  /** Sends a request. If the peer is in an older epoch, sends it this node's epoch and retries. */
   readonly send = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription =>
     this.#start(to, this.#stamped(message), context, settle, isFenced(message) ? 'first' : null);
 
-  /** Sends a request whatever the peer's epoch is: for the fence itself, and for requests that do not need it. */
+  /** Sends a request without resolving epoch mismatches. Used by the fence itself and for requests that need no fence. */
   readonly sendUnfenced = (to: NodeId, message: PeerMessage, context: CallContext, settle: SettleReply): Subscription =>
     this.#start(to, this.#stamped(message), context, settle, null);
 
@@ -104,7 +104,7 @@ export class PeerCalls {
   }
 }
 
-/** The two requests of every add and list are spelled out, so that each has one shape. */
+/** Builds a row request. The two hot-path requests use object literals so that each keeps a single V8 object shape. */
 function requestAbout({ table, row }: RowKey, body: RowRequestBody, hlc: number, epoch: number): PeerRequest {
   if (body.kind === 'apply') return { hlc, epoch, table, row, kind: 'apply', delta: body.delta };
   return body.kind === 'digest' ? { hlc, epoch, table, row, kind: 'digest' } : { ...body, table, row, hlc, epoch };
@@ -112,7 +112,9 @@ function requestAbout({ table, row }: RowKey, body: RowRequestBody, hlc: number,
 
 type FencedAttempt = 'first' | 'again';
 
-/** One request. If the peer is in another epoch, it stays open until the two agree and the request is over. */
+/**
+ * One request to a peer. After an epoch mismatch, the call stays open until the epochs are reconciled and any retry has ended.
+ */
 class PeerCall extends Subscriber<PeerReply> {
   constructor(
     private readonly ports: PeerCallsPorts,
@@ -167,7 +169,10 @@ class PeerCall extends Subscriber<PeerReply> {
     });
   }
 
-  /** What `settle` throws is a bug in this node. It must end the process, and not pass for a fault of the connection. */
+  /**
+   * An exception from `settle` is a local bug. It is rethrown later so that it ends the process instead of looking like a
+   * connection failure.
+   */
   #report(reply: PeerReply | null, error?: TriptychError): void {
     try {
       this.settle(reply, error);

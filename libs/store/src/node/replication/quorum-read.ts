@@ -1,20 +1,21 @@
 /**
- * Reads a row at a quorum: this replica's own state, and the digests of as many others as the level needs. Equal digests mean that all of
- * them hold exactly what is answered. Otherwise their rows are made equal first (read-repair.ts). The digest covers the whole row,
- * whichever part is read: one over a single page would miss removals elsewhere (row model, F3).
+ * Reads a row at a quorum, using the local state and the digests of as many other replicas as the level requires. If the digests
+ * match, all voters hold exactly the state that is returned. Otherwise the voters are repaired first (read-repair.ts). The digest
+ * always covers the whole row, because a digest of one page would miss removals elsewhere (row model, F3).
  *
- * What counts is who answers, not who was thought to be up. A replica that fails, or has no vote because it may lack what it acknowledged,
- * is replaced by the next; a late one is joined by the next. A silent one counts as failed, but its vote still counts if it arrives. When
- * the remaining replicas cannot make up the quorum, the read fails at once, long before its deadline.
+ * The quorum counts actual responses, not the failure detector's opinion. A replica that fails or has no vote is replaced by the
+ * next one, and a slow replica is hedged with the next one. A silent replica counts as failed, but its vote is still accepted if
+ * it arrives. Once the remaining replicas cannot form a quorum, the read fails without waiting for its deadline.
  *
- * A repair waits for the disks of its voters, and a disk that hangs shows in nothing that they answer. So a late repair gives way to the
- * replicas that have not voted yet.
+ * A repair waits for the voters' disks, and a hung disk does not show in digest responses. A slow repair is therefore abandoned
+ * in favour of replicas that have not voted yet.
  *
- * Two kinds of read ask for more. An answer to a session covers what the session has seen, at every level (F19): if the voters hold less,
- * more replicas are asked, in the end all of them. A LINEARIZABLE read only answers a state that all voters held at the same moment (F15).
- * Answering after a single repair, as for one register (Attiya, Bar-Noy, Dolev), could show two readers two lists of which neither came
- * after the other. Source: Skrzypczak, Schintke, Schütt, Linearizable state machine replication of state-based CRDTs without logs (PODC
- * 2019).
+ * Two kinds of read need more. A read with a session must cover everything that the session has seen, at every level (F19). If
+ * the voters hold less, more replicas are asked, up to all of them. A LINEARIZABLE read returns only a state that all voters held
+ * at the same time (F15). A single write-back is enough for a register (Attiya, Bar-Noy, Dolev), but here it could show two
+ * readers two lists that cannot be ordered.
+ *
+ * Source: Skrzypczak, Schintke, Schütt, Linearizable state machine replication of state-based CRDTs without logs (PODC 2019).
  */
 import type { Subscription } from 'rxjs';
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
@@ -43,7 +44,7 @@ export interface QuorumReadPorts extends SilenceWatchPorts, RowPeerPorts {
 }
 
 export interface ReadDemand {
-  /** Votes needed from each set of replicas, including this node's. */
+  /** Votes required from each replica set, including this node's vote. */
   readonly votes: number;
   readonly copies: number;
   readonly seen: CausalContext;
@@ -54,9 +55,9 @@ export interface QuorumAnswer<T> {
   readonly value: T;
   readonly row: RowKnowledge;
   readonly votes: number;
-  /** The highest number of different states found among the voters at once. */
+  /** The largest number of distinct states found among the voters in any one comparison. */
   readonly versions: number;
-  /** All replicas voted, and together they hold less than the session has seen. */
+  /** True if all replicas voted and together they still hold less than the session has seen. */
   readonly isSessionAhead: boolean;
   readonly replicas: readonly NodeId[];
   readonly repaired: boolean;
@@ -70,9 +71,9 @@ interface LocalState<T> {
   readonly row: RowHeader;
 }
 
-/** Share of the remaining time kept back to report why a LINEARIZABLE read failed, instead of merely timing out. */
+/** Fraction of the remaining time reserved so that a LINEARIZABLE read can report why it failed before the caller times out. */
 const REPORTING_SHARE = 0.05;
-/** How long the first repair of a read may take while other replicas could vote instead, ms. The next one gets twice as long. */
+/** How long a read's first repair may take before other replicas are tried. Doubles with each further repair. */
 const REPAIR_PATIENCE_MS = 100;
 
 export class QuorumRead<T> {
@@ -94,7 +95,7 @@ export class QuorumRead<T> {
   #repaired = false;
   #hedged = false;
 
-  /** @param placement its `others` in the order in which they are asked */
+  /** @param placement its `others` must be in the order in which to ask them */
   constructor(
     private readonly ports: QuorumReadPorts,
     private readonly key: RowKey,
@@ -133,7 +134,7 @@ export class QuorumRead<T> {
     for (const cancel of this.#timers) cancel();
   }
 
-  /** Takes this replica's own state first; the other votes are compared with exactly that. */
+  /** Starts a round by capturing the local state, against which all other votes are compared. */
   #begin(): void {
     try {
       const row = this.ports.rows.header(this.key);
@@ -146,7 +147,7 @@ export class QuorumRead<T> {
     }
     const { self, detector } = this.ports;
     if (this.#digests.size > 0) this.#digests.clear();
-    // This replica's own vote is enough for any set.
+    // If one vote is enough, the local vote satisfies every replica set.
     const sets = this.#votes === 1 ? [[self]] : this.placement.sets;
     const down = this.#others.filter((node) => detector.isSurelyDown(node));
     this.#quorum = new ReadQuorum([self, ...this.#others], this.#votes, down.length === 0 ? NOBODY : new Set(down), sets);
@@ -226,7 +227,7 @@ export class QuorumRead<T> {
     repair.start();
   }
 
-  /** The voters come last from now on: they are still needed if the others fail. */
+  /** Restarts the read with the current voters last. They are kept in case the other replicas fail. */
   #turnToOthers(): void {
     const others = this.#others.filter((node) => !this.#voters.includes(node) && !this.ports.detector.isSurelyDown(node));
     if (others.length === 0) return;
@@ -238,7 +239,7 @@ export class QuorumRead<T> {
     this.#restartWith(this.#others.filter((node) => node !== lost));
   }
 
-  /** Drops the repair and the votes, which were compared with an older state of this replica. */
+  /** Discards the repair and the votes, which were compared with an older local state. */
   #restartWith(others: readonly NodeId[]): void {
     const repair = this.#repair;
     this.#repair = null;

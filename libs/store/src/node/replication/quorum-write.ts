@@ -1,11 +1,11 @@
 /**
- * COMMIT: sends one delta, or several in one batch, to every replica of the row, exactly as prepared, and answers when enough of them hold
- * it durably. It is sent in parallel with this node's own write, not after it. Dots stay unique all the same, because a node that did not
- * stop cleanly starts with a fresh actor (row model, C1).
+ * COMMIT: sends one or more deltas, exactly as prepared, to every replica of the row, and responds once enough replicas hold them
+ * durably. The deltas are sent in parallel with the local write. Dots remain unique even if the local write is lost, because a
+ * node starts with a fresh actor after an unclean stop (row model, C1).
  *
- * A failed write is never rolled back: somebody may have read it. Its outcome is unknown to the caller, and hints and repair carry it on
- * from wherever it arrived. So the coordinator can stop waiting as soon as too few replicas are left that are not silent: the caller has
- * the delta and can commit it elsewhere.
+ * A failed write is never rolled back, because a read may already have returned it. The caller is told that the outcome is
+ * unknown, and hints and repair spread the write from any replica that received it. The coordinator can therefore give up as soon
+ * as too many replicas are silent: the caller has the delta and can commit it elsewhere.
  */
 import { TriptychError, type CallContext, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -27,11 +27,12 @@ export interface QuorumWritePorts extends SilenceWatchPorts, RowPeerPorts {
 }
 
 /**
- * No write is waited for longer than this, ms. A replica that lost data waits this long before it syncs: then every earlier write is over.
+ * Upper bound on the duration of a write. A replica that lost data waits this long before syncing, so that all earlier writes
+ * have ended.
  */
 export const LONGEST_WRITE_MS = 10_000;
 
-/** After this long without an answer, a stand-in is asked for the replica, if the table allows it, ms. */
+/** How long to wait for a replica before asking a stand-in, in tables that allow sloppy quorums. */
 const STAND_IN_AFTER_MS = 100;
 
 type Settled = { readonly replicas: readonly NodeId[]; readonly isSloppy: boolean } | { readonly error: TriptychError };
@@ -47,8 +48,9 @@ export class QuorumWrite {
   #cancelWatch: Cancel | null = null;
 
   /**
-   * @param deltas at least one; exactly one when there are spares   @param required acknowledgements needed from each set of replicas
-   * @param spares nodes that may stand in for replicas; null when the table or the level does not allow it
+   * @param deltas at least one; exactly one if there are spares
+   * @param required acknowledgements required from each replica set
+   * @param spares nodes that may stand in for replicas; null if the table or level does not allow a sloppy quorum
    */
   constructor(
     private readonly ports: QuorumWritePorts,
@@ -101,7 +103,7 @@ export class QuorumWrite {
     rows.applyAll(this.key, this.deltas, (error) => this.#answered(self, error === undefined && !this.#isOwnCopyLost));
   }
 
-  /** This node's copy was found damaged while the write was in flight, so its acknowledgement no longer counts (F9). */
+  /** Fails the write because the local copy was found damaged, so its acknowledgement no longer counts (F9). */
   ownCopyDamaged(): void {
     this.#isOwnCopyLost = true;
     this.#end({ error: this.#failure('STORE_WRITE_UNCERTAIN') });

@@ -1,6 +1,6 @@
 /**
- * Answers peers' requests about the rows that this node replicates. Replies show durable state only, and a write is acknowledged when it is
- * durable (row model, F12).
+ * Handles peer requests for the rows that this node replicates. Replies reflect only durable state, and a write is acknowledged
+ * only once it is durable (row model, F12).
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -36,8 +36,8 @@ export class Replica {
   ) {}
 
   /**
-   * `answer` is called once, with the reply or with null and the error. A write is carried out whether or not anybody still waits for it.
-   * @throws TriptychError when the request or the row is invalid; `answer` is not called then
+   * Calls `answer` once, with the reply or with null and the error. A write takes effect even if its sender has stopped waiting.
+   * @throws TriptychError if the request or the row is invalid, in which case `answer` is not called
    */
   handle(request: PeerRequest, answer: Answer): void {
     this.hlc.observe(request.hlc, this.clock.wallMs());
@@ -109,7 +109,10 @@ export class Replica {
     }
   }
 
-  /** Applies hints, those of one row in one batch. @param settle receives the indexes of the hints that could not be made durable */
+  /**
+   * Applies hints in one batch per row.
+   * @param settle receives the indexes of the hints that could not be made durable
+   */
   #takeHints(hints: readonly Uint8Array[], settle: (refused: readonly number[]) => void): void {
     const refused: number[] = [];
     const rows = new Map<string, { readonly key: RowKey; readonly deltas: Delta[]; readonly places: number[] }>();

@@ -1,6 +1,6 @@
 /**
- * Checks a client's request before it has any effect. Errors: REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, LEVEL_NOT_ALLOWED,
- * STORE_VALUE_TOO_LARGE.
+ * Validates a client request before it has any effect. The checks throw REQUEST_INVALID, LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS,
+ * LEVEL_NOT_ALLOWED or STORE_VALUE_TOO_LARGE.
  */
 import {
   ITEMS_AT_ONCE_MAX,
@@ -31,7 +31,7 @@ export interface Terms {
 
 export interface TermsPorts {
   readonly tables: ReadonlyMap<string, TableSchema>;
-  /** Tables that are not used yet, because members lack them (features.ts). */
+  /** Tables that are not active yet because some members lack them (features.ts). */
   readonly waitingTables: ReadonlySet<string>;
   readonly hlc: HybridLogicalClock;
   readonly clock: Clock;
@@ -50,7 +50,9 @@ export function writeTermsOf(request: RowRequest, ports: TermsPorts): Terms {
   return terms;
 }
 
-/** The session's clock is observed, so that whatever it does next is dated after what it has seen (F16). */
+/**
+ * Also advances the local clock to the session's, so that the session's next write is timestamped after all it has seen (F16).
+ */
 function termsOf(request: RowRequest, { tables, waitingTables, hlc, clock }: TermsPorts): Terms {
   const schema = tables.get(request.table);
   if (schema === undefined) throw new TriptychError('REQUEST_INVALID', `unknown table ${String(request.table)}`);
@@ -130,14 +132,17 @@ export function filterOf({ where, table }: ListRequest, schema: TableSchema): ((
 /** @throws REQUEST_INVALID */
 export const decodeRequestSeen = (bytes: Uint8Array): SeenRow => decoded('the session state', () => decodeSeen(bytes));
 
-/** Decodes a delta from a request. If that fails, the request is invalid; no record of ours is damaged. */
+/** Decodes a delta from a request. A failure is reported as an invalid request rather than as a corrupt record. */
 export function decodeRequestDelta(bytes: Uint8Array, item?: string): Delta {
   const delta = decoded('the delta', () => decodeDelta(bytes));
   check(item === undefined || delta.item === item, 'the pending delta belongs to another item');
   return delta;
 }
 
-/** The session's earlier writes to the request's item whose outcome is unknown. @throws REQUEST_INVALID */
+/**
+ * Returns the session's earlier writes to this item whose outcome is unknown.
+ * @throws REQUEST_INVALID
+ */
 export function pendingOf(request: PrepareRequest, seen: SeenRow): PendingWrites {
   if (request.pending === undefined && seen.pending.length === 0) return NOTHING_PENDING;
   const dots = seen.pending.filter(({ item }) => item === request.item).map(({ dot }) => dot);

@@ -1,10 +1,10 @@
 /**
- * Notices, while a request waits for replicas, which of them have fallen silent (core/snitch/silence.ts). A coordinator that is cut off
- * must say so while its caller can still turn to another zone; the failure detector takes 1.5 s.
+ * Detects replicas that fall silent while a request is waiting for them (core/snitch/silence.ts). A partitioned coordinator must
+ * fail while its caller still has time to try another zone, and the failure detector is too slow for that (1.5 s).
  *
- * Silence only ends the waiting of one request. It marks nobody as down, and a late answer still counts. So nothing has to be taken back
- * after a pause, and a replica that is merely slow is still waited for, unlike with a shorter timeout. A silent replica is also waited for
- * when the others could not reach a quorum without this node: then there is nowhere else for the caller to turn to.
+ * Silence only ends the wait of one request. It marks no peer as down, and a late response still counts, so there is nothing to
+ * undo after a pause. Unlike a shorter timeout, it keeps waiting for a replica that is merely slow. A silent replica is also
+ * waited for if the other replicas cannot form a quorum without this node, because the caller then has no alternative.
  */
 import type { NodeId } from '@app/contracts';
 import { afterNoticing, type Cancel, type Clock } from '@app/time';
@@ -15,11 +15,14 @@ export interface SilenceWatchPorts {
   readonly detector: Pick<FailureDetector, 'isSilent' | 'probeIfQuiet' | 'processStalled'>;
 }
 
-/** Longer than nearly all replies take, ms. Chosen so that no check comes just before a replica would count as silent. */
+/** Longer than almost all replies take. Chosen so that no check falls just before a replica would count as silent. */
 const FIRST_CHECK_MS = 42;
 const CHECK_EVERY_MS = 20;
 
-/** @param others all replicas of the row except this node   @param onSilent called at each check for as long as the replica is silent */
+/**
+ * @param others the row's replicas, excluding this node
+ * @param onSilent called on every check for as long as the replica is silent
+ */
 export function watchSilence(
   { clock, detector }: SilenceWatchPorts,
   others: readonly NodeId[],
@@ -29,7 +32,7 @@ export function watchSilence(
   let cancel: Cancel = () => {};
   const checkIn = (delayMs: number): void => {
     cancel = afterNoticing(clock, delayMs, (stoodStillMs) => {
-      // Scheduled before any callback, because a callback may cancel it.
+      // Schedule the next check first, because a callback may cancel it.
       checkIn(CHECK_EVERY_MS);
       if (stoodStillMs > 0) return detector.processStalled(stoodStillMs);
       for (const node of waitedFor()) {

@@ -1,10 +1,11 @@
 /**
- * Finds stand-ins for replicas that do not answer a write. The next healthy node in the row's preference list stores the write as a hint
- * and hands it over when the replica is back (hinted-handoff.ts).
+ * Finds stand-ins for replicas that do not respond to a write. The next healthy node in the row's preference list stores the
+ * write as a hint, and delivers it when the replica returns (hinted-handoff.ts).
  *
- * Only tables that allow it use sloppy quorums, and only at levels whose promise they do not break. Reads do not ask stand-ins, so the next
- * quorum can miss an add that one of them acknowledged, and the next remove may not find it (row model, F17). Source: DeCandia et al.,
- * Dynamo (SOSP 2007), 4.6.
+ * Sloppy quorums are used only in tables that allow them, and only at levels whose guarantees they preserve. Reads do not query
+ * stand-ins, so a later quorum read or remove can miss an add that a stand-in acknowledged (row model, F17).
+ *
+ * Source: DeCandia et al., Dynamo (SOSP 2007), 4.6.
  */
 import type { CallContext, ConsistencyLevel, NodeId, RowKey } from '@app/contracts';
 import type { TableSchema } from '../../core/row/table-schema.js';
@@ -19,7 +20,7 @@ export class SloppyQuorum {
   readonly #spares: NodeId[];
   readonly #sought = new Map<NodeId, 'looking' | 'none'>();
 
-  /** @param spares nodes after the replicas in the preference list, without those known to be down */
+  /** @param spares the nodes that follow the replicas in the preference list, excluding those known to be down */
   constructor(
     private readonly ask: AskPeer,
     private readonly key: RowKey,
@@ -34,7 +35,9 @@ export class SloppyQuorum {
     return this.#sought.get(owner) === 'none';
   }
 
-  /** Asks one spare after another until one has stored the write; null when none is left. Only the first call for a replica counts. */
+  /**
+   * Tries spares in order until one stores the write. Settles with null if none does. Repeated calls for a replica are ignored.
+   */
   standInFor(owner: NodeId, settle: (spare: NodeId | null) => void): void {
     if (this.#sought.has(owner)) return;
     this.#sought.set(owner, 'looking');

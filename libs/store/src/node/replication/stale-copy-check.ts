@@ -1,9 +1,10 @@
 /**
- * A node that cannot write misses every change, so its SESSION reads would stay old. Before such a read it asks the other replicas for their
- * digests. If a quorum of them agrees on another state, any of those can answer, and the client is sent on. Otherwise the node answers itself.
+ * A read-only node misses every write, so its SESSION reads would stay stale. Before such a read, it requests the other replicas'
+ * digests. If a quorum of them agrees on a different state, the read fails over to one of them. Otherwise the node serves the
+ * read itself.
  *
- * Refused: reading at QUORUM. That fails on any difference, since this node cannot be repaired. With a second replica down or full, the
- * difference may be a write that failed, and then no other replica can answer either.
+ * Reading at QUORUM instead would fail on any difference, because this node cannot be repaired. If a second replica is down or
+ * full, the difference may be a failed write, and then no other replica could serve the read either.
  */
 import { Subscription } from 'rxjs';
 import type { CallContext, NodeId, RowKey } from '@app/contracts';
@@ -17,12 +18,12 @@ export interface StaleCopyPorts extends RowPeerPorts {
   readonly detector: Pick<FailureDetector, 'isDown'>;
 }
 
-/** The longest wait for digests, ms. A zone that was just cut off must still answer in time. */
+/** Maximum wait for digests. It is short because a zone that has just been cut off must still respond in time. */
 const WAIT_MS = 100;
 
 /**
- * Calls `settle` once, possibly before it returns, and never after it is cancelled. Waits for at most half of the time that is left.
- * @param quorum replicas that must agree, in each set of the placement
+ * Calls `settle` once, possibly synchronously, and never after cancellation. Waits for at most half of the remaining time.
+ * @param quorum number of replicas that must agree in each replica set
  */
 export function checkStaleCopy(
   ports: StaleCopyPorts,

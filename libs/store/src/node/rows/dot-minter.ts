@@ -1,11 +1,11 @@
 /**
- * Mints dots, each exactly once. Counters run per actor and row, so that contexts stay intervals. The next counter is above everything the
- * row has applied from this actor, and above everything prepared here: a prepared delta may come back hours later (row model, 3b), so its
- * dot is spent as soon as it is handed out. The minter remembers it until the row has it on disk. If the disk fails during that write, the
- * row forgets the dot, though other replicas may have acknowledged it (F10).
+ * Mints unique dots. Each row has its own counter per actor, so that contexts compress into intervals. The next counter is higher
+ * than any that the row has applied from this actor, and than any prepared on this node. A prepared delta may be committed hours
+ * later (row model, 3b), so its dot is spent as soon as it is handed out. The minter remembers the dot until it is durable in the
+ * row, because a failed local write makes the row forget a dot that other replicas may have acknowledged (F10).
  *
- * An actor lives as long as this memory. Every start, and any doubt about what a row held, takes a fresh one. To keep it over clean stops,
- * every counter would have to be on disk before PREPARE answers.
+ * An actor lasts only as long as this in-memory state. The node takes a fresh actor on every start and whenever a row may have
+ * lost data. Keeping the actor across clean stops would require every counter to be durable before PREPARE responds.
  */
 import type { RowKey } from '@app/contracts';
 import { InFlightMap, type Random } from '@app/time';
@@ -13,7 +13,9 @@ import { actorIdFrom, type ActorId, type Dot } from '../../core/causality/dot.js
 import type { CausalContext } from '../../core/causality/causal-context.js';
 import { rowId } from './row-records.js';
 
-/** Rows with a prepared dot that is not on disk yet. Above this, a fresh actor costs less than remembering. */
+/**
+ * Maximum number of rows with a prepared dot that is not durable yet. Beyond this, a fresh actor is cheaper than tracking them.
+ */
 const PREPARED_ROWS_MAX = 100_000;
 
 export class DotMinter {
@@ -38,7 +40,7 @@ export class DotMinter {
     if (context.highest(this.#actor) >= (this.#prepared.get(id) ?? Infinity)) this.#prepared.delete(id);
   }
 
-  /** Continues as a fresh actor, so that no dot this memory may have forgotten is minted again. */
+  /** Switches to a fresh actor, so that a forgotten dot can never be minted again. */
   renewActor(): void {
     this.#actor = actorIdFrom(this.random.bytes(8));
     this.#prepared = new InFlightMap();

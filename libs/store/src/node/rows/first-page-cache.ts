@@ -1,26 +1,27 @@
 /**
- * Caches the first page of rows. A cached page is valid while the row's durable header is the same object: every change replaces the
- * header. So code that changes records under the same header must call `forget`. A rotten record behind a cached page is found by the
- * scrubber, or by the first read after the row changes.
+ * Caches the first page of each row. A page is valid as long as the row's durable header is the same object, because every change
+ * replaces the header. Code that changes records without replacing the header must call `forget`. Using the row digest instead
+ * would cost a hash and detect no more changes. Corruption behind a cached page is found by the scrubber, or by the first read
+ * after the row changes.
  *
- * Once it is full, a row gets in only with its second read. With many users most rows are read once in a long while. Their pages would push
- * out those that are in use, and live just long enough for the garbage collector to copy them twice.
- *
- * Refused: the row's digest as the key. It costs a hash to compare, and says no more.
+ * Once the cache is full, a row is admitted only on its second read. With many users, most rows are read rarely. Their pages
+ * would evict hot pages, and would live just long enough for the garbage collector to copy them twice.
  */
 import type { RowHeader } from '../../core/row/row-header.js';
 import type { Page } from './row-records.js';
 
-/** In all cached pages, about 300 bytes each. Each page counts as one more item, so that pages of empty rows cost something too. */
+/**
+ * Maximum number of cached items, at about 300 bytes each. Each page counts as one extra item, so that empty pages are not free.
+ */
 const ITEMS_MAX = 20_000;
-/** How many turned-away rows the cache remembers. It holds about as many lists of 20. */
+/** Number of rows remembered after a first, uncached read. The cache holds about this many lists of 20 items. */
 const TURNED_AWAY_MAX = 1_000;
 
 interface CachedPage {
   readonly header: RowHeader;
   readonly limit: number;
   readonly page: Page;
-  /** Read since it was cached or last spared. */
+  /** Whether the page was read since it was cached or last survived eviction. */
   isUsed: boolean;
 }
 
@@ -59,7 +60,10 @@ export class FirstPageCache {
     return false;
   }
 
-  /** Drops the oldest pages, but spares once those that were read again. So a read that finds its page changes no Map. */
+  /**
+   * Second-chance eviction: drops the oldest pages, but spares once any page that was read again. A cache hit thus modifies no
+   * Map.
+   */
   #evict(): void {
     for (const [id, kept] of this.#pages) {
       if (this.#items <= ITEMS_MAX) return;

@@ -1,6 +1,6 @@
 /**
- * A row as one replica holds it: its items with their versions, what each version superseded, and the row's context. It shows people why
- * two replicas answer differently; the store itself decides nothing by it.
+ * Describes one replica's copy of a row: its items, their versions, what each version superseded, and the causal context. This is
+ * a diagnostic view that shows why two replicas differ. The store itself does not use it.
  */
 import type { ContextInterval, HeldItem, HeldRow, HeldVersion, RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
@@ -11,7 +11,10 @@ import type { RowStore } from './row-store.js';
 
 const ITEMS_MAX = 200;
 
-/** @param hasVote whether the row's slot is synced here   @throws STORE_ROW_DAMAGED if reading the row finds damage */
+/**
+ * @param hasVote whether the row's slot is synced on this node
+ * @throws STORE_ROW_DAMAGED if the read finds damage
+ */
 export function heldRow(rows: RowStore, key: RowKey, hasVote: boolean): HeldRow {
   const header = rows.header(key);
   return {

@@ -1,15 +1,14 @@
 /**
- * Counts how many rows of a table hold an item: "how many lists hold this film". Each node counts its own rows, separately for each set of
- * replicas (replica-sets.ts), so asking one node of each set covers the ring exactly once. Slots with the same replicas need no separate
- * counts: in three zones of k nodes that makes k^2 numbers per item, not up to 4,096.
+ * Counts how many rows of a table contain an item, such as how many lists contain a film. Each node counts its own rows
+ * separately for each replica set (replica-sets.ts), so querying one node per set covers the ring exactly once. Slots with the
+ * same replicas share a count, so three zones of k nodes need k^2 counts per item instead of up to 4,096.
  *
- * The counts are in memory and follow every durable change of a row. They are rebuilt from the records, in the background, after a start,
- * when the ring's replica sets change (the old counts answer meanwhile), and a minute after a row was found damaged. A node that has just
- * started answers no counts for some minutes, about four for a million rows; other replicas do.
+ * The counts are kept in memory and updated on every durable change. Storing them would cost an extra record per add, for a
+ * number that is allowed to lag anyway. They are rebuilt in the background after startup, when the replica sets change (the old
+ * counts are served meanwhile), and one minute after a row is found damaged. The initial build takes about four minutes per
+ * million rows, during which other replicas serve the counts.
  *
- * Refused: counts on disk, updated in the row's batch. That is one more record per add, for a number that may be late anyway.
- *
- * A node counts at most ITEMS_MAX items (some 30 MB in nine sets) and answers only for those it counts.
+ * A node tracks at most ITEMS_MAX items (about 30 MB with nine replica sets), and reports counts only for those.
  */
 import { TriptychError, type CountReply, type CountRequest, type NodeId, type RowKey } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -22,9 +21,9 @@ import type { RowStore } from './row-store.js';
 export const ITEMS_MAX = 200_000;
 const BUILD_PAUSE_MS = 25;
 const BUILD_RETRY_MS = 1_000;
-/** After damage. By then the row has usually been rebuilt, and other damage has been found. */
+/** Delay between damage and the recount. By then the row has usually been rebuilt and any related damage found. */
 const RECOUNT_AFTER_MS = 60_000;
-/** Rows read per turn, fewer if they are long: about 3 ms of work. */
+/** Maximum rows per event loop turn (about 3 ms of work). Fewer are read if the rows are long. */
 const ROWS_MAX = 128;
 const ITEMS_PER_TURN = 2_048;
 
@@ -127,12 +126,12 @@ export class ItemCounts {
 
 class ReplicaSetCounts {
   countedTo = 0;
-  /** By table and item. */
+  /** Keyed by table, then by item. */
   readonly #counts = new Map<string, Map<string, Uint32Array>>();
   #itemCount = 0;
   readonly #ownSets: readonly { readonly nodes: readonly NodeId[]; readonly slots: number; readonly isIn: Uint8Array }[];
   readonly #ownIndexOf: Int16Array;
-  /** The limit was reached: an item without a count here may be one of those left out. */
+  /** Whether ITEMS_MAX was reached. If so, a missing count means unknown rather than zero. */
   #isFull = false;
 
   constructor(

@@ -1,9 +1,9 @@
 /**
- * Adds that this node has prepared and that have not arrived in the row yet. They count towards the limit of a list: otherwise all adds that
- * come at the same moment would find room for the same last items.
+ * Tracks adds that this node has prepared but that have not reached the row yet. They count towards the list's size limit,
+ * because concurrent adds would otherwise all claim the same remaining room.
  *
- * Each replica knows only its own. So adds that come through several zones at once can pass the limit, by at most the room that was left,
- * once for each further replica. An exact limit would need an agreement between the replicas for every add.
+ * Each replica knows only the adds that it prepared. Concurrent adds through several zones can therefore exceed the limit, by at
+ * most the remaining room for each additional replica. An exact limit would require consensus on every add.
  */
 import type { RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -11,9 +11,9 @@ import type { Dot } from '../../core/causality/dot.js';
 import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
-/** An add that has not come by then was probably given up, or committed at another replica, ms. */
+/** An add that has not arrived within this time was probably abandoned or committed at another replica. */
 const PROMISED_FOR_MS = 2_000;
-/** More adds than this are never on their way to one list, so with more room nothing has to be counted. */
+/** A list never has more adds than this in flight, so adds need no tracking while the list has more room. */
 const NEAR_LIMIT_ITEMS = 5_000;
 const ROWS_MAX = 1_000;
 
@@ -23,7 +23,7 @@ interface PromisedAdd {
 }
 
 export class PromisedAdds {
-  /** By row and item. */
+  /** Keyed by row, then by item. */
   readonly #rows = new Map<string, Map<string, PromisedAdd>>();
 
   constructor(
@@ -31,7 +31,7 @@ export class PromisedAdds {
     private readonly clock: Clock,
   ) {}
 
-  /** @param room the number of items that the list can still take */
+  /** @param room the number of items that still fit in the list */
   add(key: RowKey, item: string, dot: Dot, room: number): void {
     if (room > NEAR_LIMIT_ITEMS) return;
     const id = rowId(key);
@@ -41,7 +41,7 @@ export class PromisedAdds {
     if (this.#rows.size > ROWS_MAX) this.#rows.delete(this.#rows.keys().next().value!);
   }
 
-  /** The number of items that are still to come, without `except`. An item that came and was removed again is not. */
+  /** Returns the number of adds still expected, excluding `except`. An add that arrived does not count, even if since removed. */
   count(key: RowKey, except: readonly string[]): number {
     const promised = this.#rows.get(rowId(key));
     if (promised === undefined) return 0;
