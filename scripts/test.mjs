@@ -1,6 +1,6 @@
 /**
- * `npm test`, `npm run test:long` and `npm run sim:mutants`: runs every stage of a suite, even if one fails, and ends with a summary: the time of each stage, each
- * failure with the first line of its message, and `N passed, N failed`. Lint, type check and build count as one test each.
+ * Runs a test suite: `npm test`, `npm run test:long` or `npm run sim:mutants`. Every stage runs, even if another one fails. The summary lists
+ * the slowest files, the time of each stage, each failure, and `N passed, N failed`. Lint, format, type check and build count as one test each.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -14,41 +14,52 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 /** The long suite runs each property this many times as often as `npm test`. */
 const LONG_PROPERTY_FACTOR = 5;
 
-/** A stage that takes longer is stuck, for example in a busy loop, which no timeout of a test can end. */
+const SLOWEST_FILES_SHOWN = 10;
+
+/** A stage that takes longer is stuck, for example in a busy loop, which a test's own timeout cannot interrupt. */
 const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: 50 * 60_000, mutants: 50 * 60_000 };
 
-/** Runs a command and shows its output. It gets its own process group, so that it can be killed with everything it started. */
-function run(command, commandArguments, more = {}) {
-  const child = spawn(command, commandArguments, {
+/** Process groups of the running stages. */
+const groups = new Set();
+
+/** Runs a command in its own process group, so that it can be killed with everything it started. Returns its exit code. */
+function run(command, args, write, variables = {}) {
+  const child = spawn(command, args, {
     cwd: root,
-    env: { ...environment, ...more },
-    stdio: ['ignore', 'inherit', 'inherit'],
+    env: { ...environment, ...variables },
+    stdio: ['ignore', 'pipe', 'pipe'],
     detached: true,
   });
-  const end = () => child.pid !== undefined && process.kill(-child.pid, 'SIGKILL');
-  const stop = (signal) => {
-    end();
-    process.kill(process.pid, signal);
-  };
+  if (child.pid !== undefined) groups.add(child.pid);
+  child.stdout.on('data', write);
+  child.stderr.on('data', write);
   const timeoutMs = STAGE_TIMEOUT_MS[process.argv[2]];
   const timer = setTimeout(() => {
-    console.log(`== stuck: killed after ${timeoutMs / 60_000} minutes`);
-    end();
+    write(`== stuck: killed after ${timeoutMs / 60_000} minutes\n`);
+    process.kill(-child.pid, 'SIGKILL');
   }, timeoutMs);
-  for (const signal of SIGNALS) process.once(signal, stop);
   return new Promise((resolve) => {
     child.on('error', () => resolve(1));
     child.on('close', (code) => resolve(code ?? 1));
-  }).finally(() => {
-    clearTimeout(timer);
-    for (const signal of SIGNALS) process.off(signal, stop);
-  });
+    child.on('exit', () => {
+      groups.delete(child.pid);
+      clearTimeout(timer);
+      // A process that a test left behind may hold the pipes open.
+      setTimeout(() => [child.stdout, child.stderr].forEach((pipe) => pipe.destroy()), 2_000).unref();
+    });
+  }).finally(() => clearTimeout(timer));
 }
 
-const check =
-  (command, ...commandArguments) =>
-  async () =>
-    (await run(command, commandArguments)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 };
+/**
+ * @typedef {{ passed: number, failed: number, failures?: string[], files?: { file: string, ms: number }[] }} Result
+ * @typedef {{ name: string, run(write: (output: string | Buffer) => void): Promise<Result> }} Stage
+ */
+
+/** @returns {Stage} */
+const check = (name, command, ...args) => ({
+  name,
+  run: async (write) => ((await run(command, args, write)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }),
+});
 
 /** Sums up a vitest report. A file that could not be loaded counts as one failure, and so does a run that failed without a failed test. */
 export function tally(report, exitCode) {
@@ -73,33 +84,28 @@ export function failuresOf(report) {
     });
 }
 
-const vitest =
-  (configuration, more = {}, folders = []) =>
-  async () => {
+/** @returns {Stage} */
+const tests = (name, args, variables = {}) => ({
+  name,
+  async run(write) {
     const reports = mkdtempSync(path.join(tmpdir(), 'triptych-test-'));
     const file = path.join(reports, 'report.json');
     const exitCode = await run(
       pinnedNode,
-      [
-        'node_modules/vitest/vitest.mjs',
-        'run',
-        ...folders,
-        '--config',
-        configuration,
-        '--reporter=default',
-        '--reporter=json',
-        `--outputFile.json=${file}`,
-      ],
+      ['node_modules/vitest/vitest.mjs', 'run', ...args, '--reporter=default', '--reporter=json', `--outputFile.json=${file}`],
+      write,
       // With CI set, a missing snapshot fails instead of being written.
-      { CI: '1', ...more },
+      { CI: '1', ...variables },
     );
     const report = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
     rmSync(reports, { recursive: true });
-    return { ...tally(report, exitCode), failures: failuresOf(report) };
-  };
-
-/** @typedef {{ name: string, configuration?: string, run(): Promise<{ passed: number, failed: number, failures?: string[] }> }} Stage */
-const tests = (name, configuration, more, folders) => ({ name, configuration, run: vitest(configuration, more, folders) });
+    const files = (report?.testResults ?? []).map((result) => ({
+      file: path.relative(root, result.name),
+      ms: result.endTime - result.startTime,
+    }));
+    return { ...tally(report, exitCode), failures: failuresOf(report), files };
+  },
+});
 
 const PROPERTY_FOLDERS = [
   'libs/store/src/core',
@@ -109,30 +115,44 @@ const PROPERTY_FOLDERS = [
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];
-const build = { name: 'build', run: check(pinnedNode, 'scripts/build.mjs') };
+const build = check('build', pinnedNode, 'scripts/build.mjs');
+const lint = check('lint', 'oxlint', '--type-aware', 'apps', 'libs', 'test', 'bench', 'examples', 'scripts');
+const format = check('format', 'oxfmt', '--check');
+const typeCheck = check('type check', pinnedNode, 'node_modules/typescript-7/bin/tsc');
 
-/** @type {{ short: Stage[], long: Stage[], mutants: Stage[] }} */
-export const SUITES = {
-  short: [
-    { name: 'lint', run: check('oxlint', '--type-aware', 'apps', 'libs', 'test', 'bench', 'examples', 'scripts') },
-    { name: 'format', run: check('oxfmt', '--check') },
-    { name: 'type check', run: check(pinnedNode, 'node_modules/typescript-7/bin/tsc') },
-    tests('unit tests', 'vitest.config.ts'),
-    build,
-    tests('end-to-end tests', 'vitest.config.e2e.ts'),
-  ],
+/**
+ * The lanes of each suite. They run side by side after the build, and the stages of one lane run in order.
+ * @type {Record<string, Stage[][]>}
+ */
+const SUITES = {
+  short: [[tests('unit tests', [])], [tests('end-to-end tests', ['--config', 'vitest.config.e2e.ts']), lint, format, typeCheck]],
   long: [
-    build,
-    tests(
-      'properties, more runs',
-      'vitest.config.ts',
-      { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) },
-      PROPERTY_FOLDERS,
-    ),
-    tests('long tests', 'vitest.config.long.ts'),
+    [
+      tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
+      tests('long tests', ['--config', 'vitest.config.long.ts']),
+    ],
   ],
-  mutants: [tests('every planted bug', 'vitest.config.long.ts', { TRIPTYCH_ALL_MUTANTS: '1' }, ['test/mutants'])],
+  mutants: [[tests('every planted bug', ['test/mutants', '--config', 'vitest.config.long.ts'], { TRIPTYCH_ALL_MUTANTS: '1' })]],
 };
+
+const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
+
+/** Runs stages in order. If `isLive`, their output appears as it is written; otherwise it appears when each stage ends. */
+async function runLane(stages, isLive) {
+  const results = [];
+  for (const stage of stages) {
+    const held = [];
+    const write = (output) => (isLive ? process.stdout.write(output) : held.push(Buffer.from(output)));
+    write(`\n== ${stage.name}\n`);
+    const startMs = performance.now();
+    const { passed, failed, failures = [], files = [] } = await stage.run(write);
+    const line = `${failed === 0 ? 'ok    ' : 'FAILED'}  ${stage.name}: ${passed} passed, ${failed} failed, ${seconds(performance.now() - startMs)}`;
+    write(`== ${line}\n`);
+    process.stdout.write(Buffer.concat(held));
+    results.push({ passed, failed, files, lines: [line, ...failures.map((failure) => `        ${failure}`)] });
+  }
+  return results;
+}
 
 const USAGE = `Usage: npm test, npm run test:long, or npm run sim:mutants
 Runs the whole suite. For a part of it: npx vitest run FOLDER`;
@@ -147,20 +167,23 @@ async function main() {
     process.exitCode = 1;
     return;
   }
-  const total = { passed: 0, failed: 0 };
-  const summary = [];
-  for (const { name, run: stage } of SUITES[process.argv[2]]) {
-    console.log(`\n== ${name}`);
-    const beganMs = performance.now();
-    const { passed, failed, failures = [] } = await stage();
-    const line = `${failed === 0 ? 'ok    ' : 'FAILED'}  ${name}: ${passed} passed, ${failed} failed, ${((performance.now() - beganMs) / 1000).toFixed(1)} s`;
-    console.log(`== ${line}`);
-    summary.push(line, ...failures.map((failure) => `        ${failure}`));
-    total.passed += passed;
-    total.failed += failed;
-  }
-  console.log(`\n${summary.join('\n')}\n${total.passed} passed, ${total.failed} failed`);
-  process.exitCode = total.failed === 0 ? 0 : 1;
+  for (const signal of SIGNALS)
+    process.once(signal, () => {
+      for (const pid of groups) process.kill(-pid, 'SIGKILL');
+      process.kill(process.pid, signal);
+    });
+
+  const startMs = performance.now();
+  const built = await runLane([build], true);
+  const lanes = await Promise.all(SUITES[process.argv[2]].map((stages, index) => runLane(stages, index === 0)));
+  const results = [...built, ...lanes.flat()];
+
+  const slowest = results.flatMap(({ files }) => files).sort((a, b) => b.ms - a.ms);
+  console.log(`\nThe suite took ${seconds(performance.now() - startMs)}. Slowest files:`);
+  for (const { file, ms } of slowest.slice(0, SLOWEST_FILES_SHOWN)) console.log(`${seconds(ms).padStart(9)}  ${file}`);
+  const total = (key) => results.reduce((sum, result) => sum + result[key], 0);
+  console.log(`\n${results.flatMap(({ lines }) => lines).join('\n')}\n${total('passed')} passed, ${total('failed')} failed`);
+  process.exitCode = total('failed') === 0 ? 0 : 1;
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
