@@ -1,21 +1,21 @@
 /**
- * The port through which the client calls store nodes. adapters/wire-store-transport.ts implements it over the wire,
- * testing/scripted-transport.ts with scripts, and the simulator with its network.
+ * The port through which the client calls store nodes. It is implemented by adapters/wire-store-transport.ts, by
+ * testing/scripted-transport.ts and by the simulator.
  */
 import type { CallContext, RingMember } from '@app/contracts';
 import type { Observable } from 'rxjs';
 
-/** Where a node listens. A member of the ring also has a name, and no other node may answer at its address; a seed has none. */
+/** A node's address. For a ring member, it includes the name that the node at that address must have. A seed has no name. */
 export type NodeAddress = Pick<RingMember, 'host' | 'port'> & Partial<Pick<RingMember, 'node'>>;
 
 export interface StoreTransport {
   /**
-   * One call. Cold: each subscription sends once, and gets one value and completion, or one error. Unsubscribing cancels the call at the
-   * node. Errors: the node's own; WIRE_UNREACHABLE if nothing was sent; WIRE_CONNECTION_LOST, WIRE_DEADLINE and other errors of the wire
-   * if the request may have arrived.
+   * Sends one call per subscription, and emits one value or fails. Unsubscribing cancels the call on the node. Fails with the
+   * node's error, with WIRE_UNREACHABLE if nothing was sent, or with another wire error, such as WIRE_CONNECTION_LOST or
+   * WIRE_DEADLINE, if the request may have arrived.
    */
   call(to: NodeAddress, pattern: string, payload: unknown, context: CallContext): Observable<unknown>;
-  /** There is no connection, and the last attempt to open one failed. False before the first attempt. */
+  /** Whether the node is disconnected and the last connection attempt failed. False before the first attempt. */
   isDown(node: NodeAddress): boolean;
 }
 

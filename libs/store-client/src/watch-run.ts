@@ -1,14 +1,14 @@
 /**
- * Feeds one subscriber to a row from one replica at a time: the best one, and the next when it fails or falls silent. Each new replica is
- * sent what was seen last, so the subscriber gets every change once.
+ * Streams a row to one subscriber from one replica at a time, failing over when that replica fails or goes silent. Each new
+ * replica receives the latest `seen`, so the subscriber gets every change exactly once. Watching two replicas at once would
+ * double the load to save only a second after a failure.
  *
- * A replica sends something every WATCH_BEAT_MS, and is given up after `silenceMs` without. Time in which the client's own event loop was
- * blocked does not count. When all replicas have failed, the watch pauses and starts again, unnoticed by the subscriber. After `vainMs`
- * of that it ends: this client may be the one that is cut off, and the subscriber can turn to another. Otherwise only a refused request,
- * the deadline, or replicas that all have too many subscribers end it. A watch that had to move to a farther replica returns to a nearer
- * one after a while, so that a zone that was down for a minute is not left idle.
+ * A replica sends an event every WATCH_BEAT_MS and is abandoned after `silenceMs` without one, excluding time in which the
+ * client's event loop was blocked. If all replicas fail, the watch backs off and retries transparently. It fails after `vainMs`
+ * of this, because the client itself may be partitioned and the subscriber can use another gateway. Otherwise, it ends only if
+ * the request is rejected, the deadline passes, or every replica has reached its watch limit.
  *
- * Two replicas at once for each subscriber would double the load, and save only a second after a failure.
+ * After a failover, the watch periodically returns to a nearer replica, so that a recovered zone does not stay idle.
  */
 import { type Item, type NodeId, TriptychError, WATCH_BEAT_MS, type WatchEvent, type WatchRequest } from '@app/contracts';
 import { backoffMs, repeat, type Cancel, type Clock, type Random } from '@app/time';
@@ -16,13 +16,13 @@ import { Observable, type Subscriber, Subscription } from 'rxjs';
 import type { RowEvent } from '@app/list-store';
 
 export interface WatchPolicy {
-  /** A replica is given up after this long without an event, ms: several beats, and less than two seconds. */
+  /** How long a replica may be silent before it is abandoned, in ms. Use several heartbeats, but less than two seconds. */
   readonly silenceMs: number;
-  /** Pause after every replica has failed, ms: starts at the first value and doubles up to the second. */
+  /** Initial and maximum delay after all replicas have failed, in ms. The delay doubles with each failed round. */
   readonly retryMs: readonly [number, number];
-  /** The watch ends when no replica has sent anything for this long, ms: more than a failover takes. */
+  /** How long all replicas may be silent before the watch fails, in ms. Must be longer than a failover. */
   readonly vainMs: number;
-  /** How often it checks whether a better replica is back, ms. */
+  /** How often to check whether a better replica has recovered, in ms. */
   readonly homeAfterMs: number;
 }
 
@@ -30,7 +30,7 @@ export interface WatchRun {
   readonly request: WatchRequest;
   readonly candidates: () => readonly NodeId[];
   readonly call: (node: NodeId, request: WatchRequest) => Observable<WatchEvent>;
-  /** A replica was given up. @param error null if it was silent */
+  /** Called when a replica is abandoned. `error` is null if the replica was silent. */
   readonly onFailure: (node: NodeId, error: TriptychError | null) => void;
   readonly deadlineMs: number;
   readonly policy: WatchPolicy;
@@ -38,12 +38,12 @@ export interface WatchRun {
   readonly random: Random;
 }
 
-/** A timer that is this late, ms, shows that the event loop was blocked. */
+/** A timer that fires this late indicates that the event loop was blocked. */
 const BLOCKED_MS = 250;
 
 /**
- * Cold. Unsubscribing ends the watch at the replica too. Errors: a refusal of the request; WATCH_LIMIT; STORE_QUORUM_UNAVAILABLE;
- * STORE_READ_TIMEOUT at the deadline, if there is one.
+ * Returns a cold Observable. Unsubscribing also ends the watch on the replica. Fails with a replica's rejection of the request,
+ * WATCH_LIMIT, STORE_QUORUM_UNAVAILABLE, or STORE_READ_TIMEOUT at the deadline, if there is one.
  */
 export function runWatch(run: WatchRun): Observable<RowEvent> {
   return new Observable((subscriber) => {
@@ -62,10 +62,10 @@ class Watching {
   #limit: TriptychError | null = null;
   #mayRecover = false;
   #failedRounds = 0;
-  /** Time since the last event that was spent on replicas that failed, and in pauses. */
+  /** Time spent on failed replicas and backoff since the last event. */
   #wastedMs = 0;
   #lastEventAtMs = 0;
-  /** Since the last event, a blocked event loop has already excused the silence once. */
+  /** Whether the timeout has already been extended for a blocked event loop since the last event. */
   #isExcused = false;
   #cancelNext: Cancel = () => {};
   #cancelReturn: Cancel = () => {};
@@ -137,7 +137,7 @@ class Watching {
   #listenTo(node: NodeId): void {
     const { request, call, clock } = this.run;
     const { table, row } = request;
-    // Any event that has come since covers it.
+    // Once an event has arrived, its `seen` already covers `atLeast`.
     const atLeast = this.#isNew ? request.atLeast : undefined;
     const feed = new Subscription();
     this.#node = node;
@@ -161,9 +161,9 @@ class Watching {
     this.#failedRounds = 0;
     this.#wastedMs = 0;
     this.#beginRound();
-    this.#tried.add(this.#node!); // if it fails, the others come first
+    this.#tried.add(this.#node!); // If this node fails, try the others first.
     if (event.kind === 'full') {
-      // Bytes from the wire are views, valid until the next frame.
+      // Copy the values, because bytes from the wire are views that are valid only until the next frame.
       if (event.more) return void this.#parts.push(event.items.map((item) => ({ ...item, value: Uint8Array.from(item.value) })));
       const items = this.#parts.length === 0 ? event.items : [...this.#parts, event.items].flat();
       this.#parts = [];
@@ -200,7 +200,7 @@ class Watching {
         const blockedMs = Math.max(0, nowMs - expectedMs);
         this.#lastEventAtMs += blockedMs;
         const leftMs = this.#lastEventAtMs + policy.silenceMs - nowMs;
-        // Events that came meanwhile are in the socket, which is read after the timers: wait for them, once.
+        // Timers run before sockets are read, so events may be waiting unread. Extend the timeout once.
         const mayBeUnread = blockedMs > BLOCKED_MS && !this.#isExcused;
         if (mayBeUnread) this.#isExcused = true;
         if (leftMs > 0 || mayBeUnread) wait(Math.max(leftMs, mayBeUnread ? WATCH_BEAT_MS : 0));

@@ -1,12 +1,13 @@
 /**
- * Collections for what lives only as long as a request. Use them wherever every request adds an entry and removes it again.
+ * Collections for entries that live only as long as a request. Use them wherever every request adds and removes an entry.
  *
- * A long-lived Map or Set keeps such entries from being collected young. As entries come and go, V8 replaces its hash table, and each
- * old table points to the next. Once one of them is in the old generation, it holds all later ones, and the requests in them, until the
- * next full collection. Every scavenge then copies requests that ended long ago, and stops the process several times as long.
+ * A long-lived Map or Set prevents such entries from being collected in the young generation. As entries churn, V8 replaces the
+ * hash table, and each old table points to its successor. Once one table is promoted to the old generation, it retains all later
+ * tables and their requests until the next full collection. Every scavenge then copies finished requests, which makes its pause
+ * several times longer.
  */
 
-/** A value's place in an InFlightList. */
+/** A node of an InFlightList. */
 export interface InFlightEntry<T> {
   readonly value: T;
   older: InFlightEntry<T> | null;
@@ -14,17 +15,16 @@ export interface InFlightEntry<T> {
   isListed: boolean;
 }
 
-/** Values in the order in which they were added. Adding and removing take constant time. */
+/** A linked list in insertion order, with constant-time `add` and `remove`. */
 export class InFlightList<T> {
   #oldest: InFlightEntry<T> | null = null;
   #youngest: InFlightEntry<T> | null = null;
 
-  /** Undefined if the list is empty. */
   get oldest(): T | undefined {
     return this.#oldest?.value;
   }
 
-  /** @returns what `remove` needs */
+  /** Returns the entry to pass to `remove`. */
   add(value: T): InFlightEntry<T> {
     const entry: InFlightEntry<T> = { value, older: this.#youngest, younger: null, isListed: true };
     if (this.#youngest === null) this.#oldest = entry;
@@ -32,7 +32,7 @@ export class InFlightList<T> {
     return (this.#youngest = entry);
   }
 
-  /** @param entry of this list   @returns false if it was removed before */
+  /** Removes an entry that belongs to this list. Returns false if it was already removed. */
   remove(entry: InFlightEntry<T>): boolean {
     if (!entry.isListed) return false;
     const { older, younger } = entry;
@@ -45,7 +45,7 @@ export class InFlightList<T> {
     return true;
   }
 
-  /** A copy, oldest first. */
+  /** Returns a copy of the values, oldest first. */
   values(): T[] {
     const values: T[] = [];
     for (let entry = this.#oldest; entry !== null; entry = entry.younger) values.push(entry.value);
@@ -53,12 +53,12 @@ export class InFlightList<T> {
   }
 }
 
-/** Deletions, beyond one for each entry, after which the entries move to a new Map. */
+/** The Map is replaced once the number of deletions exceeds its size by this much. */
 const RENEW_AFTER_DELETIONS = 32;
 
-/** A Map that moves to a new one now and then, which ends the chain of old tables. Entries keep their order. */
+/** A Map that periodically copies its entries to a new Map, which breaks the chain of old tables. Preserves insertion order. */
 export class InFlightMap<Key, Value> {
-  /** Read only. */
+  /** Read-only. */
   size = 0;
   #map = new Map<Key, Value>();
   #deletions = 0;
@@ -84,7 +84,7 @@ export class InFlightMap<Key, Value> {
     this.#deletions = 0;
   }
 
-  /** A copy, oldest first. */
+  /** Returns a copy of the values, oldest first. */
   values(): Value[] {
     return [...this.#map.values()];
   }

@@ -1,13 +1,13 @@
 /**
- * Latencies as counts in logarithmic buckets (8 per doubling): bounded memory, percentiles within a tenth, one logarithm per request. The
- * counts are totals since the process started; subtract two readings for the time between them. Percentiles are not computed here, because
- * those of several gateways cannot be combined, while counts can be added.
+ * A latency histogram with logarithmic buckets (8 per doubling). It uses bounded memory, costs one logarithm per request and
+ * gives percentiles accurate to 10%. Counts are cumulative since startup; subtract two readings to get an interval. It exposes
+ * counts instead of percentiles, because only counts can be aggregated across gateways.
  */
 export interface LatencyCounts {
-  /** Upper bound of the first bucket, ms. Bucket i ends at lowestMs * 2 ** (i / perDoubling). */
+  /** Upper bound of the first bucket, in ms. Bucket i ends at lowestMs * 2 ** (i / perDoubling). */
   readonly lowestMs: number;
   readonly perDoubling: number;
-  /** Trailing empty buckets are left out. */
+  /** Trailing empty buckets are omitted. */
   readonly counts: readonly number[];
 }
 
@@ -30,7 +30,7 @@ export class LatencyHistogram {
     this.#sumMs += ms;
   }
 
-  /** Counts the latencies of another histogram too. */
+  /** Merges another histogram into this one. */
   add(other: LatencyHistogram): void {
     for (let bucket = 0; bucket <= other.#last; bucket++) this.#counts[bucket]! += other.#counts[bucket]!;
     this.#last = Math.max(this.#last, other.#last);
@@ -42,7 +42,6 @@ export class LatencyHistogram {
     return this.#count;
   }
 
-  /** Of all latencies together. */
   get sumMs(): number {
     return this.#sumMs;
   }

@@ -1,7 +1,7 @@
-/** Randomness as a port: the system's generator in production, a seeded one under simulation. */
+/** The port for randomness: the system generator in production, and a seeded one in simulations. */
 export interface Random {
   /** Uniform in [0, 1). */
   fraction(): number;
-  /** `count` random bytes. In production they are cryptographically random, so they suit identifiers that must never repeat. */
+  /** Returns `count` random bytes. In production they are cryptographically secure, and so suitable for unique ids. */
   bytes(count: number): Uint8Array;
 }

@@ -1,6 +1,6 @@
 import type { Random } from './random.js';
 
-/** A small fast generator (mulberry32) for simulations and tests. A seed gives the same numbers on every machine. Not for secrets. */
+/** A fast generator (mulberry32) for simulations and tests. It is deterministic across machines and not secure. */
 export class SeededRandom implements Random {
   #state: number;
 
@@ -13,7 +13,7 @@ export class SeededRandom implements Random {
     return this.uint32() / 4294967296;
   }
 
-  /** An integer in [0, 2^32). */
+  /** Returns an integer in [0, 2^32). */
   uint32(): number {
     this.#state = (this.#state + 0x6d2b79f5) >>> 0;
     let t = this.#state;
@@ -22,12 +22,12 @@ export class SeededRandom implements Random {
     return (t ^ (t >>> 14)) >>> 0;
   }
 
-  /** An integer in [0, bound). */
+  /** Returns an integer in [0, bound). */
   below(bound: number): number {
     return Math.floor(this.fraction() * bound);
   }
 
-  /** One of `items`, which must not be empty. */
+  /** Returns a random element of `items`, which must not be empty. */
   pick<T>(items: readonly T[]): T {
     return items[this.below(items.length)]!;
   }

@@ -2,17 +2,17 @@ import type { Cancel, Clock } from './clock.js';
 import { TaskHeap } from './task-heap.js';
 
 /**
- * Virtual time: nothing happens until a test or simulation advances it; then all due tasks run in order. `at(skew)`
- * gives each simulated node its own wall clock on the same timeline, which may be wrong.
+ * A virtual clock. Time stands still until a test or simulation advances it, which runs all due tasks in order. `at(skew)` gives
+ * each simulated node its own, possibly skewed, wall clock on the same timeline.
  */
 export class SimClock implements Clock {
   #nowMs = 0;
   readonly #tasks = new TaskHeap();
 
-  /** @param epochMs the wall time at virtual time 0, ms since 1970 */
+  /** @param epochMs the wall time at virtual time 0, as Unix time in ms */
   constructor(readonly epochMs = 1_700_000_000_000) {}
 
-  /** Tasks that have neither run nor been cancelled; leak tests check this. */
+  /** Number of tasks that have neither run nor been cancelled. Leak tests check this. */
   get pending(): number {
     return this.#tasks.pending;
   }
@@ -31,7 +31,7 @@ export class SimClock implements Clock {
     return () => this.#tasks.cancel(entry);
   }
 
-  /** The same timeline with another wall clock. @param skewMs its offset, asked on each reading */
+  /** Returns a clock on the same timeline whose wall time is offset by `skewMs`, which is called on each reading. */
   at(skewMs: () => number): Clock {
     return {
       wallMs: () => Math.floor(this.wallMs() + skewMs()),
@@ -40,7 +40,7 @@ export class SimClock implements Clock {
     };
   }
 
-  /** Advances time to the next task and runs it. @returns false when no task is due by `untilMs` */
+  /** Advances time to the next task and runs it. Returns false if no task is due by `untilMs`. */
   step(untilMs = Infinity): boolean {
     const next = this.#tasks.next;
     if (next === undefined || next.dueMs > untilMs) return false;
@@ -55,7 +55,7 @@ export class SimClock implements Clock {
     this.#nowMs = untilMs;
   }
 
-  /** Runs tasks until `condition` holds. @returns false when `withinMs` passed or no task was left first */
+  /** Runs tasks until `condition` holds. Returns false if `withinMs` elapses or the tasks run out first. */
   runUntil(condition: () => boolean, withinMs: number): boolean {
     const untilMs = this.#nowMs + withinMs;
     while (!condition()) {

@@ -1,8 +1,8 @@
 import type { Cancel, Clock } from './clock.js';
 
-/** A clock whose wall time is off by `wallSkewMs` while its durations stay correct, like a machine whose clock was set wrongly. */
+/** Simulates a machine whose clock is set incorrectly: wall time is off by `wallSkewMs`, but durations are correct. */
 export class SkewedClock implements Clock {
-  /** Added to wall time, ms; an integer. */
+  /** Offset added to the wall time, in whole milliseconds. */
   wallSkewMs = 0;
 
   constructor(private readonly clock: Clock) {}

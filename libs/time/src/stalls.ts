@@ -1,29 +1,28 @@
 /**
- * How a process notices that it stood still: by a timer that fires late. Whatever waited for an answer meanwhile must not take the time for
- * silence, since the answer may be there, unread.
+ * Detects process stalls from timers that fire late. Code that is waiting for a response must not count a stall as silence,
+ * because the response may have arrived and not yet been read.
  */
 import type { Cancel, Clock } from './clock.js';
 
-/** A timer that fires this late shows that the process stood still, ms. */
+/** A timer that fires this late indicates a stall. */
 export const STOOD_STILL_MS = 20;
-/** Longer than the other late timers need, which all run before any socket is read, ms. */
+/** Long enough for the other overdue timers to finish, since they all run before any socket is read. */
 const READING_MS = 10;
 
-/** Like `clock.after`. @param task learns how long the process has just stood still, ms; 0 if the timer was on time */
+/** Like `clock.after`, but passes `task` the length of the preceding stall in ms, or 0 if the timer was on time. */
 export function afterNoticing(clock: Clock, delayMs: number, task: (stoodStillMs: number) => void): Cancel {
   const dueMs = clock.monotonicMs() + delayMs;
   return clock.after(delayMs, () => task(stoodStillSince(dueMs, clock.monotonicMs())));
 }
 
-/** How long the process stood still if something that was due then happens now, ms. */
+/** Returns the length of the stall in ms if a timer due at `dueMs` fires at `nowMs`, or 0 if it was on time. */
 export function stoodStillSince(dueMs: number, nowMs: number): number {
   return nowMs - dueMs >= STOOD_STILL_MS ? nowMs - dueMs : 0;
 }
 
 /**
- * A timer for giving up on an answer. After the whole process has stood still, timers run before sockets are read, so an answer looks late
- * although it has arrived. A timer that fires late therefore waits once more.
- * @param nowMs the current monotonic time, which the caller already has
+ * Sets a response timeout. After a stall, timers run before sockets are read, so a response that has already arrived would look
+ * late. If this timer fires late, it therefore waits briefly once more.
  */
 export function afterReading(clock: Clock, nowMs: number, delayMs: number, task: () => void): Cancel {
   const dueMs = nowMs + delayMs;

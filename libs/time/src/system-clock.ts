@@ -1,13 +1,13 @@
 import type { Cancel, Clock } from './clock.js';
 import { TaskHeap } from './task-heap.js';
 
-/** The longest delay of Node's timers, ms (24 days); a timer set for longer fires at once. */
+/** The maximum delay of a Node timer (24 days). A timer with a longer delay fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 
 /**
- * One timer of Node for all tasks. Nearly every task is a timeout that is cancelled a moment later; a timer for each would cost more than
- * the rest of a small request. A cancelled task leaves the timer as it is, unless it was the only one. When the timer fires for nothing, it
- * is set for the next task.
+ * Multiplexes all tasks onto one Node timer. Nearly every task is a timeout that is soon cancelled, and a separate timer for each
+ * would cost more than the rest of a small request. Cancelling a task leaves the timer set unless no tasks remain. If the timer
+ * fires and nothing is due, it is set again for the next task.
  */
 class SystemTimer {
   readonly setTimeout = globalThis.setTimeout;
@@ -15,7 +15,7 @@ class SystemTimer {
   readonly #performance = globalThis.performance;
   readonly #tasks = new TaskHeap();
   #timer: NodeJS.Timeout | undefined;
-  /** -Infinity while tasks run: those that they add need not set the timer. */
+  /** -Infinity while tasks are running, so that any tasks they add do not set the timer. */
   #firesAtMs = Infinity;
 
   after(delayMs: number, run: () => void): Cancel {
@@ -32,7 +32,7 @@ class SystemTimer {
   #set(dueMs: number, nowMs: number): void {
     this.#clear();
     this.#firesAtMs = dueMs;
-    // Node drops the fraction, and a timer that fires too early finds nothing to do.
+    // Round up, because Node truncates fractional delays and the timer would fire before the task is due.
     this.#timer = this.setTimeout.call(null, this.#fire, Math.min(Math.ceil(Math.max(0, dueMs - nowMs)), LONGEST_DELAY_MS));
   }
 
@@ -48,7 +48,7 @@ class SystemTimer {
     try {
       for (let next = tasks.next; next !== undefined && next.dueMs <= nowMs; next = tasks.next) tasks.take()();
     } finally {
-      // Also after a task that threw: the others are still due.
+      // Set the timer even if a task threw, because the remaining tasks must still run.
       const { next } = tasks;
       this.#firesAtMs = Infinity;
       if (next !== undefined) this.#set(next.dueMs, this.#performance.now());
@@ -58,13 +58,13 @@ class SystemTimer {
 
 let timer = new SystemTimer();
 
-/** The machine's clock and timers. No other file outside the adapters uses them. */
+/** The system clock and timers. Outside the adapters, no other file uses them directly. */
 export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs: number, task: () => void): Cancel {
     if (Number.isNaN(delayMs)) throw new RangeError('a delay is a number of milliseconds, and not NaN');
-    // Tests replace the global timers. What was set before stays with the old ones.
+    // Tests replace the global timers. Tasks scheduled earlier remain on the previous timer.
     if (timer.setTimeout !== setTimeout) timer = new SystemTimer();
     return timer.after(delayMs, task);
   },

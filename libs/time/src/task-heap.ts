@@ -1,16 +1,16 @@
-/** Tasks in the order in which they are due; those due at the same moment in the order in which they were added. A binary heap. */
+/** A binary heap of tasks, ordered by due time and then by insertion order. */
 export interface Task {
   readonly dueMs: number;
   readonly order: number;
-  /** Null once the task was taken or cancelled. */
+  /** Null once the task has been taken or cancelled. */
   run: (() => void) | null;
 }
 
-/** So many cancelled tasks may wait to be due before they are removed, and never more than there are others. */
+/** The heap is compacted when cancelled tasks exceed both this number and the number of pending tasks. */
 const CANCELLED_MAX = 1_000;
 
 export class TaskHeap {
-  /** Tasks that were neither taken nor cancelled. */
+  /** Number of tasks that have been neither taken nor cancelled. */
   pending = 0;
   #order = 0;
   #heap: Task[] = [];
@@ -22,7 +22,9 @@ export class TaskHeap {
     return task;
   }
 
-  /** Does nothing to a task that was taken or cancelled before. A cancelled task may stay in the heap, since a search would cost more. */
+  /**
+   * Cancels a task if it is still pending. The task may stay in the heap, because finding it would cost more than skipping it.
+   */
   cancel(task: Task): void {
     if (task.run === null) return;
     task.run = null;
@@ -30,7 +32,7 @@ export class TaskHeap {
     while (this.#heap.length > 0 && this.#heap[this.#heap.length - 1]!.run === null) this.#heap.length--;
     const cancelledCount = this.#heap.length - this.pending;
     if (cancelledCount <= CANCELLED_MAX || cancelledCount <= this.pending) return;
-    // Sorted tasks are a heap.
+    // A sorted array is a valid heap.
     this.#heap = this.#heap.filter(({ run: left }) => left !== null).sort((a, b) => a.dueMs - b.dueMs || a.order - b.order);
   }
 
@@ -40,7 +42,7 @@ export class TaskHeap {
     return heap[0];
   }
 
-  /** Takes out `next`, which must be there. @returns what it runs */
+  /** Removes `next`, which must exist, and returns its function. */
   take(): () => void {
     const task = this.#heap[0]!;
     const run = task.run!;

@@ -1,17 +1,17 @@
 /**
- * Limits extra attempts (retries, hedges) to a share of all requests. An extra attempt helps if one node fails or is slow, but harms if all
- * are overloaded: three attempts per request triple the load (scylladb#7342). So each request earns a fraction of an extra attempt, and
- * without a whole one saved there is none:
+ * Limits extra attempts (retries and hedges) to a fraction of all requests. Extra attempts help when one node is down or slow,
+ * but hurt when all are overloaded: three attempts per request triple the load (scylladb#7342). Each request therefore earns a
+ * fraction of a token, and an extra attempt costs a whole token:
  *
- *     extra attempts <= burst + perRequest x requests        between any two moments
+ *     extra attempts <= burst + perRequest x requests        over any interval
  *
- * Counted in whole millionths, since ten times 0.1 is not 1 in binary. Refused: a rate over a time window, which needs a clock and forgets
- * a burst at its edge. Source: the retry budgets of Finagle and Envoy.
+ * Tokens are counted in integer millionths to avoid rounding errors. A rate over a time window was rejected because it needs a
+ * clock and forgets a burst at the window's edge. Source: the retry budgets of Finagle and Envoy.
  */
 export interface TokenBucketPolicy {
   /** Extra attempts earned per request, in (0, 1], in steps of a millionth. */
   readonly perRequest: number;
-  /** The most extra attempts that can be saved, and the initial savings; >= 1. */
+  /** The capacity and initial content of the bucket, in extra attempts, >= 1. */
   readonly burst: number;
 }
 
@@ -37,7 +37,7 @@ export class TokenBucket {
     this.#savedMicros = Math.min(this.#burstMicros, this.#savedMicros + this.#earnedMicros);
   }
 
-  /** Pays for one extra attempt; false if nothing is saved. */
+  /** Takes a token for one extra attempt. Returns false if none is available. */
   spend(): boolean {
     if (!this.available) return false;
     this.#savedMicros -= MICROS;

@@ -1,7 +1,7 @@
 /**
- * The network as the wire sees it: ordered bytes in both directions, until it closes. The same session code runs over TCP
- * (adapters/tcp-channel.ts) and in virtual time (testing/sim-wire-network.ts). A port for whole messages would hide what must be tested:
- * framing, split frames, and what was sent before a connection was lost.
+ * The network port of the wire protocol: an ordered, bidirectional byte stream. The same session code runs over TCP
+ * (adapters/tcp-channel.ts) and in virtual time (testing/sim-wire-network.ts). A message-level port would hide exactly what needs
+ * testing: framing, split frames, and what had been sent when a connection was lost.
  */
 import type { TriptychError } from '@app/contracts';
 
@@ -10,54 +10,56 @@ export interface WireAddress {
   readonly port: number;
 }
 
-/** What a certificate says that our authority has signed. */
+/** The contents of a peer certificate signed by the cluster's CA. */
 export interface PeerCertificate {
-  /** The names of the process: handshake.ts. */
+  /** The process's identities, which handshake.ts checks. */
   readonly uris: readonly string[];
-  /** Until when the certificates of both ends are valid, ms since 1970. */
+  /** The earlier expiry time of the two ends' certificates, as Unix time in ms. */
   readonly validUntilMs: number;
 }
 
 export interface ByteChannel {
-  /** Undefined without TLS. Known once the channel is open, or has received bytes. */
+  /** Undefined without TLS. Available once the channel is open or has received bytes. */
   readonly certificate?: PeerCertificate | undefined;
-  /** Whether a TLS handshake has begun, even if it has failed since. */
+  /** Whether a TLS handshake was started, even if it then failed. */
   readonly hasBegunTls?: boolean;
-  /** Queues bytes for sending, in order. The caller must not change them any more. Ignored once closed. */
+  /** Queues bytes to be sent in order. The caller must not modify them afterwards. Does nothing once the channel is closed. */
   send(bytes: Uint8Array): void;
-  /** Queued bytes that the peer's machine has not accepted yet. */
+  /** Number of queued bytes that the peer's host has not yet accepted. */
   readonly unsentBytes: number;
   /** Sends everything queued, then closes. */
   end(): void;
-  /** Closes at once and drops what was not sent. */
+  /** Closes immediately and discards unsent bytes. */
   destroy(): void;
 }
 
-/** Events of a channel. Never emitted synchronously from a call to the channel. */
+/** Channel events. They are never emitted synchronously from a call to the channel. */
 export interface ChannelEvents {
-  /** Once, for a channel from `connect`: bytes may be sent. */
+  /** Called once when a channel from `connect` becomes writable. */
   opened(): void;
-  /** The next bytes, split anywhere. The buffer is not reused, so views of it may be kept. */
+  /** Delivers the next bytes, split at arbitrary points. The buffer is not reused, so it is safe to keep views of it. */
   received(bytes: Uint8Array): void;
-  /** Once, as the last event; without `opened` before it if the peer could not be reached. */
+  /** Called once, as the last event. If the peer was unreachable, no `opened` precedes it. */
   closed(error?: Error): void;
-  /** For a channel from `listen` whose peer the network does not accept: tells it why, and closes the channel. */
+  /** Called if the network rejects an incoming peer. Sends the reason to the peer and closes the channel. */
   refuse?(reason: TriptychError): void;
 }
 
 export interface WireNetwork {
   connect(address: WireAddress, events: ChannelEvents): ByteChannel;
-  /** Port 0 picks a free one. `accept` gets each new channel and returns its event handler. `settled` gets the port or the error, once. */
+  /**
+   * Port 0 picks a free port. `accept` returns the event handler for each new channel. `settled` is called once with the result.
+   */
   listen(
     address: WireAddress,
     accept: (channel: ByteChannel, remote: string) => ChannelEvents,
     settled: (error: Error | undefined, port: number) => void,
   ): WireListener;
-  /** Runs `task` at the end of this turn of the event loop, so that its writes are sent together. */
+  /** Runs `task` at the end of the current event loop turn, so that the turn's writes are sent together. */
   defer(task: () => void): void;
 }
 
 export interface WireListener {
-  /** Accepts no more connections; existing ones stay open. */
+  /** Stops accepting connections. Existing connections stay open. */
   close(): void;
 }

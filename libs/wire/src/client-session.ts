@@ -1,9 +1,9 @@
 /**
- * The caller's end of one connection, from HELLO to close: pure logic over a byte channel and a clock. A call ends exactly once: with
- * COMPLETE or ERROR from the peer, at its deadline, when its subscriber leaves, or when the connection is lost.
+ * The client end of one connection, from HELLO to close, implemented as pure logic over a byte channel and a clock. A call ends
+ * exactly once: on COMPLETE or ERROR from the peer, at its deadline, on unsubscription, or when the connection is lost.
  *
- * If the connection is lost, a writer needs to know whether the request may have arrived. A request still queued for the end of the tick
- * has not: WIRE_UNREACHABLE. One that was handed to the network may have: WIRE_CONNECTION_LOST.
+ * After a connection loss, a writer must know whether its request may have arrived. A request that was still queued fails with
+ * WIRE_UNREACHABLE. A request that was handed to the network fails with WIRE_CONNECTION_LOST.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
 import { afterReading, type Cancel, InFlightMap } from '@app/time';
@@ -28,7 +28,7 @@ import { isHandshakeFailure } from './handshake-failure.js';
 import { inFlight, type CallEnd, type CallInFlight } from './wire-calls.js';
 import { decodeError } from './wire-error.js';
 
-/** Receives the outcome of a call; an rxjs Subscriber is one. */
+/** Receives the outcome of a call. An RxJS Subscriber satisfies this interface. */
 export interface CallSink {
   next(value: unknown): void;
   error(error: unknown): void;
@@ -36,11 +36,11 @@ export interface CallSink {
 }
 
 export interface ClientSessionOwner {
-  /** The handshake succeeded: calls may be made. */
+  /** Called when the handshake has succeeded and calls can be made. */
   up(session: ClientSession): void;
-  /** The peer is shutting down: no new calls; those in flight finish. */
+  /** Called when the peer is shutting down. Calls in flight finish, but no new calls may start. */
   drains(session: ClientSession): void;
-  /** The connection is lost. Called before the calls in flight fail. */
+  /** Called when the connection is lost, before the calls in flight fail. */
   down(session: ClientSession, reason: TriptychError): void;
 }
 
@@ -48,7 +48,7 @@ type Phase = 'connecting' | 'open' | 'draining' | 'dead';
 
 export class ClientSession implements LinkOwner {
   readonly link: FrameLink;
-  /** The version that the connection speaks; null until the handshake is complete. */
+  /** The negotiated protocol version, or null until the handshake is complete. */
   version: number | null = null;
   /** Whether the connection has ended because its TLS or wire handshake failed. */
   hasFailedHandshake = false;
@@ -59,7 +59,7 @@ export class ClientSession implements LinkOwner {
   readonly #calls = new InFlightMap<number, ClientCall>();
   readonly #cancelConnectTimeout: Cancel;
 
-  /** @param peer name of the process that must answer; undefined accepts any process of the cluster */
+  /** @param peer the name that the peer must have, or undefined to accept any process in the cluster */
   constructor(
     readonly ports: LinkPorts,
     identity: WireIdentity,
@@ -88,8 +88,8 @@ export class ClientSession implements LinkOwner {
   }
 
   /**
-   * Starts a call; the session must be open. Unsubscribing the returned call sends CANCEL.
-   * @throws TriptychError WIRE_DEADLINE, WIRE_OVERLOADED, WIRE_FRAME_TOO_LARGE, REQUEST_INVALID; nothing was sent then
+   * Starts a call on an open session. Unsubscribing from the returned call sends CANCEL.
+   * @throws TriptychError WIRE_DEADLINE, WIRE_OVERLOADED, WIRE_FRAME_TOO_LARGE or REQUEST_INVALID, in which case nothing was sent
    */
   open(pattern: string, payload: unknown, context: CallContext, sink: CallSink, window?: CreditWindow): ClientCall {
     const { clock, limits } = this.ports;
@@ -113,7 +113,7 @@ export class ClientSession implements LinkOwner {
     return call;
   }
 
-  /** For ClientCall: the call is over at this end. @param cancel whether to tell the peer */
+  /** Called by ClientCall when the call has ended locally. Sends CANCEL if `cancel` is true. */
   settled(call: ClientCall, end: CallEnd, cancel: boolean): void {
     this.#calls.delete(call.id);
     this.ports.counts[end]++;
@@ -123,7 +123,7 @@ export class ClientSession implements LinkOwner {
     if (this.#phase === 'draining' && this.#calls.size === 0) this.link.end();
   }
 
-  // --- events of the link ---
+  // --- link events ---
 
   opened(): void {
     this.link.sendBody(FrameKind.hello, encodeGreeting(this.#greeting));
@@ -183,7 +183,7 @@ export class ClientSession implements LinkOwner {
     const wrongName = this.peer !== undefined && theirs.name !== this.peer ? refusal('name', this.peer, theirs.name) : undefined;
     const refused = certificateRefusal(this.link.certificate, theirs) ?? refusalOf(this.#greeting, theirs) ?? wrongName;
     if (refused !== undefined) {
-      // The server has accepted us, and would otherwise see only a closed connection.
+      // Send the reason, because the server has accepted the connection and would otherwise just see it close.
       this.link.closeWithReason(FrameKind.goaway, refused, redacted(refused));
       return;
     }
@@ -216,9 +216,9 @@ export class ClientCall implements Expiring {
   readonly deadlineMs: number;
   queued: Expiring['queued'];
   #over = false;
-  /** Values the peer may still send. */
+  /** Number of values that the peer may still send. */
   #granted: number;
-  /** Values consumed, for which no new credit was granted yet. */
+  /** Number of values consumed since credit was last granted. */
   #consumedCount = 0;
 
   constructor(
@@ -280,7 +280,7 @@ export class ClientCall implements Expiring {
     this.#granted--;
   }
 
-  /** New credit is granted when half the window is consumed, so that one CREDIT serves many values. */
+  /** Grants new credit once half the window is consumed, so that one CREDIT frame covers many values. */
   #consumed(count: number): void {
     if (this.#over) return;
     this.#consumedCount += count;

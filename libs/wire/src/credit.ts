@@ -1,38 +1,39 @@
 /**
- * Back-pressure by credit: the server of a stream sends only as many values as the client has granted, and the client grants more as it
- * consumes them. TCP's back-pressure would block every other call on the connection, and only after all buffers are full.
+ * Credit-based flow control: a server sends only as many values as the client has granted, and the client grants more as it
+ * consumes them. TCP's backpressure would block every other call on the connection, and would start only once all buffers were
+ * full.
  *
- * Observables have no back-pressure of their own:
- * - A client is done with a value when `next` returns. One that continues in the background passes a `CreditWindow` and reports what it
- *   consumed.
- * - A handler may emit freely (values beyond the credit are queued, up to a limit) or pace itself by `Demand`.
+ * Observables have no backpressure of their own, so:
+ * - A value counts as consumed when `next` returns. A client that processes values asynchronously passes a `CreditWindow` and
+ *   reports consumption itself.
+ * - A handler can pace itself with `Demand`, or emit freely. Values beyond the credit are queued, up to a limit.
  */
 import { assert } from '@app/contracts';
 import { Observable } from 'rxjs';
 
-/** The client's end: how many values may be in flight, and which were consumed. For one subscription. */
+/** Client-side flow control for one subscription. */
 export class CreditWindow {
   #grant: ((count: number) => void) | null = null;
 
-  /** @param size values, 1 to 65535 */
+  /** @param size maximum number of values in flight, 1 to 65535 */
   constructor(readonly size: number) {
     assert(size >= 1 && size <= 0xffff, 'a credit window is 1 to 65535 values');
   }
 
-  /** Reports consumed values; as many more may be sent. */
+  /** Reports that values were consumed, which lets the server send that many more. */
   taken(count = 1): void {
     this.#grant?.(count);
   }
 
-  /** For the session: how to send grants while the call lasts. */
+  /** Called by the session to provide the function that sends grants. */
   bind(grant: (count: number) => void): void {
     this.#grant = grant;
   }
 }
 
-/** The server's end: what the caller is ready for. */
+/** Server-side flow control: how much the caller is ready to receive. */
 export interface Demand {
-  /** Values that can be sent now without being queued. */
+  /** Number of values that can be sent now without being queued. */
   readonly credit: number;
   /** Runs `task` once when more credit arrives, never synchronously. A later task replaces an earlier one. */
   whenCredit(task: () => void): void;

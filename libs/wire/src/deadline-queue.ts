@@ -1,18 +1,19 @@
 /**
- * Deadlines of many calls with a single timer, set for the earliest one. A call that ends removes its deadline but leaves the timer, even if
- * it was the last one; when the timer fires for nothing, it is set again for the earliest deadline left. Setting and cancelling a task of the
- * clock for each call would cost five times as much. The price: a deadline expires up to DEADLINE_TICK_MS late, never early.
+ * Tracks the deadlines of many calls with a single timer, set for the earliest one. Removing a deadline leaves the timer set,
+ * even if the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining deadline. A
+ * clock task per call would cost five times as much. In exchange, a deadline can expire up to DEADLINE_TICK_MS late, but never
+ * early.
  */
 import { afterReading, type Cancel, type Clock, type InFlightEntry, InFlightList } from '@app/time';
 
 export const DEADLINE_TICK_MS = 2;
-/** Timers reach no further (2^31 ms, 24 days): beyond it there is no deadline. */
+/** The maximum timer delay (2^31 ms, 24 days). A deadline further away is treated as no deadline. */
 export const FURTHEST_DEADLINE_MS = 2_147_483_647;
 
 export interface Expiring {
-  /** Monotonic time, ms; must not change while queued. */
+  /** Monotonic time in ms. Must not change while the entry is queued. */
   readonly deadlineMs: number;
-  /** Belongs to the queue. */
+  /** Managed by the queue. */
   queued?: InFlightEntry<Expiring> | undefined;
   expire(): void;
 }
@@ -21,14 +22,14 @@ const NO_TIMER = Infinity;
 
 export class DeadlineQueue {
   readonly #entries = new InFlightList<Expiring>();
-  /** When the timer fires, rounded up to a whole tick, ms. Nothing queued is due earlier. */
+  /** When the timer fires, rounded up to a whole tick. No entry is due in an earlier tick. */
   #firesAtMs = NO_TIMER;
   #cancelTimer: Cancel = () => {};
   #isClosing = false;
 
   constructor(private readonly clock: Clock) {}
 
-  /** Calls `expire` once after the deadline, unless the entry is removed before. */
+  /** Calls `expire` once after the deadline, unless the entry is removed first. */
   add(entry: Expiring, nowMs: number): void {
     if (!(entry.deadlineMs - nowMs < FURTHEST_DEADLINE_MS)) return;
     entry.queued = this.#entries.add(entry);
@@ -39,7 +40,7 @@ export class DeadlineQueue {
     if (entry.queued !== undefined && this.#entries.remove(entry.queued) && this.#isClosing) this.#stopIfEmpty();
   }
 
-  /** From now on no timer outlives the last call. */
+  /** Makes the queue cancel its timer as soon as it is empty. */
   close(): void {
     this.#isClosing = true;
     this.#stopIfEmpty();
@@ -66,7 +67,7 @@ export class DeadlineQueue {
     }
     this.#firesAtMs = NO_TIMER;
     if (earliestMs < NO_TIMER) this.#setTimer(earliestMs, this.clock.monotonicMs());
-    // One that expires may remove others.
+    // Expiring one entry may remove others.
     for (const entry of due) {
       if (!entry.queued!.isListed) continue;
       this.remove(entry);

@@ -1,11 +1,11 @@
 /**
- * One end of a connection: sends and receives frames, batched once per tick, sends heartbeats, and reports the loss of the connection once.
- * Client and server sessions each own one.
+ * One end of a connection, owned by a client or server session. It receives frames, sends them in one batch per tick, sends
+ * heartbeats, and reports the loss of the connection once.
  *
- * A peer that is silent for `silenceLimitMs` is considered dead. Two things do not count as silence:
- * - time in which our own event loop stalled, since the peer's bytes may be waiting unread (Lifeguard: Dadgar et al., 2018);
- * - time without any call in flight. The link is idle then and pings only every `keepaliveMs`: with heartbeats twice a second on every
- *   connection, each of 72 store nodes would handle 580 of them a second.
+ * A peer that is silent for `silenceLimitMs` is considered dead. Two kinds of time do not count as silence:
+ * - Stalls of the local event loop, because the peer's bytes may be waiting unread (Lifeguard: Dadgar et al., 2018).
+ * - Time with no call in flight. An idle link pings only every `keepaliveMs`. With two heartbeats per second on every connection,
+ *   each node in a 72-node cluster would handle 580 per second.
  */
 import { TriptychError, type CallContext, type Tracing } from '@app/contracts';
 import { afterNoticing, type Cancel, type Clock } from '@app/time';
@@ -24,9 +24,9 @@ import type { CallCounts } from './wire-calls.js';
 export interface LinkOwner {
   readonly callsInFlight: number;
   opened(): void;
-  /** @throws TriptychError WIRE_PROTOCOL to close the connection for what the peer did */
+  /** @throws TriptychError WIRE_PROTOCOL if the peer violated the protocol, which closes the connection */
   frame(kind: number, id: number, bytes: Buffer, start: number, end: number): void;
-  /** Called once, when the connection is over. */
+  /** Called once, when the connection ends. */
   lost(reason: TriptychError): void;
 }
 
@@ -40,7 +40,7 @@ export interface LinkPorts {
   readonly deadlines: DeadlineQueue;
 }
 
-/** Offset of a frame that an injected fault may delay. It counts as sent, since it may still go out. */
+/** The offset of a frame that an injected fault may delay. The frame counts as sent, since it may still go out. */
 const DIVERTED = -1;
 
 export class FrameLink implements ChannelEvents {
@@ -57,14 +57,14 @@ export class FrameLink implements ChannelEvents {
   #maxFrameBytes: number;
   #lastReceivedMs = 0;
   #pings = 0;
-  /** Outbox offset at the last heartbeat, and bytes received since. */
+  /** The outbox offset at the last heartbeat, and the number of bytes received since. */
   #offsetAtHeartbeat = 0;
   #receivedBytes = 0;
   #cancelHeartbeat: Cancel | null = null;
-  /** When the link became idle; null while a call is in flight. */
+  /** When the link became idle, or null while a call is in flight. */
   #idleSinceMs: number | null = null;
 
-  /** @param peer the other end's name if known; for injected faults and errors */
+  /** @param peer the peer's name, if known, for errors and fault injection */
   constructor(
     private readonly ports: LinkPorts,
     private readonly owner: LinkOwner,
@@ -104,9 +104,9 @@ export class FrameLink implements ChannelEvents {
     return this.#channel?.hasBegunTls === true;
   }
 
-  /** After the handshake: allows larger frames and starts heartbeats. */
+  /** Called after the handshake to allow larger frames and start heartbeats. */
   established(peerMaxFrameBytes: number): void {
-    // Never less than a handshake frame, so that an error always fits, whatever the peer claims (even NaN).
+    // Always allow at least a handshake frame, so that an error fits regardless of the limit that the peer claims (even NaN).
     const theirs = peerMaxFrameBytes >= HANDSHAKE_MAX_FRAME_BYTES ? peerMaxFrameBytes : HANDSHAKE_MAX_FRAME_BYTES;
     this.#maxFrameBytes = Math.min(this.#limits.maxFrameBytes, theirs);
     this.#decoder.maxFrameBytes = this.#limits.maxFrameBytes;
@@ -114,7 +114,7 @@ export class FrameLink implements ChannelEvents {
     this.#scheduleHeartbeat();
   }
 
-  /** A call begins at either end, or a frame that may be one: heartbeats resume. */
+  /** Resumes heartbeats. Called when a call starts at either end, or when a partial frame arrives. */
   wake(): void {
     if (this.#idleSinceMs === null) return;
     this.#cancelHeartbeat!();
@@ -122,17 +122,17 @@ export class FrameLink implements ChannelEvents {
     this.#scheduleHeartbeat();
   }
 
-  /** Bytes that the peer's machine has not accepted yet, those of this tick included. */
+  /** Number of bytes that the peer's host has not yet accepted, including those queued in this tick. */
   get unsentBytes(): number {
     return (this.#channel?.unsentBytes ?? 0) + this.#outbox.offset - this.#outbox.takenOffset;
   }
 
-  /** Whether the frame at `offset` has been handed to the network, so that the peer may have it. */
+  /** Whether the frame at `offset` has been handed to the network, so the peer may have received it. */
   isHandedOver(offset: number): boolean {
     return offset < this.#outbox.takenOffset;
   }
 
-  // --- sending: each returns the frame's offset; `pattern` names the call's pattern, for injected faults ---
+  // --- sending: each method returns the frame's offset; `pattern` is used for fault injection ---
 
   sendSignal(kind: number, id: number, pattern?: string): number {
     const out = this.#target();
@@ -153,13 +153,13 @@ export class FrameLink implements ChannelEvents {
     return this.#sent(out, out.commit(kind, 0, at + body.length), undefined);
   }
 
-  /** @throws TriptychError WIRE_FRAME_TOO_LARGE, or msgpack's own error; nothing was sent then */
+  /** @throws TriptychError WIRE_FRAME_TOO_LARGE, or a msgpack error, in which case nothing was sent */
   sendValue(kind: number, id: number, value: unknown, pattern: string): number {
     const out = this.#target();
     return this.sendPayload(kind, id, this.#encode(value, out), pattern, out);
   }
 
-  /** @throws TriptychError WIRE_FRAME_TOO_LARGE; nothing was sent then */
+  /** @throws TriptychError WIRE_FRAME_TOO_LARGE, in which case nothing was sent */
   sendPayload(kind: number, id: number, payload: EncodedPayload, pattern: string | undefined, out = this.#target()): number {
     const bodyBytes = 1 + payload.end - payload.start;
     this.#assertFits(bodyBytes, payload);
@@ -167,7 +167,7 @@ export class FrameLink implements ChannelEvents {
     return this.#sent(out, out.commit(kind, id, this.#writePayload(out, at, payload)), pattern);
   }
 
-  /** @throws like `sendValue`, and REQUEST_INVALID (request-head.ts) */
+  /** @throws the errors of `sendValue`, or REQUEST_INVALID (see request-head.ts) */
   sendRequest(id: number, pattern: string, value: unknown, context: CallContext, timeLeftMs: number, credit: number): number {
     const out = this.#target();
     const payload = this.#encode(value, out);
@@ -184,7 +184,7 @@ export class FrameLink implements ChannelEvents {
     return this.#sent(out, out.commit(FrameKind.request, id, this.#writePayload(out, payloadAt, payload)), pattern);
   }
 
-  /** Turns a NEXT that has not been sent yet into RESULT. @returns false if it has been sent */
+  /** Converts an unsent NEXT frame to RESULT. Returns false if the frame has already been sent. */
   makeResult(offset: number): boolean {
     return this.#outbox.changeKind(offset, FrameKind.result);
   }
@@ -194,7 +194,7 @@ export class FrameLink implements ChannelEvents {
     return this.#payloads.decode(bytes, start, end);
   }
 
-  // --- the end ---
+  // --- closing ---
 
   /** Sends everything queued, then closes. `lost` follows when the channel has closed. */
   end(): void {
@@ -203,19 +203,19 @@ export class FrameLink implements ChannelEvents {
     this.#channel?.end();
   }
 
-  /** Sends the reason in a last frame (REFUSE or GOAWAY) and closes. @param shown the reason as the peer may see it */
+  /** Sends the reason in a final frame (REFUSE or GOAWAY) and closes. `shown` is the form of the reason that the peer may see. */
   closeWithReason(kind: number, reason: TriptychError, shown = reason): void {
     if (this.#closed) return;
     try {
       this.sendPayload(kind, 0, encodeError(shown), undefined);
     } catch {
-      // The peer accepts no frame of this size: close without a reason.
+      // The reason exceeds the peer's frame size limit, so close without it.
     }
     this.#flush();
     this.close(reason, true);
   }
 
-  // --- events of the channel ---
+  // --- channel events ---
 
   opened(): void {
     if (!this.#closed) this.owner.opened();
@@ -235,7 +235,7 @@ export class FrameLink implements ChannelEvents {
   }
 
   closed(error?: Error): void {
-    // If a host refuses at each of its addresses, Node's error has a code and no message.
+    // If all of a host's addresses refuse the connection, Node's error has a code but no message.
     const why =
       error === undefined
         ? 'The peer closed the connection.'
@@ -274,8 +274,8 @@ export class FrameLink implements ChannelEvents {
     }
     const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
     const mayGoIdle = keepaliveMs > heartbeatIntervalMs && this.#receivedBytes > 0 && isIdle;
-    // We ping even while receiving, since the peer's own PING may be queued behind its data. The exception is a damaged frame length:
-    // everything received then looks like the rest of one endless frame, and only our silence makes the peer close the connection.
+    // Ping even while receiving, because the peer's PING may be queued behind its data. The exception is a corrupt frame length,
+    // which makes all input look like one endless frame. In that case, stay silent so that the peer closes the connection.
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
     if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2))
@@ -305,7 +305,7 @@ export class FrameLink implements ChannelEvents {
 
   // --- writing ---
 
-  /** The outbox for the next frame: a separate one while injected faults may delay it. */
+  /** Returns the outbox for the next frame. While faults are injected, each frame gets its own so that it can be delayed. */
   #target(): Outbox {
     return this.ports.faults?.active === true ? new Outbox(0) : this.#outbox;
   }

@@ -1,34 +1,34 @@
 /**
- * A frame: length of the rest (4 bytes, big-endian), CRC-32 of what follows (4), kind (1), call id (4), body. The caller chooses the id of
- * a call, so calls interleave on one connection. Frames outside any call have id 0, or a sequence number (PING, PONG).
+ * Frame layout: length of the remainder (4 bytes, big-endian), CRC-32 of what follows (4), kind (1), call id (4), body. The
+ * caller assigns call ids, so calls can interleave on one connection. Other frames have id 0, or a sequence number (PING, PONG).
  *
- *   HELLO WELCOME REFUSE   the handshake: handshake.ts
- *   REQUEST                a call: request-head.ts, then a payload
- *   NEXT COMPLETE          a value of the answer; the end of the answer
- *   RESULT                 NEXT and COMPLETE in one, the usual answer
- *   ERROR                  the call failed: wire-error.ts
- *   CANCEL                 the caller unsubscribed
- *   CREDIT                 how many more values may be sent (4 bytes)
- *   PING PONG              heartbeat
- *   GOAWAY                 no new calls on this connection, those in flight finish; with an error: the reason for closing it
+ *     HELLO WELCOME REFUSE   the handshake (handshake.ts)
+ *     REQUEST                starts a call: a head (request-head.ts), then a payload
+ *     NEXT COMPLETE          one response value; the end of the response
+ *     RESULT                 NEXT and COMPLETE combined, the usual response
+ *     ERROR                  the call failed (wire-error.ts)
+ *     CANCEL                 the caller unsubscribed
+ *     CREDIT                 the number of additional values that may be sent (4 bytes)
+ *     PING PONG              heartbeat
+ *     GOAWAY                 finish the calls in flight and start no more; an error payload gives the reason for closing
  *
- * The checksum is there because TCP's own misses about one damaged segment in ten thousand, and a replica would store the damage under a
- * valid checksum. A damaged frame closes the connection. Nest's JSON lines were refused: lengths in characters, base64 for bytes, no
- * CANCEL.
+ * Frames have a checksum because TCP's misses about one corrupt segment in ten thousand, and a replica would store the corrupt
+ * data under a valid checksum. A corrupt frame closes the connection. Nest's JSON transport was rejected because it measures
+ * lengths in characters, needs base64 for bytes and has no CANCEL.
  */
 import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
 
 /**
- * The newest version of every byte format in this library (golden copies in test/golden/wire), and of the store's own messages.
- * A connection speaks the highest version that both ends know (handshake.ts).
+ * The latest version of the formats in this library (golden files in test/golden/wire) and of the store's messages. A connection
+ * uses the highest version that both ends support (handshake.ts).
  *
- *   3   release db38a0a
- *   4   the store's binary messages may end in optional fields, which a reader that does not know them skips (optional-fields.ts in
- *       libs/store). Frames are as in 3.
+ * - 3: release db38a0a.
+ * - 4: the store's binary messages can end with optional fields, which readers skip if unknown (optional-fields.ts in
+ *   libs/store). Frames are unchanged.
  */
 export const WIRE_VERSION = 4;
-/** Spoken with the oldest release that may be in the same cluster. */
+/** The version used by the oldest release that can run in the same cluster. */
 export const OLDEST_WIRE_VERSION = 3;
 
 export const FrameKind = {
@@ -48,16 +48,16 @@ export const FrameKind = {
 } as const;
 
 const CHECKSUM_AT = 4;
-/** The checksum covers the frame from here: kind, id, body. */
+/** The checksum covers everything from this offset: kind, id and body. */
 const CHECKED_FROM = 8;
 export const FRAME_KIND_AT = 8;
 /** Length, checksum, kind and id. */
 export const FRAME_HEADER_BYTES = 13;
 export const DEFAULT_MAX_FRAME_BYTES = 4 * 1024 * 1024;
-/** Limit before the handshake is complete, so that a stranger cannot make us allocate memory. */
+/** Applies until the handshake is complete, so that an unauthenticated peer cannot force large allocations. */
 export const HANDSHAKE_MAX_FRAME_BYTES = 4096;
 
-/** Writes a frame's header at `at`, without the checksum. @param frameBytes size of the frame, header included */
+/** Writes a frame header at `at`, except for the checksum. `frameBytes` includes the header. */
 export function writeFrameHeader(into: Buffer, at: number, frameBytes: number, kind: number, id: number): void {
   writeUint32(into, at, frameBytes - 4);
   into[at + FRAME_KIND_AT] = kind;
@@ -74,7 +74,7 @@ export function sealFrames(bytes: Buffer, start: number, end: number): void {
   }
 }
 
-/** The view is not made by Buffer.subarray, which takes several calls. @param memory `bytes.buffer`, a native call, read once for many frames */
+/** Avoids Buffer.subarray, which is slower. `memory` is `bytes.buffer`, a native getter that callers read once per batch. */
 const checksumOf = (memory: ArrayBufferLike, bytes: Buffer, start: number, end: number): number =>
   crc32(new Uint8Array(memory, bytes.byteOffset + start, end - start));
 
@@ -94,12 +94,12 @@ export type FrameVisitor = (kind: number, id: number, bytes: Buffer, start: numb
 
 /** Splits a byte stream into frames. Only a frame that arrives in several chunks is copied. */
 export class FrameDecoder {
-  /** A frame that has arrived in part: at first room for its length, then for all of it. */
+  /** An incomplete frame. It is sized for the length field at first, and for the whole frame once the length is known. */
   #partial: Buffer | null = null;
   #partialBytes = 0;
   #stopped = false;
 
-  /** @param maxFrameBytes the largest frame accepted, header included; may be raised after the handshake */
+  /** @param maxFrameBytes maximum frame size, including the header. It can be raised after the handshake. */
   constructor(
     public maxFrameBytes: number,
     private readonly visit: FrameVisitor,
@@ -107,7 +107,7 @@ export class FrameDecoder {
 
   /**
    * Visits every frame that these bytes complete. The visitor may call `stop`.
-   * @throws TriptychError WIRE_PROTOCOL on an impossible length or a damaged frame; the stream cannot be decoded any further
+   * @throws TriptychError WIRE_PROTOCOL on an invalid length or a corrupt frame, after which the stream cannot be decoded
    */
   push(bytes: Uint8Array): void {
     const chunk = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -161,7 +161,7 @@ export class FrameDecoder {
     this.#partialBytes = chunk.copy(this.#partial, 0, at);
   }
 
-  /** Completes the partial frame from the chunk. @returns where the next frame begins */
+  /** Appends to the partial frame from `chunk`. Returns the index at which the next frame starts. */
   #completePartial(chunk: Buffer): number {
     let at = 0;
     let partial = this.#partial!;

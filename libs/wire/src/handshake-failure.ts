@@ -13,7 +13,7 @@ export function isHandshakeFailure({ code, details }: TriptychError, hasBegunTls
   return code === 'WIRE_PROTOCOL' || (code === 'WIRE_CONNECTION_LOST' && hasBegunTls);
 }
 
-/** The error of a failed handshake as a server reports it. */
+/** Replaces a server's handshake error with one that names the likely cause, if it can be inferred. */
 export function explained(error: TriptychError): TriptychError {
   const { code, details } = error;
   const because = (message: string): TriptychError => new TriptychError(code, message, details, { cause: error });

@@ -1,55 +1,53 @@
 /**
- * The first frame in each direction. The caller sends HELLO; the server answers WELCOME, or REFUSE with the reason. Two processes talk
- * only if they belong to the same cluster, share a protocol version, and agree about their restore point and the tables that both
- * have. Both sides check. The
- * connection then speaks the highest version that both know.
+ * The first frame in each direction. The client sends HELLO, and the server responds with WELCOME, or with REFUSE and a reason.
+ * Both ends check that they belong to the same cluster, share a protocol version, and agree on their restore point and on every
+ * table that they both have. The connection then uses the highest common version. Release db38a0a sends one hash of all tables
+ * instead of a hash per table, and that hash must match.
  *
- * Processes of release db38a0a send one hash over all tables instead of one for each. With them, that hash must be equal.
+ * Without TLS, these checks prevent mistakes but not attacks, because anyone who knows the cluster id is trusted. With TLS
+ * (adapters/tls-network.ts), the cluster, role and name in the greeting must match the certificate.
  *
- * Without TLS this prevents mistakes, not attacks: anybody who knows the cluster id is believed. With TLS (adapters/tls-network.ts) the
- * greeting must have the cluster, role and name that the process's certificate has.
- *
- * Layout: four magic bytes, lowest and highest version (2 bytes each), then a msgpack map; unknown keys are ignored. This layout
- * must never change, or an old process could not refuse a new one.
+ * Layout: four magic bytes, the lowest and highest version (2 bytes each), and a msgpack map whose unknown keys are ignored. This
+ * layout must never change, or an old process could not reject a new one cleanly.
  */
 import { certificateUri, TriptychError } from '@app/contracts';
 import { Packr } from 'msgpackr';
 import type { PeerCertificate } from './byte-channel.js';
 import { OLDEST_WIRE_VERSION, WIRE_VERSION } from './frame.js';
 
-/** Who a process is, and what its peers must have in common with it. */
+/** Identifies a process, and holds the values that its peers must share. */
 export interface WireIdentity {
   readonly clusterId: string;
-  /** The node id of a store node; for other processes any name that is unique in the cluster. */
+  /** The node id for a store node. Other processes can use any name that is unique in the cluster. */
   readonly name: string;
-  /** What kind of process: 'store', 'gateway', ... For handlers; not checked here. */
+  /** The kind of process, such as 'store' or 'gateway'. It is passed to handlers and not validated here. */
   readonly role: string;
-  /** A hash over all table schemas. Decides if this process or its peer sends no `tables`. */
+  /** A hash of all table schemas. Compared only if either end sends no `tables`. */
   readonly schemaHash: string;
-  /** The build that the process runs, for people and logs. Peers get the first 100 characters. */
+  /** The build that the process runs, for display and logs. Only the first 100 characters are sent. */
   readonly release?: string;
   /**
-   * By the name of each table, a short hash of what replicas must agree on. Peers with other tables are accepted; a table that both have
-   * must have the same hash. Not sent if it takes more than 3,000 bytes (some 100 tables); `schemaHash` decides then.
+   * A short schema hash for each table name. Peers may have different sets of tables, but common tables must have equal hashes.
+   * Omitted if it exceeds 3,000 bytes (about 100 tables), in which case `schemaHash` is compared instead.
    */
   readonly tables?: Readonly<Record<string, string>>;
-  /** For a store node restored from a backup: which backup and time. Peers with another restore point are rejected; those with none are not. */
+  /** The backup and time from which a store node was restored. Peers must have the same restore point, or none. */
   readonly restorePoint?: string | undefined;
 }
 
 export interface Greeting extends WireIdentity {
   readonly minVersion: number;
   readonly maxVersion: number;
-  /** The largest frame the sender accepts, bytes. */
+  /** The largest frame that the sender accepts, in bytes. */
   readonly maxFrameBytes: number;
 }
 
 export interface Peer {
   readonly name: string;
   readonly role: string;
-  /** Its network address, for logs. */
+  /** The peer's network address, for logs. */
   readonly remote: string;
-  /** The build that it runs, if it says so. */
+  /** The build that the peer runs, if reported. */
   readonly release?: string;
 }
 
@@ -67,7 +65,7 @@ export type RefusalReason =
 
 const MAGIC = Buffer.from('TRIP', 'latin1');
 const RELEASE_MAX_CHARACTERS = 100;
-/** With the other fields, this fits into the frame that a stranger may send. */
+/** Keeps the greeting within HANDSHAKE_MAX_FRAME_BYTES. */
 const TABLES_MAX_BYTES = 3_000;
 const packr = new Packr({ useRecords: false });
 
@@ -121,7 +119,7 @@ const isText = (value: unknown): boolean => typeof value === 'string';
 const isTextByName = (value: unknown): boolean =>
   typeof value === 'object' && !Array.isArray(value) && Object.values(value!).every(isText);
 
-/** The version that a connection speaks, once neither end has refused the other. */
+/** Returns the protocol version for a connection that both ends have accepted. */
 export const commonVersion = (ours: Greeting, theirs: Greeting): number => Math.min(ours.maxVersion, theirs.maxVersion);
 
 export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | undefined {
@@ -137,7 +135,7 @@ export function refusalOf(ours: Greeting, theirs: Greeting): TriptychError | und
   return undefined;
 }
 
-/** A peer may only claim what its certificate says. @param certificate undefined without TLS */
+/** Rejects a greeting that does not match the peer's certificate. `certificate` is undefined without TLS. */
 export function certificateRefusal(certificate: PeerCertificate | undefined, theirs: Greeting): TriptychError | undefined {
   const claimed = certificateUri(theirs);
   return certificate === undefined || certificate.uris.includes(claimed)
@@ -170,8 +168,8 @@ const REFUSALS: Record<RefusalReason, string> = {
 };
 
 /**
- * The refusal as the peer gets it: without our own values, which would tell a stranger what to send. Restore points are not
- * redacted: they are compared only with peers that belong to the cluster, and an operator needs both values.
+ * Removes this process's values from a rejection, because they would tell an attacker what to send. Restore points are kept: they
+ * are compared only with peers in the same cluster, and an operator needs both values.
  */
 export function redacted(error: TriptychError): TriptychError {
   const { code, message, details } = error;

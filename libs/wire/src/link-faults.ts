@@ -1,9 +1,9 @@
 /**
- * Injected network faults, made in the wire itself: a drill needs neither root nor netem, and can hold back a single kind of message. Rules
- * apply to what this process sends, so a cut in both directions is a rule at each end.
+ * Injects network faults in the wire layer, so a drill needs neither root nor netem and can target a single message type. Rules
+ * apply to outgoing frames, so a two-way partition needs a rule at each end.
  *
- * Packet loss is simulated as delay, as TCP would show it: a "lost" frame goes out one retransmission timeout later, doubled each time it
- * is lost again, and the frames behind it wait.
+ * Packet loss is simulated as the delay that it causes in TCP: a "lost" frame is sent after a retransmission timeout, which
+ * doubles each time the frame is lost again, and later frames wait behind it.
  */
 import { SeededRandom, type Cancel, type Clock } from '@app/time';
 
@@ -11,27 +11,27 @@ export type LinkFault =
   /** Frames wait until the rule is removed, then go out in order. */
   | 'hold'
   | 'drop'
-  /** Connections to and from the peer are closed, new ones refused. */
+  /** Closes the connections to and from the peer, and refuses new ones. */
   | 'refuse'
   | SlowLink;
 
 /** Frames arrive late, in order. */
 export interface SlowLink {
   readonly delayMs: number;
-  /** Random extra delay of each frame, at most this, ms; default 0. */
+  /** Maximum random extra delay per frame, in ms. Defaults to 0. */
   readonly jitterMs?: number;
-  /** Share of frames that are lost and retransmitted, 0 <= loss < 1; default 0. */
+  /** Fraction of frames that are lost and retransmitted, 0 <= loss < 1. Defaults to 0. */
   readonly loss?: number;
 }
 
-/** TCP's retransmission timeout: Linux's minimum, doubled each time, ms. */
+/** The initial retransmission timeout, equal to the minimum on Linux. */
 export const RETRANSMIT_MS = 200;
 const RETRANSMISSIONS_MAX = 6;
 
 export interface LinkRule {
   /** Name of the peer, or '*' for all. */
   readonly peer: string;
-  /** Only frames of calls whose pattern starts with this: requests, answers, CANCEL and CREDIT. */
+  /** Limits the rule to calls whose pattern has this prefix, including their responses and CANCEL and CREDIT frames. */
   readonly patternPrefix?: string;
   readonly fault: LinkFault;
 }
@@ -40,7 +40,7 @@ export class LinkFaults {
   #rules: readonly LinkRule[] = [];
   readonly #listeners = new Set<() => void>();
 
-  /** The first rule that matches a frame applies. @returns removes the rule */
+  /** Adds a rule and returns a function that removes it. The first rule that matches a frame applies. */
   add(rule: LinkRule): Cancel {
     const own = { ...rule };
     this.#change([...this.#rules, own]);
@@ -55,7 +55,7 @@ export class LinkFaults {
     return this.#rules.includes(rule);
   }
 
-  /** @param pattern of the frame's call; undefined for frames outside a call */
+  /** @param pattern the pattern of the frame's call, or undefined if the frame is not part of a call */
   ruleFor(peer: string, pattern: string | undefined): LinkRule | undefined {
     return this.#rules.find(
       (rule) =>
@@ -91,11 +91,11 @@ interface WaitingFrame {
 /** The delay that one rule has added to one connection so far. */
 interface Lateness {
   readonly random: SeededRandom;
-  /** When the last frame goes out; later frames do not overtake it. */
+  /** When the last frame is due to be sent. Later frames never overtake it. */
   dueMs: number;
 }
 
-/** Outgoing frames of one connection while faults may apply: passed on, dropped, or delayed here. */
+/** Applies the fault rules to one connection's outgoing frames by forwarding, dropping or delaying them. */
 export class FaultyLine {
   #waiting: WaitingFrame[] = [];
   readonly #lateness = new Map<LinkRule, Lateness>();
@@ -125,7 +125,7 @@ export class FaultyLine {
     }
   }
 
-  /** Real timers may fire out of order by a millisecond; frames keep their order. */
+  /** Forwards due frames in their original order, because real timers can fire out of order by a millisecond. */
   #passDue(rule: LinkRule): void {
     for (;;) {
       const at = this.#waiting.findIndex((waiting) => waiting.rule === rule);
@@ -165,5 +165,5 @@ export class FaultyLine {
   }
 }
 
-/** Each connection has its own random sequence, the same in every run. */
+/** Gives each peer its own reproducible random sequence. */
 const seedOf = (peer: string): number => Array.from(peer).reduce((sum, letter) => Math.imul(sum, 31) + letter.charCodeAt(0), 7);

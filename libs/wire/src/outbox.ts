@@ -1,34 +1,34 @@
 /**
- * Outgoing frames, written into a block and sent together once per tick. Sent parts of a block are never overwritten, so nothing is copied.
- * Until then a frame may change its kind: a single value becomes RESULT if its Observable completes in the same tick.
+ * Collects outgoing frames in a block and sends them together once per tick. Sent regions are never overwritten, so no copy is
+ * needed. An unsent frame can still change its kind: NEXT becomes RESULT if the Observable completes in the same tick.
  */
 import { FRAME_HEADER_BYTES, FRAME_KIND_AT, sealFrames, writeFrameHeader } from './frame.js';
 
 const BLOCK_BYTES = 64 * 1024;
 
 export class Outbox {
-  /** The current block. `begin` returns the index to write a body at, `commit` completes the frame. */
+  /** The current block. Write a body at the index that `begin` returns, and then call `commit`. */
   block: Buffer;
-  /** Bytes of the block that were sent, and that were written. */
+  /** Number of bytes in the block that have been sent, and number that have been written. */
   #taken = 0;
   #written = 0;
   /** Offset of the block's first byte in the whole stream. */
   #blockOffset = 0;
   /** Unsent remainders of earlier blocks. */
   #full: Buffer[] = [];
-  /** Frames before this offset were sent. */
+  /** Frames before this offset have been sent. */
   takenOffset = 0;
 
   constructor(private readonly blockBytes = BLOCK_BYTES) {
     this.block = Buffer.allocUnsafeSlow(blockBytes);
   }
 
-  /** Offset of the next frame: all bytes written so far. */
+  /** The offset of the next frame, which is the total number of bytes written. */
   get offset(): number {
     return this.#blockOffset + this.#written;
   }
 
-  /** Makes room for a body of at most `bodyBytes`. @returns the index in `block` at which it begins */
+  /** Reserves space for a body of at most `bodyBytes`, and returns its start index in `block`. */
   begin(bodyBytes: number): number {
     const needed = FRAME_HEADER_BYTES + bodyBytes;
     if (this.block.length - this.#written < needed) {
@@ -40,7 +40,7 @@ export class Outbox {
     return this.#written + FRAME_HEADER_BYTES;
   }
 
-  /** Completes the frame begun last, whose body ends before index `end`. @returns the frame's offset in the stream */
+  /** Completes the current frame, whose body ends before index `end`. Returns the frame's offset in the stream. */
   commit(kind: number, id: number, end: number): number {
     const at = this.#written;
     writeFrameHeader(this.block, at, end - at, kind, id);
@@ -48,7 +48,7 @@ export class Outbox {
     return this.#blockOffset + at;
   }
 
-  /** Changes the kind of the frame at `offset`. @returns false if it was sent already */
+  /** Changes the kind of the frame at `offset`. Returns false if it has already been sent. */
   changeKind(offset: number, kind: number): boolean {
     const at = offset - this.#blockOffset;
     if (at < this.#taken) return false;
@@ -75,7 +75,7 @@ export class Outbox {
     send(bytes);
   }
 
-  /** The unsent frames, with their checksums; they can no longer be changed. */
+  /** Writes the checksums of the unsent frames and returns the frames, which must not change afterwards. */
   #sealed(): Buffer {
     sealFrames(this.block, this.#taken, this.#written);
     return this.block.subarray(this.#taken, this.#written);

@@ -1,10 +1,11 @@
 /**
- * Payloads: one format byte, then the data. A `Uint8Array` is sent as it is and arrives as a view of the receive buffer, the cheapest way
- * for hot paths. Everything else is msgpack (msgpackr).
+ * A payload is one format byte followed by the data. A `Uint8Array` is sent unchanged and arrives as a view of the receive
+ * buffer, which is the cheapest option for hot paths. Everything else is encoded as msgpack (msgpackr).
  *
- * Objects use msgpackr's records: the keys of a shape are sent once per connection and direction, then referred to by number. That decodes
- * in less than half the time of plain maps and takes a third fewer bytes. Both ends must build the table of shapes in the same order, so
- * the table restarts if an encoded payload is not sent, and anything that may be delayed, dropped or reordered is encoded self-contained.
+ * Objects use msgpackr records: the keys of each shape are sent once per connection and direction, and then referenced by number.
+ * Compared with plain maps, this more than halves the decoding time and saves a third of the bytes. Both ends must build the
+ * shape table in the same order, so the table is reset if an encoded payload is not sent. Payloads that may be delayed, dropped
+ * or reordered use a self-contained encoding.
  */
 import { TriptychError } from '@app/contracts';
 import { Packr, RESET_BUFFER_MODE, REUSE_BUFFER_MODE } from 'msgpackr';
@@ -31,7 +32,7 @@ export interface EncodedPayload {
 
 const NO_BYTES = new Uint8Array(0);
 const IN_PLACE = REUSE_BUFFER_MODE | RESET_BUFFER_MODE;
-// msgpackr keeps its table in the options object it is given, so each instance gets its own.
+// msgpackr stores its table in the options object, so each instance needs its own object.
 const recordsPackr = () => new Packr({ sequential: true });
 const selfContainedPackr = new Packr({ useRecords: true });
 
@@ -45,8 +46,8 @@ export class PayloadEncoder implements EncodedPayload {
   #anew = true;
 
   /**
-   * The result is valid until the next call. It must be sent in order, or discarded with `discard`.
-   * @throws msgpackr's error on a value that cannot be encoded (a symbol, a cycle)
+   * Encodes a value. The result is valid until the next call, and must be either sent in order or discarded with `discard`.
+   * @throws msgpackr's error if the value cannot be encoded, such as a symbol or a cyclic object
    */
   encode(value: unknown): EncodedPayload {
     if (value instanceof Uint8Array) {
@@ -74,7 +75,7 @@ export class PayloadEncoder implements EncodedPayload {
     return this;
   }
 
-  /** The payload encoded last will not be sent, so the peer will not learn the shapes that it defined. */
+  /** Reports that the last payload will not be sent, so the peer will not learn the shapes that it defined. */
   discard(): void {
     if (this.format >= PayloadFormat.records) this.#restart();
   }
@@ -85,7 +86,7 @@ export class PayloadEncoder implements EncodedPayload {
   }
 }
 
-/** Encodes independently of any connection: the payload may be sent at any time, in any order, or never. */
+/** Encodes a value without connection state, so the payload can be sent in any order or not at all. */
 export function encodeSelfContained(value: unknown): EncodedPayload {
   if (value === undefined) return { format: PayloadFormat.none, bytes: NO_BYTES, start: 0, end: 0 };
   const raw = value instanceof Uint8Array;
@@ -98,8 +99,8 @@ export class PayloadDecoder {
   readonly #range = { start: 0, end: 0 };
 
   /**
-   * Decodes the payload whose format byte is at `start`. Byte fields are views of `bytes`: copy what you keep.
-   * @throws TriptychError WIRE_PROTOCOL if it cannot be decoded; then nothing after it can be decoded either
+   * Decodes the payload whose format byte is at `start`. Byte fields are views of `bytes`, so copy any that you keep.
+   * @throws TriptychError WIRE_PROTOCOL if the payload is invalid, after which no later payload can be decoded
    */
   decode(bytes: Buffer, start: number, end: number): unknown {
     if (start >= end) throw undecodable();

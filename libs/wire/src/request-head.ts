@@ -1,8 +1,9 @@
 /**
- * The head of a request, before its payload: time left (4 bytes, ms; all ones: no deadline), credit (2), priority (1), kind of principal
- * (1), lengths of pattern and trace id (1 each) and of the principal's name (2), then the three texts in UTF-8. It carries the time left,
- * not an absolute time, because clocks differ between machines. If the request is traced, a dash and the caller's span follow the trace id.
- * Hand-written rather than msgpack, since every call pays for it.
+ * The head that precedes a request's payload. It is hand-encoded instead of using msgpack, because every call pays for it.
+ *
+ * Layout: time remaining in ms (4 bytes; all ones for no deadline), credit (2), priority (1), principal kind (1), the lengths of
+ * the pattern (1), trace id (1) and principal name (2), and then those three strings in UTF-8. The deadline is relative because
+ * clocks differ between machines. In a traced request, the trace id is followed by a dash and the caller's span id.
  */
 import { TriptychError, type CallContext, type Principal, type Priority } from '@app/contracts';
 import { FURTHEST_DEADLINE_MS } from './deadline-queue.js';
@@ -11,24 +12,24 @@ import { readUint32, writeUint32 } from './frame.js';
 const PRIORITIES: readonly Priority[] = ['write', 'read', 'prefetch', 'background'];
 const PRINCIPAL_KINDS: readonly Principal['kind'][] = ['device', 'service', 'admin'];
 const FIXED_BYTES = 12;
-/** Characters. */
+/** Maximum length, in characters, of a string that is encoded with a loop. */
 const SHORT_TEXT = 64;
 const NO_DEADLINE = 0xffffffff;
 /** The trace id and the span of a traced request. */
 const TRACED = /^([0-9a-f]{32})-([0-9a-f]{16})$/;
 const TRACED_LENGTH = 49;
 
-/** Upper bound of the size of this request's head, bytes. */
+/** Returns an upper bound for the size of the request head, in bytes. */
 export function requestHeadBytes(pattern: string, context: CallContext): number {
   const spanBytes = context.span === undefined ? 0 : 1 + context.span.length;
   return FIXED_BYTES + spanBytes + 3 * (pattern.length + context.traceId.length + context.principal.name.length);
 }
 
 /**
- * Writes the head at index `at`. @returns the index after it
- * @param timeLeftMs >= 0; rounded down to whole milliseconds, so that no callee gets more time than there is
- * @param credit values that may be sent before more is granted, 1 to 65535
- * @throws TriptychError REQUEST_INVALID if a text is too long, or the priority or kind of principal is unknown
+ * Writes the head at index `at` and returns the index after it.
+ * @param timeLeftMs >= 0. It is rounded down, so that the callee never gets more time than the caller has.
+ * @param credit the initial number of values that the server may send, 1 to 65535
+ * @throws TriptychError REQUEST_INVALID if a string is too long, or the priority or principal kind is unknown
  */
 export function writeRequestHead(
   into: Buffer,
@@ -60,7 +61,7 @@ export function writeRequestHead(
   return end + nameBytes;
 }
 
-/** Writes UTF-8. @returns the number of bytes. Most texts are short ASCII, for which a loop is cheaper than a native call. */
+/** Writes UTF-8 and returns the byte count. Most strings are short ASCII, for which a loop is faster than a native call. */
 function writeText(into: Buffer, at: number, text: string): number {
   const { length } = text;
   if (length > SHORT_TEXT) return into.write(text, at);
@@ -79,9 +80,9 @@ export interface RequestHead {
   readonly payloadStart: number;
 }
 
-/** A power of two. */
+/** Must be a power of two. */
 const NAMES_KEPT = 64;
-/** Recently decoded patterns and principal names, hashed by length, first and last byte: the same few come again and again. */
+/** Caches decoded patterns and principal names, since the same few recur. Hashed by length, first byte and last byte. */
 const names: (string | undefined)[] = new Array<string | undefined>(NAMES_KEPT).fill(undefined);
 
 function nameIn(bytes: Buffer, start: number, end: number): string {
@@ -105,7 +106,10 @@ function withSpan(context: CallContext): CallContext {
   return traced === null ? context : { ...context, traceId: traced[1]!, span: traced[2]! };
 }
 
-/** @param nowMs monotonic time of this process, to which the time left is added   @throws TriptychError WIRE_PROTOCOL */
+/**
+ * @param nowMs the local monotonic time, from which the deadline is computed
+ * @throws TriptychError WIRE_PROTOCOL
+ */
 export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs: number): RequestHead {
   const patternStart = start + FIXED_BYTES;
   const traceStart = patternStart + (bytes[start + 8] ?? 0);
@@ -119,7 +123,7 @@ export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs
   const timeLeftMs = readUint32(bytes, start);
   const context: CallContext = {
     deadlineMs: timeLeftMs === NO_DEADLINE ? Infinity : nowMs + timeLeftMs,
-    // UTF-8. Naming the encoding would cost a lookup.
+    // Defaults to UTF-8. Passing the encoding name would cost a lookup.
     traceId: bytes.toString(undefined, traceStart, nameStart),
     priority,
     principal: { kind, name: nameIn(bytes, nameStart, payloadStart) },

@@ -1,4 +1,4 @@
-/** One call in flight, at the server's end: observes the handler's Observable and tracks the caller's demand. */
+/** The server end of one call. It observes the handler's Observable and tracks the caller's credit. */
 import { TriptychError, type CallContext, type Span } from '@app/contracts';
 import { Subscriber, type Observer, type Subscription } from 'rxjs';
 import type { Demand } from './credit.js';
@@ -11,14 +11,14 @@ import type { CallEnd, PatternCalls } from './wire-calls.js';
 import { publicError, encodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
 
-/** Memory of a queued value besides its bytes. */
+/** Memory overhead per queued value. */
 const QUEUED_VALUE_OVERHEAD_BYTES = 64;
 const NOTHING_SENT = -1;
 
-/** No encoding of its own: msgpack, or bytes that the handler made. */
+/** The default encoder. The value is sent as msgpack, or unchanged if it is already bytes. */
 export const asPayload = (value: unknown): unknown => value;
 
-/** An answer that is too large was not sent, but the handler has run: the caller must not conclude that nothing happened. */
+/** Gives an oversized response its own code, because the handler has run and the caller must not assume that nothing happened. */
 const asAnswerError = (error: unknown): unknown =>
   error instanceof TriptychError && error.code === 'WIRE_FRAME_TOO_LARGE'
     ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The answer does not fit into a frame.', error.details)
@@ -30,7 +30,7 @@ export interface CallSession {
   readonly link: FrameLink;
   readonly ports: LinkPorts;
   readonly owner: { report(report: WireReport): void };
-  /** Called before a value is sent. @returns false if it closed the connection, because the peer does not read its answers */
+  /** Called before sending a value. If the peer is not reading its responses, closes the connection and returns false. */
   ensurePeerReads(): boolean;
   settled(call: ServerCall): void;
 }
@@ -42,12 +42,12 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   #encode: HandlerEntry['encode'] = asPayload;
   #calls: PatternCalls | null = null;
   #subscription: Subscription | null = null;
-  /** Offset of the last NEXT, which becomes RESULT when the end follows at once. */
+  /** Offset of the last NEXT frame, which becomes RESULT if the call completes in the same tick. */
   #lastSent = NOTHING_SENT;
   /** Values emitted beyond the credit. */
   #queue: EncodedPayload[] | null = null;
   #queuedBytes = 0;
-  /** How the handler ended while values were still queued. */
+  /** The handler's outcome, deferred until the queued values have been sent. */
   #ending: 'complete' | TriptychError | null = null;
   #drawWhenCredit: (() => void) | null = null;
 
@@ -66,7 +66,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   run({ handler, encode, calls }: HandlerEntry, payload: unknown): void {
     this.#encode = encode;
     this.#calls = calls;
-    // Set before the first value, so that a synchronous source can be stopped.
+    // Store the subscriber before subscribing, so that a synchronous source can be stopped.
     const subscriber = new Subscriber<unknown>(this);
     this.#subscription = subscriber;
     try {
@@ -77,7 +77,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     if (!this.#over) this.session.ports.deadlines.add(this, this.session.ports.clock.monotonicMs());
   }
 
-  /** The caller cancelled, or its connection is lost. */
+  /** Called when the caller cancels or the connection is lost. */
   leave(): void {
     if (!this.#over) this.#settle('cancelled');
   }
@@ -90,7 +90,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
       );
   }
 
-  // --- the handler's Observable ---
+  // --- Observer of the handler ---
 
   next(value: unknown): void {
     if (this.#over || !this.session.ensurePeerReads()) return;
@@ -128,7 +128,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     this.#drawWhenCredit = task;
   }
 
-  // --- the caller's demand ---
+  // --- flow control ---
 
   granted(count: number): void {
     this.credit += count;
@@ -173,7 +173,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     else if (this.#ending !== null) this.#fail(this.#ending);
   }
 
-  // --- ends ---
+  // --- ending the call ---
 
   #complete(): void {
     const { link } = this.session;
@@ -213,7 +213,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     try {
       link.sendPayload(FrameKind.error, this.id, encodeError(error, version), this.pattern);
     } catch (cause) {
-      // Its details cannot be encoded, or are too large.
+      // The error's details are too large or cannot be encoded.
       this.#report(cause);
       const bare = new TriptychError(error.code, 'The details of this error could not be sent.');
       link.sendPayload(FrameKind.error, this.id, encodeError(bare, version), this.pattern);

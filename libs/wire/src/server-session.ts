@@ -1,6 +1,7 @@
 /**
- * The server's end of one connection: checks HELLO, runs a handler for each REQUEST, sends what its Observable emits as far as the caller's
- * credit allows, and unsubscribes on CANCEL, at the deadline, and when the connection is lost. Pure logic over a byte channel and a clock.
+ * The server end of one connection, implemented as pure logic over a byte channel and a clock. It validates HELLO, runs a handler
+ * for each REQUEST, and sends the handler's values as the caller's credit allows. It unsubscribes from the handler on CANCEL, at
+ * the deadline, or when the connection is lost.
  */
 import { crc32 } from 'node:zlib';
 import { TriptychError } from '@app/contracts';
@@ -35,14 +36,14 @@ export interface ServerSessionOwner {
   readonly draining: boolean;
   handlerFor(pattern: string): HandlerEntry | undefined;
   report(report: WireReport): void;
-  /** Called once, after all handlers were unsubscribed. */
+  /** Called once, after all handlers have been unsubscribed. */
   over(session: ServerSession): void;
 }
 
 export class ServerSession implements LinkOwner, CallSession {
   readonly link: FrameLink;
   peer: Peer;
-  /** The version that the connection speaks, once the handshake is complete. */
+  /** The negotiated protocol version, valid once the handshake is complete. */
   version = OLDEST_WIRE_VERSION;
   #open = false;
   readonly #calls = new InFlightMap<number, ServerCall>();
@@ -77,7 +78,7 @@ export class ServerSession implements LinkOwner, CallSession {
     for (const { pattern, context } of this.#calls.values()) yield inFlight(pattern, this.peer.name, context, nowMs);
   }
 
-  /** Asks the caller to make no new calls. It closes the connection once those in flight are over. */
+  /** Asks the client to start no new calls. The client closes the connection once its calls in flight have ended. */
   drain(): void {
     if (this.#open) this.link.sendSignal(FrameKind.goaway, 0);
     else this.link.close(refusal('draining', this.owner.identity.name, this.peer.name));
@@ -88,7 +89,7 @@ export class ServerSession implements LinkOwner, CallSession {
     this.ports.deadlines.remove(call);
   }
 
-  /** Closes the connection of a peer that does not read its answers. @returns false if it did */
+  /** If the peer is not reading its responses, closes the connection and returns false. */
   ensurePeerReads(): boolean {
     const { unsentBytes } = this.link;
     if (unsentBytes <= this.ports.limits.maxUnsentBytes) return true;
@@ -100,7 +101,7 @@ export class ServerSession implements LinkOwner, CallSession {
     return false;
   }
 
-  // --- events of the link ---
+  // --- link events ---
 
   opened(): void {}
 
@@ -135,7 +136,7 @@ export class ServerSession implements LinkOwner, CallSession {
     this.owner.over(this);
   }
 
-  /** A caller that rejects our WELCOME says why. */
+  /** Decodes the reason for a GOAWAY. A client that rejects the WELCOME includes one. */
   #goawayReason(bytes: Buffer, start: number, end: number): TriptychError {
     const told = end > start ? decodeError(this.link.decodePayload(bytes, start, end)) : undefined;
     if (told?.code === 'WIRE_HANDSHAKE_REFUSED') return received(told);
@@ -166,8 +167,9 @@ export class ServerSession implements LinkOwner, CallSession {
   }
 
   /**
-   * Certificates are checked when a connection begins, so it must end before they do. By then both processes have new ones. Each connection
-   * has its own moment in the last hour, or all would break off at once.
+   * Drains the connection before either certificate expires, because certificates are checked only when connecting. Both
+   * processes should have renewed theirs by then. The drains are spread over the last hour, so that connections do not all close
+   * at once.
    */
   #drainBeforeExpiry(): void {
     const { certificate } = this.link;
@@ -176,7 +178,7 @@ export class ServerSession implements LinkOwner, CallSession {
     const earlyMs = crc32(`${this.owner.identity.name} ${this.peer.name}`) % EXPIRY_SPREAD_MS;
     const isLast = certificate.validUntilMs - earlyMs <= clock.wallMs();
     const endMs = certificate.validUntilMs - (isLast ? 0 : earlyMs);
-    // In steps, because timers are limited to some weeks, and the wall clock may be corrected.
+    // Wait in steps, because timers are limited to a few weeks and the wall clock may be adjusted.
     const wait = (): void => {
       const leftMs = endMs - clock.wallMs();
       if (leftMs <= 0) this.drain();

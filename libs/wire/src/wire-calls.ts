@@ -1,31 +1,31 @@
-/** Counts of calls by outcome, and the calls in flight, for the admin port: they show that a caller who leaves stops all work. */
+/** Call statistics for the admin port. They let an operator verify that cancelling a request stops all of its work. */
 import type { CallContext, ErrorCode, TriptychError } from '@app/contracts';
 import { LatencyHistogram } from '@app/time';
 
-/** Since the process started. Calls begun that are in none of the other counts are in flight. */
+/** Counters since startup. A call that has begun but has no outcome yet is in flight. */
 export interface CallCounts {
   begun: number;
   answered: number;
   failed: number;
-  /** The deadline passed first. */
+  /** Calls that reached their deadline. */
   expired: number;
-  /** The caller left, or the connection was lost, first. */
+  /** Calls that the caller cancelled or whose connection was lost. */
   cancelled: number;
-  /** CANCEL frames received by a server, also for calls that had just ended. */
+  /** CANCEL frames that a server received, including those for calls that had just ended. */
   cancelsHeard: number;
 }
 
 export type CallEnd = 'answered' | 'failed' | 'expired' | 'cancelled';
 
-/** The calls of one pattern that a server has ended. */
+/** A server's statistics for the finished calls of one pattern. */
 export class PatternCalls implements Readonly<Record<CallEnd, number>> {
   answered = 0;
   failed = 0;
   expired = 0;
   cancelled = 0;
-  /** Of answered calls, from reading the request to writing the answer. */
+  /** Latency of successful calls, from reading the request to writing the response. */
   readonly latencies = new LatencyHistogram();
-  /** Failed and expired calls by error code, with the message of the latest. */
+  /** Failed and expired calls by error code, with the most recent message. */
   readonly errors = new Map<ErrorCode, { readonly count: number; readonly message: string }>();
 
   failedWith({ code, message }: TriptychError): void {
@@ -50,7 +50,7 @@ export interface CallInFlight {
   readonly pattern: string;
   readonly peer: string;
   readonly traceId: string;
-  /** ms; null without a deadline. */
+  /** Null if the call has no deadline. */
   readonly timeLeftMs: number | null;
 }
 
@@ -58,7 +58,7 @@ export function inFlight(pattern: string, peer: string, { traceId, deadlineMs }:
   return { pattern, peer, traceId, timeLeftMs: deadlineMs === Infinity ? null : Math.round(10 * (deadlineMs - nowMs)) / 10 };
 }
 
-/** For administrators: all counts, and the calls in flight the longest, at most CALLS_SHOWN. */
+/** All counters and the oldest calls in flight (at most CALLS_SHOWN), for operators. */
 export interface CallAccount {
   readonly counts: CallCounts;
   readonly oldest: readonly CallInFlight[];

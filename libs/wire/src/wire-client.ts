@@ -1,6 +1,6 @@
 /**
- * Calls one peer over one connection, opened on first use and reopened when lost. Calls wait for an attempt that is under way, but fail at
- * once after one that failed, so that the caller can turn to another replica.
+ * Calls one peer over a single connection, which is opened on first use and reopened when lost. Calls wait for a connection
+ * attempt in progress. After a failed attempt they fail immediately, so that the caller can try another replica.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -17,7 +17,7 @@ import { DEFAULT_WIRE_LIMITS, type WireLimits } from './wire-limits.js';
 
 export interface WireClientOptions {
   readonly address: WireAddress;
-  /** Name of the process that must answer at the address; absent: any process of the cluster. */
+  /** The name that the peer must have. If omitted, any process in the cluster is accepted. */
   readonly peer?: string;
   readonly identity: WireIdentity;
   readonly network: WireNetwork;
@@ -30,7 +30,7 @@ export interface WireClientOptions {
 }
 
 export type ConnectionEvent = {
-  /** The requested peer name, or else the address. */
+  /** The requested peer name, or the address if no name was given. */
   readonly peer: string;
   /** `host:port` */
   readonly address: string;
@@ -40,7 +40,7 @@ export type ConnectionEvent = {
 );
 
 export type WireState =
-  /** No call was made yet, or the client was closed. */
+  /** No call has been made yet, or the client is closed. */
   | { readonly kind: 'idle' }
   | { readonly kind: 'connecting' }
   | { readonly kind: 'up' }
@@ -51,9 +51,9 @@ export class WireClient implements ClientSessionOwner {
   readonly #ports: LinkPorts;
   readonly #state = new BehaviorSubject<WireState>({ kind: 'idle' });
   readonly #waiting = new Set<WaitingCall>();
-  /** As in #state, whose getter takes three calls: every request asks this of several peers. */
+  /** A copy of `#state.value`, whose getter is too slow for a value that every request reads for several peers. */
   #current: WireState = this.#state.value;
-  /** The connection that is up or being made. */
+  /** The connection that is open or being opened. */
   #session: ClientSession | null = null;
   /** Draining connections, which close after their last call. */
   readonly #drained = new Set<ClientSession>();
@@ -73,7 +73,7 @@ export class WireClient implements ClientSessionOwner {
     };
   }
 
-  /** The current state, then every change; never completes. */
+  /** Emits the current state and then every change. Never completes. */
   readonly state$: Observable<WireState> = this.#state.asObservable();
 
   get state(): WireState {
@@ -84,12 +84,12 @@ export class WireClient implements ClientSessionOwner {
     return this.#current.kind === 'up';
   }
 
-  /** The version that the open connection speaks; null while there is none, when calls must suit the oldest. */
+  /** The negotiated protocol version. Null while disconnected, in which case calls must be encoded for the oldest version. */
   get version(): number | null {
     return this.#session?.version ?? null;
   }
 
-  /** Calls that have not ended, including those waiting for a connection. */
+  /** Number of unfinished calls, including those waiting for a connection. */
   get callsInFlight(): number {
     let count = this.#waiting.size + (this.#session?.callsInFlight ?? 0);
     for (const session of this.#drained) count += session.callsInFlight;
@@ -102,17 +102,20 @@ export class WireClient implements ClientSessionOwner {
   }
 
   /**
-   * Makes a call on each subscription and emits what the remote handler emits. Unsubscribing cancels the handler.
-   * Errors: the handler's own; WIRE_UNREACHABLE, WIRE_HANDSHAKE_REFUSED, WIRE_OVERLOADED, WIRE_FRAME_TOO_LARGE (nothing was sent);
-   * WIRE_CONNECTION_LOST, WIRE_DEADLINE, WIRE_PROTOCOL (the request may have arrived); WIRE_ANSWER_TOO_LARGE (the handler has run).
-   * The payload must not change until it is sent. Emitted bytes are views of a receive buffer: copy what you keep.
-   * @param window back-pressure for a subscriber that goes on working after `next` has returned
+   * Makes a call on each subscription and emits the remote handler's values. Unsubscribing cancels the handler. Do not modify the
+   * payload until it is sent. Emitted bytes are views of a receive buffer, so copy any that you keep.
+   *
+   * Fails with the handler's error or one of these:
+   * - Nothing was sent: WIRE_UNREACHABLE, WIRE_HANDSHAKE_REFUSED, WIRE_OVERLOADED, WIRE_FRAME_TOO_LARGE.
+   * - The request may have arrived: WIRE_CONNECTION_LOST, WIRE_DEADLINE, WIRE_PROTOCOL.
+   * - The handler has run: WIRE_ANSWER_TOO_LARGE.
+   * @param window flow control for a subscriber that processes values asynchronously
    */
   call(pattern: string, payload: unknown, context: CallContext, window?: CreditWindow): Observable<unknown> {
     return new Observable((subscriber) => this.begin(pattern, payload, context, subscriber, window));
   }
 
-  /** Like `call`, but starts at once. @returns cancels the call when unsubscribed; undefined if it has already ended */
+  /** Like `call`, but starts immediately. Returns a handle that cancels the call, or undefined if it has already ended. */
   begin(
     pattern: string,
     payload: unknown,
@@ -135,7 +138,7 @@ export class WireClient implements ClientSessionOwner {
     if (this.#session === null && this.#cancelReconnect === null && !this.#closed) this.#connect();
   }
 
-  /** Closes the connection for good; calls in flight fail. */
+  /** Closes the client permanently. Calls in flight fail. */
   close(): void {
     this.#closed = true;
     this.#cancelReconnect?.();
@@ -149,7 +152,7 @@ export class WireClient implements ClientSessionOwner {
     this.#enter({ kind: 'idle' });
   }
 
-  // --- for the sessions ---
+  // --- called by sessions ---
 
   up(session: ClientSession): void {
     this.#failures = 0;
@@ -175,7 +178,7 @@ export class WireClient implements ClientSessionOwner {
     if (session === this.#session) this.#lost(reason, session.hasFailedHandshake);
   }
 
-  // --- for WaitingCall ---
+  // --- called by WaitingCall ---
 
   leave(call: WaitingCall): void {
     this.#waiting.delete(call);
@@ -226,11 +229,11 @@ export class WireClient implements ClientSessionOwner {
     const session = new ClientSession(this.#ports, identity, peer, this);
     this.#session = session;
     session.link.attach(network.connect(address, session.link));
-    // Last, because a subscriber may call or close at once.
+    // Notify last, because a subscriber may synchronously make a call or close the client.
     this.#enter({ kind: 'connecting' });
   }
 
-  /** Schedules the next attempt before telling anybody, since a subscriber may call again at once. */
+  /** Schedules the reconnect before notifying subscribers, which may synchronously make another call. */
   #lost(reason: TriptychError, isHandshakeFailure = false): void {
     this.#session = null;
     if (this.#closed) return;
@@ -252,7 +255,7 @@ export class WireClient implements ClientSessionOwner {
   }
 }
 
-/** A call that waits for the connection. Nothing of it was sent. */
+/** A call that is waiting for a connection and has not been sent. */
 class WaitingCall implements Expiring {
   readonly deadlineMs: number;
   #started: { unsubscribe(): void } | null = null;

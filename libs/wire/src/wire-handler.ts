@@ -5,8 +5,8 @@ import type { Peer } from './handshake.js';
 import type { PatternCalls } from './wire-calls.js';
 
 /**
- * Answers a call. The Observable is subscribed once, and unsubscribed when the caller leaves for any reason. Emitted values are encoded at
- * once and may be changed afterwards. Bytes in the payload are views of a receive buffer: copy what you keep.
+ * Handles a call. The Observable is subscribed once, and unsubscribed if the call ends for any reason. Emitted values are encoded
+ * immediately and can then be modified. Bytes in the payload are views of a receive buffer, so copy any that you keep.
  */
 export type WireHandler<Value = unknown> = (
   payload: unknown,
@@ -15,14 +15,14 @@ export type WireHandler<Value = unknown> = (
   demand: Demand,
 ) => Observable<Value>;
 
-/** A handler, and how its values become payloads: msgpack, or bytes that `encode` makes for the version that the connection speaks. */
+/** A handler and the function that converts its values to payloads for the connection's protocol version. */
 export interface HandlerEntry {
   readonly handler: WireHandler;
   readonly encode: (value: unknown, version: number) => unknown;
   readonly calls: PatternCalls;
 }
 
-/** What an operator should know about. An unexpected failure of a handler is reported only here; the caller sees INTERNAL. */
+/** An event to report to operators. An unexpected handler failure is reported only here; the caller sees INTERNAL. */
 export type WireReport =
   | {
       readonly kind: 'handler-failed';
@@ -36,7 +36,7 @@ export type WireReport =
 
 interface ConnectionEnd {
   readonly error: TriptychError;
-  /** Its name and role are `?` if it sent no greeting. */
+  /** The name and role are `?` if the peer sent no greeting. */
   readonly peer: Peer;
   /** Present if the TLS or wire handshake failed, whichever end rejected the other. */
   readonly isHandshakeFailure?: true;

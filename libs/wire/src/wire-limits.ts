@@ -1,36 +1,36 @@
-/** Limits and timeouts of the wire, the same set for client and server. */
+/** Limits and timeouts of the wire protocol, shared by clients and servers. */
 import { DEFAULT_MAX_FRAME_BYTES, WIRE_VERSION } from './frame.js';
 
 export interface WireLimits {
-  /** The highest version of the wire to speak: OLDEST_WIRE_VERSION to WIRE_VERSION. */
+  /** The highest protocol version to use, from OLDEST_WIRE_VERSION to WIRE_VERSION. */
   readonly maxVersion: number;
-  /** The largest frame, header included, bytes. A sender uses the lower of its own limit and its peer's. */
+  /** Maximum frame size in bytes, including the header. A sender uses the lower of its own limit and its peer's. */
   readonly maxFrameBytes: number;
-  /** How often a quiet peer is pinged while a call is in flight, ms. */
+  /** How often a quiet peer is pinged while a call is in flight, in ms. */
   readonly heartbeatIntervalMs: number;
   /**
-   * How often a quiet peer is pinged while no call is in flight, ms. With a value not above `heartbeatIntervalMs`, as gateways have it, the
-   * connection never becomes idle, so that no request is the first to notice a failure.
+   * How often a quiet peer is pinged while no call is in flight, in ms. If this is at most `heartbeatIntervalMs`, as on gateways,
+   * the connection never goes idle, so failures are detected before a request hits them.
    */
   readonly keepaliveMs: number;
-  /** A peer that is silent for this long is considered dead, ms; checked at each heartbeat. */
+  /** How long a peer may be silent before it is considered dead, in ms. Checked at each heartbeat. */
   readonly silenceLimitMs: number;
-  /** The rest of a frame may take this long to arrive at the current rate, ms; beyond that its length is taken to be damaged. */
+  /** If the rest of a frame would take longer than this to arrive at the current rate, its length is assumed to be corrupt. */
   readonly frameLimitMs: number;
-  /** To connect and complete the handshake, ms: the longest wait of a call to an unresponsive peer, and a server's wait for HELLO. */
+  /** Timeout for connecting and completing the handshake, in ms. It also limits a server's wait for HELLO. */
   readonly connectTimeoutMs: number;
-  /** Pause between connection attempts: random in [0, min * 2^failures], at most max, ms. */
+  /** The reconnect delay is random in [0, reconnectMinMs * 2^failures], capped at `reconnectMaxMs`. */
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
-  /** Calls in flight on one connection; both ends refuse more with WIRE_OVERLOADED. */
+  /** Maximum number of calls in flight per connection. Both ends reject further calls with WIRE_OVERLOADED. */
   readonly maxCallsInFlight: number;
-  /** Calls that may wait for a connection attempt. */
+  /** Maximum number of calls waiting for a connection attempt. */
   readonly maxCallsWaiting: number;
-  /** Sent bytes that the peer has not accepted. Above it a client sends no call, and a server closes the connection. */
+  /** Maximum bytes that the peer has not yet accepted. Above this, a client rejects new calls and a server disconnects. */
   readonly maxUnsentBytes: number;
-  /** Values of a stream that the server may send ahead of the subscriber, 1 to 65535. */
+  /** Number of stream values that the server may send ahead of the subscriber, 1 to 65535. */
   readonly creditWindow: number;
-  /** Bytes of values that the server queues for a call beyond its credit; one value always fits. Beyond that, the call fails. */
+  /** Maximum bytes that a server queues for a call that is out of credit, above which the call fails. One value always fits. */
   readonly maxQueuedBytes: number;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Listens, and answers calls with handlers. To drain, it sends GOAWAY to every client; each closes its connection when its calls are over,
- * and is disconnected only if that takes too long. So a graceful restart fails no call.
+ * Accepts connections and dispatches calls to handlers. To drain, the server sends GOAWAY to every client. Each client
+ * disconnects once its calls have ended, and is forced to only if that takes too long, so a graceful restart fails no calls.
  */
 import { assert, type Tracing, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -20,7 +20,7 @@ export interface WireServerOptions {
   readonly identity: WireIdentity;
   readonly network: WireNetwork;
   readonly clock: Clock;
-  /** Receives unexpected failures of handlers, refused peers and lost connections. A node stops on an InvariantViolation. */
+  /** Receives unexpected handler failures, rejected peers and lost connections. A node stops on an InvariantViolation. */
   readonly report: (report: WireReport) => void;
   readonly limits?: Partial<WireLimits>;
   readonly faults?: LinkFaults;
@@ -54,8 +54,8 @@ export class WireServer implements ServerSessionOwner {
   }
 
   /**
-   * A pattern has one handler.
-   * @param encode turns emitted values into payloads, for the version that the connection speaks; by default they are payloads already
+   * Registers the only handler for a pattern.
+   * @param encode converts emitted values to payloads for the connection's protocol version. By default, they are sent unchanged.
    */
   handle<Value>(
     pattern: string,
@@ -67,12 +67,12 @@ export class WireServer implements ServerSessionOwner {
     return this;
   }
 
-  /** Looks up handlers for patterns that were not given to `handle`. */
+  /** Sets the lookup for patterns that were not registered with `handle`. */
   otherwise(find: (pattern: string) => WireHandler | undefined): void {
     this.#fallback = find;
   }
 
-  /** Listens from its subscription until `drain` or `close`. Emits the port and completes, or fails with the network's error. */
+  /** Starts listening on subscription, until `drain` or `close`. Emits the port and completes, or fails with a network error. */
   listen(address: WireAddress): Observable<number> {
     return new Observable((subscriber) => {
       const accept = (channel: ByteChannel, remote: string) => this.#accept(channel, remote);
@@ -88,7 +88,7 @@ export class WireServer implements ServerSessionOwner {
     return this.#sessions.size;
   }
 
-  /** The processes that are connected to this one, once for each connection. */
+  /** Returns the connected peers, one entry per connection. */
   callers(): Peer[] {
     return [...this.#sessions].filter(({ isOpen }) => isOpen).map(({ peer }) => peer);
   }
@@ -97,7 +97,7 @@ export class WireServer implements ServerSessionOwner {
     return { counts: { ...this.#ports.counts }, oldest: oldestOf(this.#sessions) };
   }
 
-  /** Ended calls by pattern, for the patterns given to `handle`. */
+  /** Returns statistics for each pattern registered with `handle`. */
   callsByPattern(): ReadonlyMap<string, PatternCalls> {
     return new Map([...this.#handlers].map(([pattern, { calls }]) => [pattern, calls]));
   }
@@ -109,8 +109,8 @@ export class WireServer implements ServerSessionOwner {
   }
 
   /**
-   * When subscribed, accepts no more connections, lets calls in flight finish, and completes when all connections are closed. After
-   * `graceMs` it closes the rest. Unsubscribing cancels that forced close; draining goes on.
+   * On subscription, stops accepting connections and lets calls in flight finish. Completes when all connections have closed, and
+   * closes any that remain after `graceMs`. Unsubscribing cancels that forced close, but draining continues.
    */
   drain(graceMs: number): Observable<never> {
     return new Observable((subscriber) => {
@@ -128,7 +128,7 @@ export class WireServer implements ServerSessionOwner {
     });
   }
 
-  /** Stops at once: handlers are unsubscribed, and callers see a lost connection. */
+  /** Stops immediately. Handlers are unsubscribed, and callers see a lost connection. */
   close(): void {
     this.#listener?.close();
     const stopped = new TriptychError('WIRE_CONNECTION_LOST', 'This process is stopping.', { name: this.identity.name });
@@ -136,7 +136,7 @@ export class WireServer implements ServerSessionOwner {
     this.#ports.deadlines.close();
   }
 
-  // --- for the sessions ---
+  // --- called by sessions ---
 
   handlerFor(pattern: string): HandlerEntry | undefined {
     const known = this.#handlers.get(pattern);

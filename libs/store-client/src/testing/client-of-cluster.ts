@@ -1,4 +1,4 @@
-/** A client of a simulated cluster, in one of its zones. It knows the ring. */
+/** A client in one zone of a simulated cluster, with the ring already fetched. */
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { zoneId } from '@app/contracts';
 import type { TestCluster } from '@app/store/testing';
@@ -12,7 +12,7 @@ export interface ClusterClient {
   readonly clock: SimClock;
 }
 
-/** @param transport of other clients, so that they all find the same nodes down */
+/** @param transport share one transport between clients so that they agree on which nodes are down */
 export function clientOf(cluster: TestCluster, zone = 'zone-a', transport = new ClusterTransport(cluster)): ClusterClient {
   const { clock } = cluster;
   const circuits = new CircuitRegistry({ 'store-read': storeRead, 'store-write': storeWrite }, (name, policy) =>

@@ -1,4 +1,4 @@
-/** A client in zone a of three zones with one node each, over a ScriptedTransport, in virtual time. It knows the ring. */
+/** A test client in zone a of a three-node cluster, over a ScriptedTransport in virtual time, with the ring already fetched. */
 import { type CallContext, nodeId, type RingMember, type RingReply, type RowKey, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { type Clock, SeededRandom, SimClock } from '@app/time';
@@ -15,7 +15,7 @@ export function ringOf(names: readonly string[], epoch = 1): RingReply {
   return { clusterId: 'test', epoch, replicationFactor: 3, members: names.map((name) => member(name)) };
 }
 
-/** Finds a list whose replicas in that ring are these nodes in this order. */
+/** Finds a row whose replicas are exactly these nodes, in this order. */
 export function rowPlaced(order: readonly string[], ring = ringOf([...order].sort())): RowKey {
   const placed = new PlacedRing(ring);
   for (let user = 0; user < 10_000; user++) {
@@ -31,7 +31,7 @@ export function rowPlaced(order: readonly string[], ring = ringOf([...order].sor
   throw new Error(`no row is placed ${order.join()}`);
 }
 
-/** What a subscriber received: 'value', 'complete' or the code of the error, each with its time. */
+/** What a subscriber received: 'value', 'complete' or an error code, each with its time. */
 export interface Heard<T = unknown> {
   readonly what: string[];
   value?: T;
@@ -45,7 +45,7 @@ export class ClientScene {
   readonly circuits: CircuitRegistry;
   readonly store: ReplicatedListStore;
   readonly policy: ListStorePolicy;
-  /** Timers of the client that neither ran nor were cancelled, without those of its circuits. */
+  /** Number of pending client timers, excluding those of its circuits. */
   timers = 0;
 
   constructor(options: { nodes?: readonly string[]; maxItems?: number; policy?: Partial<ListStorePolicy>; seed?: number } = {}) {
@@ -65,7 +65,7 @@ export class ClientScene {
       random: new SeededRandom(options.seed ?? 1),
       policy: this.policy,
     });
-    // The ring arrives within the call and is not refreshed, so the log and the clock contain only what a test causes.
+    // The ring arrives synchronously and is never refreshed, so the log and the timers reflect only the test's calls.
     this.store.start();
     this.store.stop();
     this.transport.log.length = 0;
@@ -121,7 +121,7 @@ export class ClientScene {
     return heard;
   }
 
-  /** "a1 commit answered", in the order in which calls were sent. */
+  /** The calls in send order, formatted like "a1 commit answered". */
   get sent(): string[] {
     return this.transport.log.map(({ node, pattern, end }) => `${node} ${pattern.slice('store.'.length)} ${end}`);
   }

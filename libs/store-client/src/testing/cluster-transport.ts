@@ -1,6 +1,6 @@
 /**
- * Connects a client to the nodes of a simulated cluster. Nodes can fail as real ones do: a dead process refuses connections, one that dies
- * breaks its calls, and a stopped one (SIGSTOP) accepts requests and handles them when it continues, even if their callers have left.
+ * Connects a client to a simulated cluster whose nodes fail like real ones. A crash breaks the calls in flight and refuses new
+ * connections. A stopped process (SIGSTOP) queues requests and handles them when it resumes, even if they were cancelled.
  */
 import { type CallContext, type NodeId, PATTERNS, TriptychError } from '@app/contracts';
 import { answerOf, type TestCluster } from '@app/store/testing';
@@ -19,9 +19,9 @@ export class ClusterTransport implements StoreTransport {
   readonly #calls = new Set<Call>();
   readonly #stopped = new Map<string, Call[]>();
   readonly #dead = new Set<string>();
-  /** Calls made, as "a1 store.commit". */
+  /** The calls made, formatted like "a1 store.commit". */
   readonly log: string[] = [];
-  /** True loses the answer of a call, false the call itself, each with its connection. Null loses nothing. */
+  /** Injects a connection loss. Return true to lose the response, false to lose the request, or null to lose nothing. */
   lose: (pattern: string, payload: unknown) => boolean | null = () => null;
 
   constructor(readonly cluster: TestCluster) {}
@@ -48,7 +48,7 @@ export class ClusterTransport implements StoreTransport {
     });
   }
 
-  /** SIGKILL. */
+  /** Simulates SIGKILL. */
   crash(node: string): void {
     this.#dead.add(node);
     this.#stopped.delete(node);
@@ -61,12 +61,12 @@ export class ClusterTransport implements StoreTransport {
     this.#dead.delete(node);
   }
 
-  /** SIGSTOP, but only towards clients: peers still get answers. */
+  /** Simulates SIGSTOP for clients only. The node still responds to its peers. */
   stop(node: string): void {
     if (!this.#dead.has(node) && !this.#stopped.has(node)) this.#stopped.set(node, []);
   }
 
-  /** SIGCONT. */
+  /** Simulates SIGCONT. */
   goOn(node: string): void {
     const waiting = this.#stopped.get(node) ?? [];
     this.#stopped.delete(node);
@@ -87,7 +87,7 @@ export class ClusterTransport implements StoreTransport {
     call.subscriber.add(answering);
   }
 
-  /** One event of a stream. Those of a stopped process wait until it continues. */
+  /** Emits a stream event, or queues it while the process is stopped. */
   #emit(call: Call, value: unknown): void {
     const waiting = this.#stopped.get(call.node);
     if (waiting === undefined) call.subscriber.next(value);

@@ -1,4 +1,4 @@
-/** Ways to a store without a network, for the tests of other packages. */
+/** In-process store transports, for use in the tests of other packages. */
 export { ClusterTransport } from './cluster-transport.js';
 export type { Behaviour, SentCall } from './scripted-transport.js';
 export { failing, itemsOf, scripted, ScriptedTransport } from './scripted-transport.js';

@@ -1,6 +1,6 @@
 /**
- * A transport without a network. Its nodes share one MemoryRows, as replicas that always agree. A script decides for each call when it is
- * answered, or with which error, or never, and whether a COMMIT takes effect. A log has every call and how it ended.
+ * An in-process transport whose nodes share one MemoryRows, so the replicas always agree. A script decides each call's delay and
+ * result, and whether a COMMIT takes effect. Every call is logged with its outcome.
  */
 import {
   type Achieved,
@@ -30,13 +30,15 @@ import { Observable, type Subscriber } from 'rxjs';
 import { SIGN_OF_LIFE } from '../node-standing.js';
 import { addressText, type NodeAddress, type StoreTransport } from '../store-transport.js';
 
-/** What happens to one call. Without `error` the node answers; with `hangs` the call never ends by itself. */
+/** The scripted outcome of a call. It succeeds unless `error` is set, and never ends on its own if `hangs` is set. */
 export interface Behaviour {
-  /** Time until the answer or the error arrives, ms. */
+  /** Delay before the response or error, in ms. */
   readonly afterMs?: number;
   readonly error?: TriptychError;
   readonly hangs?: true;
-  /** When a COMMIT takes effect, ms after it was sent. By default with the answer, and never with an error. */
+  /**
+   * When a COMMIT takes effect, in ms after sending. By default, it takes effect with the response, and not at all on an error.
+   */
   readonly takesEffectAfterMs?: number | 'never';
 }
 
@@ -46,7 +48,7 @@ export interface SentCall {
   readonly payload: unknown;
   readonly context: CallContext;
   readonly atMs: number;
-  /** 'open' until it ends; 'cancelled' when the caller unsubscribed. */
+  /** 'open' while in flight, and 'cancelled' if the caller unsubscribed. */
   end: 'open' | 'answered' | 'failed' | 'cancelled';
   endedAtMs: number | null;
 }
@@ -54,13 +56,13 @@ export interface SentCall {
 export class ScriptedTransport implements StoreTransport {
   readonly log: SentCall[] = [];
   readonly down = new Set<NodeId>();
-  /** Nodes that give no sign of life. A sign of life is in no log, and takes no time; a node that is slow, or hangs in what it does, gives it. */
+  /** Nodes that ignore probes. All others, even if slow or hung, respond to probes instantly. Probes are not logged. */
   readonly silent = new Set<NodeId>();
   readonly rows: MemoryRows;
-  /** Who is there; and, unless `tells` says otherwise, what they tell of the ring. */
+  /** The actual membership. Nodes also report this ring unless `tells` is overridden. */
   ring: RingReply;
   tells: (node: NodeId) => unknown = () => this.ring;
-  /** Decides each call, in the order they are made. Answers at once by default. */
+  /** Called for each call, in order. By default, every call succeeds immediately. */
   script: (call: SentCall) => Behaviour = () => ({});
 
   constructor(
@@ -72,7 +74,7 @@ export class ScriptedTransport implements StoreTransport {
     this.rows = new MemoryRows({ maxItems: options.maxItems ?? 10_000, wallMs: () => clock.wallMs() });
   }
 
-  /** Calls that have not ended. */
+  /** Number of calls in flight. */
   get open(): number {
     return this.log.filter(({ end }) => end === 'open').length;
   }
@@ -119,7 +121,7 @@ export class ScriptedTransport implements StoreTransport {
         subscriber.next(answer);
         subscriber.complete();
       };
-      // Not cancelled with the call: a node finishes what it has started.
+      // Cancelling the call does not cancel this, because a node finishes a write that it has started.
       if (pattern === PATTERNS.commit && typeof takesEffectAfterMs === 'number') {
         this.clock.after(takesEffectAfterMs, () => this.rows.apply(payload as CommitRequest, (payload as CommitRequest).delta));
       }
@@ -129,7 +131,7 @@ export class ScriptedTransport implements StoreTransport {
     });
   }
 
-  /** Sends events as a node does: at once, with each change, and with each heartbeat. */
+  /** Sends events like a real node: immediately, on each change, and on each heartbeat. */
   #watch(request: WatchRequest, subscriber: Subscriber<unknown>): void {
     let { seen } = request;
     const sendEvent = (): void => {
@@ -194,12 +196,12 @@ export class ScriptedTransport implements StoreTransport {
   }
 }
 
-/** The items of a row as the nodes have them, in order. */
+/** Returns the names of a row's stored items, in order. */
 export function itemsOf(transport: ScriptedTransport, key: RowKey): string[] {
   return transport.rows.list({ ...key, limit: 500, level: 'QUORUM' }).items.map(({ item }) => item);
 }
 
-/** What is `achieved` by an answer without incidents. */
+/** The `achieved` flags of an uneventful reply. */
 export const PLAIN = { repaired: false, hedged: false, versions: 1, fallback: false, tokenAhead: false, sloppy: false };
 
 export const failing = (code: ErrorCode, afterMs = 0, details: ErrorDetails = {}): Behaviour => ({
@@ -207,7 +209,7 @@ export const failing = (code: ErrorCode, afterMs = 0, details: ErrorDetails = {}
   error: new TriptychError(code, code, details),
 });
 
-/** A script from a table with keys like "a1 list" or "a1". Other calls are answered at once. */
+/** Builds a script from a table with keys like "a1 list" or "a1". Other calls succeed immediately. */
 export const scripted =
   (table: Readonly<Record<string, Behaviour>>) =>
   ({ node, pattern }: SentCall): Behaviour =>

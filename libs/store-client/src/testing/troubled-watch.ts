@@ -1,7 +1,7 @@
 /**
- * Watches two lists of a simulated cluster while devices write through every zone, nodes crash, lose power or their disk, stop, or are cut
- * off from each other and from clients, and watchers leave and return through another zone. Then everything is repaired. Each watcher must
- * end up with the stored list, and no event may ever show an item that nobody added.
+ * Watches two lists in a simulated cluster while clients write through every zone. Meanwhile nodes crash, lose power or their
+ * disk, pause or are partitioned, and watchers disconnect and resume through other zones. After all faults are cleared, each
+ * watcher must have the stored list, and no event may have shown an item that was never added.
  */
 import { assert, type CallContext, type Item, type Operation, TriptychError, zoneId } from '@app/contracts';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
@@ -12,7 +12,7 @@ import type { RowEvent } from '@app/list-store';
 import { defaultListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
 import { ClusterTransport } from './cluster-transport.js';
 
-/** What happened, to check that the runs covered it. */
+/** Event counts, used to check that the runs covered each case. */
 export interface TroubleCounts {
   acknowledged: number;
   failed: number;
@@ -29,12 +29,12 @@ const ZONES = ['a', 'b', 'c'];
 const STEPS = 60;
 /** Long enough for hints, rebuilding and anti-entropy to finish. */
 const QUIET_MS = 30_000;
-/** Within this time a healthy cluster shows the last write to every watcher. */
+/** Maximum time for a healthy cluster to deliver a write to every watcher. */
 const SOON_MS = 1_000;
-/** A watcher whose watch has failed returns after this time. */
+/** Delay before a failed watcher reconnects. */
 const RETURN_MS = 1_000;
 
-/** @throws InvariantViolation that names the seed */
+/** @throws InvariantViolation with the seed in its message */
 export function troubledWatch(seed: number, counts: TroubleCounts): void {
   const random = new SeededRandom(seed);
   const cluster = new TestCluster({ seed });
@@ -104,7 +104,7 @@ export function troubledWatch(seed: number, counts: TroubleCounts): void {
 
 const ADD: Operation & { readonly kind: 'add' } = { kind: 'add', value: Uint8Array.of(1) };
 
-/** Makes one node fail in some way. Returns a function that repairs it. */
+/** Injects a random fault into a node. Returns a function that clears it. */
 function trouble(node: string, random: SeededRandom, cluster: TestCluster, transport: ClusterTransport): () => void {
   const how = random.pick([
     'crash',
@@ -172,7 +172,7 @@ class TestListener {
   #seen: Uint8Array | undefined;
   #subscription: Subscription | null = null;
   #cancelReturn = (): void => {};
-  /** Reported at the end, because errors thrown within a stream are lost. */
+  /** The first violation. It is reported at the end, because errors thrown inside a stream are lost. */
   #wrong: string | null = null;
 
   constructor(
@@ -221,7 +221,7 @@ class TestListener {
     }
     this.counts.changes++;
     for (const change of event.changes) {
-      // A replica that has forgotten what a removal superseded may repeat it; a move is never repeated.
+      // A replica that has forgotten what a removal superseded may repeat the removal, but a move is never repeated.
       if (change.kind === 'moved' && !this.#list.has(change.item))
         this.#wrong ??= `${change.item} was moved, but was not in the list`;
       if (change.kind === 'removed') this.#list.delete(change.item);

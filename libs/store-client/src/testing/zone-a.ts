@@ -5,7 +5,7 @@ import { SeededRandom } from '@app/time';
 import { defaultListStorePolicy, ReplicatedListStore } from '../replicated-list-store.js';
 import { ClusterTransport } from './cluster-transport.js';
 
-/** The client of the gateway in zone a, over three production nodes in virtual time. Its zone can be cut off. */
+/** The store client of zone a's gateway, over three real nodes in virtual time. The zone can be partitioned. */
 export class ZoneA {
   readonly cluster = new TestCluster({ seed: 11 });
   readonly transport = new ClusterTransport(this.cluster);
@@ -32,7 +32,7 @@ export class ZoneA {
     this.store.stop();
   }
 
-  /** Its node and its gateway reach no other zone, and get no errors from the network. */
+  /** Silently drops all traffic from the zone's node and gateway to the other zones. */
   cutOff(): void {
     this.cluster.isolate('a1');
     for (const node of ['b1', 'c1']) this.transport.stop(node);

@@ -3,9 +3,9 @@ import { certificateUri, type CertifiedName } from '@app/contracts';
 import type { TlsState } from './tls-network.js';
 
 /**
- * Returns why peers that require TLS reject the certificate: it is for another cluster, role or name, or is not currently valid.
- * Returns null if the certificate is acceptable or TLS is off. Only a handshake shows whether peers trust the issuing authority.
- * @param nowMs wall time, ms since 1970
+ * Returns why peers that require TLS would reject the certificate: it names another cluster, role or process, or is not currently
+ * valid. Returns null if it is acceptable or TLS is off. Only a handshake can show whether peers trust its CA.
+ * @param nowMs Unix time in ms
  */
 export function certificateProblem(tls: TlsState | null, process: CertifiedName, nowMs: number): string | null {
   if (tls === null) return null;

@@ -1,23 +1,23 @@
-/** The wire's network over TCP; no other file touches sockets. `noDelay` is on, because the wire batches its writes itself. */
+/** WireNetwork over TCP. `noDelay` is enabled because the wire protocol batches its own writes. */
 import { connect as connectSocket, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
-/** How long a closing connection may take to send what is queued, ms. A paused peer would never accept it. */
+/** How long a closing connection may take to flush. The limit is needed because a paused peer never reads. */
 const LINGER_MS = 1000;
 
-/** All outgoing connections read into it, one at a time. */
+/** A read buffer shared by all outgoing connections. */
 const READ_MEMORY = new ArrayBuffer(64 * 1024);
 
-/** Creates sockets: the plain ones below, or node:tls with options of your own. */
+/** Creates sockets, either plain (`plainSockets`) or with node:tls and custom options. */
 export interface SocketFactory {
-  /** Calls `opened` once, when bytes may be sent (with TLS, when the peer is authenticated). */
+  /** Calls `opened` once the socket is writable. With TLS, that is after the peer has been authenticated. */
   connect(address: WireAddress, opened: () => void): Socket;
   listen(accept: (socket: Socket) => void): Server;
 }
 
 export const plainSockets: SocketFactory = {
   connect({ host, port }, opened) {
-    // Without `onread`, Node allocates 64 KiB for each read, shrinks them, and passes them through a stream. Accepted sockets lack this option.
+    // `onread` avoids a 64 KiB allocation and a pass through a stream for each read. Accepted sockets do not support it.
     const callback = (byteCount: number): boolean => {
       const bytes = Buffer.allocUnsafe(byteCount);
       bytes.set(new Uint8Array(READ_MEMORY, 0, byteCount));
@@ -47,7 +47,7 @@ export function tcpNetwork(sockets: SocketFactory = plainSockets): WireNetwork {
   };
 }
 
-/** Runs all tasks of one turn of the event loop at its end, with a single immediate. */
+/** Returns a function that defers tasks to the end of the current event loop turn, using a single `setImmediate`. */
 export function afterThisTurn(): WireNetwork['defer'] {
   let tasks: (() => void)[] = [];
   const run = (): void => {

@@ -1,4 +1,4 @@
-/** The channels of tls-network.ts: one over TLS, and two that begin before it is known whether there will be TLS. */
+/** Channels for tls-network.ts: one for TLS, and two for connections that may or may not turn out to use TLS. */
 import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
@@ -11,8 +11,8 @@ export class TlsChannel extends TcpChannel {
   hasBegunTls: boolean;
 
   /**
-   * @param shown the peer's certificate, asked once the connection is secure
-   * @param ownValidUntilMs when the certificate of this process expires
+   * @param shown returns the peer's certificate; called only after the TLS handshake
+   * @param ownValidUntilMs when this process's certificate expires
    */
   constructor(
     socket: TLSSocket,
@@ -26,7 +26,7 @@ export class TlsChannel extends TcpChannel {
     socket.once('connect', () => (this.hasBegunTls = true));
   }
 
-  /** Undefined if our authority has not signed it, which only an optional TLS lets through. */
+  /** Undefined if the cluster's CA did not sign the certificate, which is accepted only when TLS is optional. */
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
@@ -56,7 +56,7 @@ abstract class Delegating implements ByteChannel {
   }
 }
 
-/** A connection that has arrived. It waits for its first byte, and perhaps for TLS. The session's time limit for HELLO covers both. */
+/** An incoming connection that is waiting for its first byte or its TLS handshake. The session's HELLO timeout covers both. */
 export class ArrivingChannel extends Delegating {
   protected channel: ByteChannel | null = null;
   failure: Error | undefined;
@@ -67,7 +67,7 @@ export class ArrivingChannel extends Delegating {
     socket.on('error', (error) => (this.failure ??= error));
   }
 
-  /** @param decide gets the first byte, which can still be read afterwards, and calls `becomes` at once or later */
+  /** @param decide receives the first byte without consuming it, and calls `becomes` immediately or later */
   arrived(events: ChannelEvents, decide: (firstByte: number) => void): void {
     this.socket.once('close', () => {
       if (this.channel === null) events.closed(this.failure);
@@ -91,7 +91,7 @@ export class ArrivingChannel extends Delegating {
 
 type Connect = (address: WireAddress, events: ChannelEvents) => ByteChannel;
 
-/** Tries TLS first, and connects without it if the peer does not know it. */
+/** An outgoing connection that tries TLS first and falls back to plaintext if the peer does not support it. */
 export class EitherChannel extends Delegating {
   protected channel: ByteChannel;
   #isOver = false;
@@ -122,7 +122,7 @@ export class EitherChannel extends Delegating {
   }
 }
 
-/** Whether the peer was reached, but did not answer as TLS demands. */
+/** Whether the peer was reachable but did not respond with TLS. */
 function knowsNoTls(error: NodeJS.ErrnoException | undefined): boolean {
   const { code = '' } = error ?? {};
   return code === 'ECONNRESET' || code === 'EPROTO' || code.startsWith('ERR_SSL_');

@@ -1,6 +1,6 @@
 /**
- * The certificates of a process, read from a directory and read again when they are renewed. New connections use the new ones. There is no
- * timer: the files are looked at when a connection begins, but not more often than every few seconds.
+ * Loads a process's certificates from a directory and reloads them after renewal, for use by new connections. The files are
+ * checked when a connection opens, at most every few seconds, so no timer is needed.
  */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
@@ -33,10 +33,10 @@ export class TlsFiles {
   #texts: readonly string[];
   #current: TlsCredentials;
   #lookedAtMs: number;
-  /** Why the files of the last look cannot be used, if they cannot: the earlier ones stay in use. */
+  /** Why the last reload failed, or null. After a failure, the previous certificates remain in use. */
   failure: string | null = null;
 
-  /** @throws Error that names the file, or what is wrong with them */
+  /** @throws Error if the files cannot be read or are invalid */
   constructor(
     private readonly directory: string,
     private readonly clock: Clock,
@@ -62,7 +62,7 @@ export class TlsFiles {
       this.#texts = texts;
       this.failure = null;
     } catch (error) {
-      // Perhaps they are being replaced: a new key beside an old certificate.
+      // The files may be in the middle of being replaced, with a new key next to the old certificate.
       this.failure = (error as Error).message;
     }
   }

@@ -1,13 +1,13 @@
 /**
- * The wire's network over TLS 1.3, where both ends show a certificate of their cluster's authority. handshake.ts then compares the names.
+ * WireNetwork over mutual TLS 1.3. Both ends present a certificate from the cluster's CA, and handshake.ts checks the names.
  *
- * A cluster without TLS gets it in two steps, each a restart of one process after the other:
+ * To enable TLS on an existing cluster, do one rolling restart for each mode:
  *
- *   optional   accepts connections with and without TLS. Calls with TLS, or without where the peer does not know it yet. Refuses no
- *              certificate, so it protects nothing.
- *   required   everything else is refused.
+ * - optional: accepts TLS and plaintext connections, and falls back to plaintext if a peer does not support TLS yet. It accepts
+ *   any certificate, so it provides no security.
+ * - required: accepts only TLS with a trusted certificate.
  *
- * Both kinds come to one port. A TLS connection begins with the byte 22, and a plain one with 0, the first byte of the length of HELLO.
+ * Both kinds of connection share one port. TLS starts with the byte 22, and plaintext with 0, the first byte of HELLO's length.
  */
 import type { X509Certificate } from 'node:crypto';
 import { connect as connectSocket, createServer, type Socket } from 'node:net';
@@ -22,7 +22,7 @@ import { ArrivedTls } from './tls-server.js';
 
 export interface TlsNetworkOptions {
   readonly mode: 'optional' | 'required';
-  /** Has ca.crt, tls.crt and tls.key, all PEM. They may be replaced at any time. */
+  /** Contains ca.crt, tls.crt and tls.key in PEM format. The files can be replaced at any time. */
   readonly directory: string;
   readonly clock: Clock;
 }
@@ -31,13 +31,13 @@ export interface TlsState {
   readonly mode: 'optional' | 'required';
   /** The identities in this process's certificate, such as `triptych://CLUSTER/store/a1`. */
   readonly names?: readonly string[];
-  /** When the certificate of this process becomes valid, ISO 8601. */
+  /** When this process's certificate becomes valid, in ISO 8601 format. */
   readonly validFrom?: string;
-  /** When the certificate of this process expires, ISO 8601. */
+  /** When this process's certificate expires, in ISO 8601 format. */
   readonly validUntil: string;
-  /** Why renewed files cannot be used, if they cannot. */
+  /** Why the last certificate reload failed, or null. */
   readonly failure: string | null;
-  /** Connections now open, in both directions, that `required` would refuse. */
+  /** Number of open connections, incoming and outgoing, that `required` mode would reject. */
   readonly unprotectedConnections: number;
 }
 
@@ -55,7 +55,7 @@ export function tlsNetwork(options: TlsNetworkOptions): TlsNetwork {
 interface TlsSession {
   readonly ticket: Buffer;
   readonly credentials: TlsCredentials;
-  /** A peer that resumes a session does not show it again. */
+  /** Cached because a peer does not present its certificate again when it resumes a session. */
   readonly certificate: X509Certificate;
 }
 
@@ -64,7 +64,7 @@ class TlsSockets implements TlsNetwork {
   readonly #isRequired: boolean;
   readonly #files: TlsFiles;
   readonly #unprotected = new Set<Socket>();
-  /** The last session with each address, which saves the next connection most of the handshake. */
+  /** The last TLS session for each address. Resuming it skips most of the handshake. */
   readonly #sessions = new Map<string, TlsSession>();
 
   constructor(private readonly options: TlsNetworkOptions) {
@@ -104,7 +104,7 @@ class TlsSockets implements TlsNetwork {
             channel.becomes(new TlsChannel(secured, events, () => secured.getPeerX509Certificate(), validUntilMs));
             if (secured.authorized) return;
             if (!this.#isRequired) return this.#countUnprotected(secured);
-            // Node could reject the peer too, but would tell neither end why.
+            // Node could reject the peer itself, but would not tell either end why.
             events.refuse?.(refusal('untrusted', '', String(secured.authorizationError)));
             channel.end();
           },
@@ -144,7 +144,7 @@ class TlsSockets implements TlsNetwork {
       ...address,
       secureContext: credentials.context,
       rejectUnauthorized: this.#isRequired,
-      // Certificates name processes, not addresses. The greeting is compared with them.
+      // Certificates identify processes, not hosts. The wire handshake checks the name instead.
       checkServerIdentity: () => undefined,
       ...(last && { session: last.ticket }),
     };

@@ -1,10 +1,10 @@
-/** Puts TLS on connections that have arrived at a plain server. */
+/** Upgrades connections accepted by a plain server to TLS. */
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import type { TlsCredentials, TlsFiles } from './tls-files.js';
 
 interface Waiting {
-  /** Also for a peer whose certificate is not trusted: check `socket.authorized`. */
+  /** Also called for a peer with an untrusted certificate, so check `socket.authorized`. */
   secured(socket: TLSSocket, credentials: TlsCredentials): void;
   failed(error: Error): void;
 }
@@ -12,7 +12,7 @@ interface Waiting {
 export class ArrivedTls {
   readonly #server: Server;
   #credentials: TlsCredentials;
-  /** By remote address, because Node's server does not tell which of the connections that it was given has become which TLS socket. */
+  /** Keyed by remote address, because Node's TLS server does not say which raw socket a TLS socket came from. */
   readonly #waiting = new Map<string, Waiting>();
 
   constructor(private readonly files: TlsFiles) {
@@ -22,7 +22,7 @@ export class ArrivedTls {
     this.#server.on('tlsClientError', (error, socket) => this.#take(socket)?.failed(error));
   }
 
-  /** Begins the handshake. Nothing is called if the connection ends during it. */
+  /** Starts the TLS handshake. Neither callback is called if the connection closes during the handshake. */
   secure(socket: Socket, waiting: Waiting): void {
     const credentials = this.files.current;
     if (credentials !== this.#credentials) {

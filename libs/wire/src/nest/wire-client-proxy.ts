@@ -1,4 +1,7 @@
-/** A WireClient as a Nest ClientProxy: `send(pattern, new WireRecord(payload, context))`. `unwrap` gives the client, at half the cost. */
+/**
+ * A WireClient as a Nest ClientProxy: `send(pattern, new WireRecord(payload, context))`. Calls through `unwrap()` cost half as
+ * much.
+ */
 import type { CallContext } from '@app/contracts';
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices';
 import { filter, firstValueFrom, ignoreElements, lastValueFrom } from 'rxjs';
@@ -12,7 +15,7 @@ export class WireRecord {
 }
 
 export interface WireClientProxyOptions extends WireClientOptions {
-  /** Context of calls that bring none. */
+  /** Provides the context for calls that are not wrapped in a WireRecord. */
   readonly defaultContext: () => CallContext;
 }
 
@@ -24,7 +27,7 @@ export class WireClientProxy extends ClientProxy {
     this.client = new WireClient(options);
   }
 
-  /** Resolves when the connection is open or the attempt failed; the call itself will tell which. */
+  /** Resolves when the connection attempt ends, even if it failed. The call that follows reports the failure. */
   override async connect(): Promise<void> {
     if (this.client.isConnected) return;
     this.client.connect();
@@ -48,7 +51,7 @@ export class WireClientProxy extends ClientProxy {
     return () => subscription.unsubscribe();
   }
 
-  /** Nest's `emit`: resolves when the peer has accepted the event, not when it was sent. */
+  /** Implements Nest's `emit`. Resolves when the peer has accepted the event, not when it is sent. */
   protected override async dispatchEvent<T = unknown>(packet: ReadPacket): Promise<T> {
     return lastValueFrom(this.#call(packet).pipe(ignoreElements()), { defaultValue: undefined as T });
   }

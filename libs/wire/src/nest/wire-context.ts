@@ -5,7 +5,7 @@ import type { Demand } from '../credit.js';
 import type { Peer } from '../handshake.js';
 
 export class WireContext extends BaseRpcContext<[CallContext, Peer, Demand, string]> {
-  /** Deadline, trace id, priority and principal, as the caller gave them. */
+  /** The caller's deadline, trace id, priority and principal. */
   get call(): CallContext {
     return this.args[0];
   }
@@ -14,7 +14,7 @@ export class WireContext extends BaseRpcContext<[CallContext, Peer, Demand, stri
     return this.args[1];
   }
 
-  /** For streams that emit only as fast as the caller consumes: credit.ts. */
+  /** Lets a stream emit only as fast as the caller consumes (see credit.ts). */
   get demand(): Demand {
     return this.args[2];
   }

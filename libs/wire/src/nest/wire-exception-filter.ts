@@ -1,6 +1,6 @@
 /**
- * Passes a handler's error to the wire unchanged; the wire knows which errors a caller may see, and reports the rest. Nest's own filter
- * would replace every error but its RpcException by "Internal server error". Install with `useGlobalFilters(new WireExceptionFilter())`.
+ * Passes handler errors unchanged to the wire layer, which decides what callers may see and reports the rest. Nest's default
+ * filter would replace everything except RpcException with "Internal server error". Install it with `useGlobalFilters`.
  */
 import { Catch, type RpcExceptionFilter } from '@nestjs/common';
 import { throwError, type Observable } from 'rxjs';

@@ -1,7 +1,7 @@
 /**
- * A Nest microservice over the wire: `{ strategy: new WireTransport({...}) }`, with ordinary `@MessagePattern` methods that return
- * Observables. When the caller leaves, they are unsubscribed. Nest's dispatch costs 15 to 25 us a message; hot handlers can bypass it with
- * `handle`.
+ * A Nest microservice transport for the wire protocol: `{ strategy: new WireTransport({...}) }`. Handlers are ordinary
+ * `@MessagePattern` methods whose Observables are unsubscribed when the caller cancels. Nest's dispatch costs 15 to 25 us per
+ * message, so hot handlers can bypass it with `handle`.
  */
 import { type CustomTransportStrategy, Server, type MessageHandler, type WritePacket } from '@nestjs/microservices';
 import { EMPTY, lastValueFrom, Observable, throwError, type Subscriber, type Subscription } from 'rxjs';
@@ -12,11 +12,11 @@ import { WireContext } from './wire-context.js';
 
 export interface WireTransportOptions extends WireServerOptions {
   readonly address: WireAddress;
-  /** How long calls in flight may take to finish when Nest closes the application, ms. */
+  /** How long calls in flight may take to finish when Nest closes the application, in ms. */
   readonly drainGraceMs: number;
 }
 
-/** Carries the caller to `send`: Nest's hooks pass the response function through unchanged. */
+/** Passes the caller's subscriber to `send` on the response function, which Nest's hooks forward unchanged. */
 interface Respond {
   (packet: WritePacket): void;
   readonly subscriber: Subscriber<unknown>;
@@ -33,12 +33,12 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     this.server.otherwise((pattern) => this.#nestHandler(pattern));
   }
 
-  /** The port, once `listen` has called back. */
+  /** The bound port, available once `listen` has called back. */
   get port(): number | undefined {
     return this.#port;
   }
 
-  /** Adds a handler that bypasses Nest's dispatch. @param encode as for WireServer.handle */
+  /** Adds a handler that bypasses Nest's dispatch. See `WireServer.handle` for `encode`. */
   handle<Value>(pattern: string, handler: WireHandler<Value>, encode?: (value: Value, version: number) => unknown): this {
     this.server.handle(pattern, handler, encode);
     return this;
@@ -58,7 +58,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     throw new Error('The wire has no events of its own; connections are reported through `report`.');
   }
 
-  /** Patterns are plain names. Nest's own lookup would try to parse each as JSON first, and create an error for every message. */
+  /** Looks up patterns as plain names. Nest's lookup first tries to parse them as JSON, which creates an error per message. */
   override getHandlerByPattern(pattern: string): MessageHandler | null {
     return this.messageHandlers.get(pattern) ?? null;
   }
@@ -67,7 +67,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     return this.server as T;
   }
 
-  /** Called by `handleRequest`: subscribes on behalf of the caller, so that its leaving unsubscribes. Values are not queued. */
+  /** Called by `handleRequest`. Forwards values without queuing, and unsubscribes from the stream when the caller cancels. */
   override send(stream$: Observable<unknown>, respond: (packet: WritePacket) => void): Subscription {
     const { subscriber: caller } = respond as Respond;
     const subscription = stream$.subscribe({
@@ -90,7 +90,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
       });
   }
 
-  /** Runs Nest's hooks around the handler. They are promises, so the caller may have left before they finish. */
+  /** Runs Nest's hooks around the handler. They are asynchronous, so the caller may cancel before they finish. */
   #request(handler: MessageHandler, payload: unknown, context: WireContext, caller: Subscriber<unknown>): void {
     const produce = async (): Promise<Observable<unknown>> => {
       try {
@@ -103,7 +103,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
     this.handleRequest(context, produce, Object.assign(() => {}, { subscriber: caller }) satisfies Respond);
   }
 
-  /** An event has no answer: the call completes when its handlers were started. */
+  /** Handles an event, which has no response. The call completes once the handlers have started. */
   #event(pattern: string, payload: unknown, context: WireContext, caller: Subscriber<unknown>): void {
     this.handleEvent(pattern, { pattern, data: payload }, context).then(
       () => caller.complete(),

@@ -1,4 +1,4 @@
-/** Requests (190 bytes) and responses (about 2 kB) of the benchmark, as objects and as bytes. */
+/** Benchmark requests (190 bytes) and responses (about 2 kB), as objects and as bytes. */
 const bytes = (count: number) => new Uint8Array(count).map((_, i) => i & 0xff);
 
 export const benchRequests = {

@@ -1,4 +1,4 @@
-/** Child processes for tests: exchanges messages with them and signals them by pid. */
+/** A child process that a test can exchange messages with and signal. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
@@ -6,7 +6,7 @@ export class TestProcess {
   readonly heard: Record<string, unknown>[] = [];
   readonly #child: ChildProcess;
 
-  /** @param program a TypeScript file beside this one; its messages (process.send) are kept in `heard` */
+  /** @param program a TypeScript file in this directory. The messages that it sends are collected in `heard`. */
   constructor(program: URL, argument: unknown) {
     const hooks = fileURLToPath(new URL('./typescript-hooks.mjs', program));
     this.#child = fork(fileURLToPath(program), [JSON.stringify(argument)], {
@@ -23,7 +23,7 @@ export class TestProcess {
     this.#child.kill(signal);
   }
 
-  /** The last value told under `key`. */
+  /** Returns the last value that the child sent under `key`. */
   last(key: string): unknown {
     return this.heard.findLast((message) => key in message)?.[key];
   }

@@ -1,4 +1,4 @@
-/** Frames as a peer sends them, for tests of what receives them. */
+/** Builds raw frames for testing receivers. */
 import { Outbox } from '../outbox.js';
 
 export interface Frame {
@@ -7,7 +7,7 @@ export interface Frame {
   readonly body: ArrayLike<number>;
 }
 
-/** The bytes of `frames`, one after another. */
+/** Encodes and concatenates the frames. */
 export function bytesOf(frames: readonly Frame[]): Buffer {
   const outbox = new Outbox();
   for (const { kind, id, body } of frames) {

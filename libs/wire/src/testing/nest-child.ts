@@ -1,4 +1,4 @@
-/** A Nest microservice over the wire in its own process, which the benchmark compares with the bare server. */
+/** A Nest microservice in a separate process, which the benchmark compares with a bare WireServer. */
 import 'reflect-metadata';
 import { systemClock } from '@app/time';
 import { Controller, Module } from '@nestjs/common';

@@ -1,26 +1,26 @@
 /**
- * A network in virtual time, for tests and simulations: bytes arrive in order, with a delay, and split anywhere. Connections can be
- * reset, as if a process had died, and frozen, as in a partition.
+ * A network in virtual time, for tests and simulations. Bytes arrive in order, delayed, and split at arbitrary points.
+ * Connections can be reset, as in a crash, or frozen, as in a partition.
  */
 import type { Clock, SeededRandom } from '@app/time';
 import type { ByteChannel, ChannelEvents, WireAddress, WireListener, WireNetwork } from '../byte-channel.js';
 
 export interface SimWireNetworkOptions {
-  /** In one direction, ms. */
+  /** One-way latency, in ms. */
   readonly minLatencyMs?: number;
   readonly maxLatencyMs?: number;
-  /** Bytes arrive in pieces of random size, at most this. */
+  /** Maximum size of the random chunks in which bytes arrive. */
   readonly maxPieceBytes?: number;
 }
 
 type Accept = (channel: ByteChannel, remote: string) => ChannelEvents;
 
 export class SimWireNetwork implements WireNetwork {
-  /** Nothing arrives any more, and nobody is notified. */
+  /** While true, all traffic is silently dropped. */
   frozen = false;
-  /** New connections are refused at once. */
+  /** While true, new connections are refused. */
   refusing = false;
-  /** Sees all bytes as they are sent, and whether the client sent them. */
+  /** Observes all bytes as they are sent. `byCaller` is true if the client sent them. */
   tap: (bytes: Uint8Array, byCaller: boolean) => void = () => {};
   readonly #listeners = new Map<number, Accept>();
   readonly #connections = new Set<SimConnection>();
@@ -62,12 +62,12 @@ export class SimWireNetwork implements WireNetwork {
     return this.#connections.size;
   }
 
-  /** Resets every connection: both ends see it, and data in flight is lost. */
+  /** Resets every connection. Both ends are notified, and data in flight is lost. */
   killAll(): void {
     for (const connection of [...this.#connections]) connection.close(new Error('ECONNRESET'));
   }
 
-  /** For SimConnection. */
+  /** Returns a random one-way latency. */
   latencyMs(): number {
     const { minLatencyMs = 0.1, maxLatencyMs = 1 } = this.options;
     return minLatencyMs + this.random.fraction() * (maxLatencyMs - minLatencyMs);

@@ -1,4 +1,4 @@
-/** A client and a server over a simulated network in virtual time, for tests of sessions. */
+/** A client and a server on a simulated network in virtual time, for session tests. */
 import type { CallContext, TriptychError } from '@app/contracts';
 import { SeededRandom, SimClock, type Clock } from '@app/time';
 import { Observable, type Subscription } from 'rxjs';
@@ -47,7 +47,7 @@ export interface Seen {
   readonly values: unknown[];
   error: TriptychError | undefined;
   completed: boolean;
-  /** When it ended, ms of virtual time. */
+  /** When the stream ended, in ms of virtual time. */
   endedAtMs: number | undefined;
   readonly subscription: Subscription;
 }
@@ -132,7 +132,7 @@ export class SimWire {
     this.clock.advance(10);
   }
 
-  /** Frames sent from now on, as [sender, kind, id]. */
+  /** Records all subsequent frames in the returned array. */
   recordFrames(): { by: 'client' | 'server'; kind: number; id: number }[] {
     const frames: ReturnType<SimWire['recordFrames']> = [];
     const decoderOf = (by: 'client' | 'server') => new FrameDecoder(2 ** 32, (kind, id) => frames.push({ by, kind, id }));
@@ -142,7 +142,7 @@ export class SimWire {
   }
 }
 
-/** A peer that sends whatever a test wants. */
+/** A peer that can send arbitrary bytes. */
 export class RawPeer implements ChannelEvents {
   readonly frames: { kind: number; id: number; body: Buffer }[] = [];
   isClosed = false;

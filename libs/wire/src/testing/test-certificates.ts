@@ -1,4 +1,4 @@
-/** Certificates for specs, in a directory that goes with the spec. */
+/** Test certificates in a temporary directory that is removed after the spec. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';

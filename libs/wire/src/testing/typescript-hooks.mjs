@@ -1,6 +1,6 @@
 /**
- * Lets a process started by a test run our TypeScript as it lies in the tree: `node --import <this file> program.ts`. Node's
- * own type stripping was tried: it refuses parameter properties and decorators.
+ * Lets a test's child process run the TypeScript sources directly: `node --import <this file> program.ts`. Node's built-in type
+ * stripping does not support parameter properties or decorators.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';

@@ -1,6 +1,6 @@
 /**
- * Measures the cost of a call over the wire: CPU-microseconds (user and system) per call in the calling and in the answering process,
- * each measured by itself. 190-byte requests, 2 kB responses, 64 in flight, over loopback. Run it from the root of the repository.
+ * Measures the CPU time (user and system) per wire call in microseconds, separately for the client and the server. It uses
+ * 190-byte requests and 2 kB responses over loopback, with 64 calls in flight. Run it from the repository root.
  */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
@@ -26,7 +26,7 @@ const context = (): CallContext => ({
   principal: { kind: 'service', name: 'bench' },
 });
 
-/** @param calls per measured path, after a warm-up with half as many */
+/** @param calls number of measured calls per path, preceded by half as many warm-up calls */
 export async function wireBench({ calls, inFlight = 64 }: { calls: number; inFlight?: number }): Promise<WireBenchFigure[]> {
   const figures: WireBenchFigure[] = [];
   for (const server of ['wire', 'nest']) {

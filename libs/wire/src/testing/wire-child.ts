@@ -1,4 +1,4 @@
-/** The second process of cross-process.spec.ts and of the benchmark: a server, or a client that calls and waits. */
+/** The child process for cross-process.spec.ts and the benchmark. It runs a server, or a client whose calls never end. */
 import { systemClock, systemRandom } from '@app/time';
 import { Observable, of } from 'rxjs';
 import { tcpNetwork } from '../adapters/tcp-channel.js';
