@@ -29,8 +29,8 @@ const certificateAt = (file: string): X509Certificate => new X509Certificate(rea
 
 it('makes a folder with all that a process needs, signed for its name', async () => {
   expect(await run('--cluster prod store/a1 gateway/gateway-a')).toEqual([
-    'store/a1           made     valid until 2027-12-21',
-    'gateway/gateway-a  made     valid until 2027-12-21',
+    'store/a1           made  valid until 2027-12-21',
+    'gateway/gateway-a  made  valid until 2027-12-21',
     expect.stringContaining('TRIPTYCH_TLS_DIR'),
   ]);
   const authority = certificateAt('ca.crt');
