@@ -14,6 +14,7 @@ import { builtinModules } from 'node:module';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { rspack } from '@rspack/core';
+import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
 
@@ -39,8 +40,7 @@ const GLOBALS = 'const { Buffer, performance, process } = globalThis;';
  * not imported, because an import reads every export, and those of `node:http` load all of undici.
  */
 function outside({ request, dependencyType, context }, callback) {
-  // The AWS SDK is a bundle of its own, which only backups in buckets load.
-  if (request === './s3/sdk-bucket.js') return callback(null, '../cluster/sdk-bucket.js', 'import');
+  if (Object.hasOwn(LAZY_IMPORTS, request)) return callback(null, `../${LAZY_IMPORTS[request]}.js`, 'import');
   // `#name` is a package's name for a file of its own.
   if (/^[.#]/.test(request) || request.startsWith('@app/') || path.isAbsolute(request)) return callback();
   const type = dependencyType === 'commonjs' ? 'node-commonjs' : 'module-import';

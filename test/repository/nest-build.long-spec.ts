@@ -9,7 +9,17 @@ const copy = mkdtempSync(path.join(tmpdir(), 'triptych-nest-build-'));
 afterAll(() => rmSync(copy, { recursive: true }));
 
 it('`nest build` builds the same files as `npm run build` for every project of nest-cli.json', () => {
-  for (const entry of ['apps', 'libs', 'data', 'bench', 'package.json', 'tsconfig.json', 'rspack.config.mjs', 'nest-cli.json']) {
+  for (const entry of [
+    'apps',
+    'libs',
+    'data',
+    'bench',
+    'package.json',
+    'tsconfig.json',
+    'rspack.config.mjs',
+    'scripts',
+    'nest-cli.json',
+  ]) {
     cpSync(path.join(ROOT, entry), path.join(copy, entry), { recursive: true });
   }
   symlinkSync(path.join(ROOT, 'node_modules'), path.join(copy, 'node_modules'));

@@ -84,7 +84,7 @@ async function main(): Promise<void> {
 
   const injectable = { ...(clock instanceof SkewedClock && { clock }), ...fullable };
   const release = releaseIn(BUILD);
-  const tracing = tracingOf(BUILD, { role: 'store', node: nodeId, zone, release }, process.env, {
+  const tracing = await tracingOf({ role: 'store', node: nodeId, zone, release }, process.env, {
     log,
     problems: new SummarizedLog(log, systemClock),
   });

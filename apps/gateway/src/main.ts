@@ -49,7 +49,7 @@ async function main(): Promise<void> {
   const release = releaseIn(BUILD);
   const named = release === null ? {} : { release };
   const log = createLogger({ role: 'gateway', node: nodeId, zone }, rest.logLevel);
-  const tracing = tracingOf(BUILD, { role: 'gateway', node: nodeId, zone, release }, process.env, {
+  const tracing = await tracingOf({ role: 'gateway', node: nodeId, zone, release }, process.env, {
     log,
     problems: new SummarizedLog(log, systemClock),
   });

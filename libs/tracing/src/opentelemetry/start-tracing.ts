@@ -19,13 +19,18 @@ import {
   TraceIdRatioBasedSampler,
   TracerProvider,
 } from '@opentelemetry/sdk-trace';
-import type { StartTracing, TracingLogs } from '@app/tracing';
-import type { Span, TraceParent } from '@app/contracts';
+import type { Span, TraceParent, Tracing } from '@app/contracts';
+import type { TracedNames, TracingLogs } from '../tracing-ports.js';
+import type { TracingSettings } from '../tracing-variables.js';
 import { logExporter, otlpExporter } from './exporters.js';
 
 const STOP_TIMEOUT_MS = 2_000;
 
-export const startTracing: StartTracing = ({ role, node, zone, release }, settings, { log, problems }) => {
+export function startTracing(
+  { role, node, zone, release }: TracedNames,
+  settings: TracingSettings,
+  { log, problems }: TracingLogs,
+): Tracing {
   const { otlp, logsSpans, sampler, resource, batch, spanLimits } = settings;
   logDiagnostics(problems);
   const random = new RandomIdGenerator();
@@ -76,7 +81,7 @@ export const startTracing: StartTracing = ({ role, node, zone, release }, settin
     problems.flush();
   };
   return { begin, stop };
-};
+}
 
 function contextOf({ traceId, span: spanId, isSampled = true, state }: TraceParent): Context {
   if (spanId === undefined) return ROOT_CONTEXT;

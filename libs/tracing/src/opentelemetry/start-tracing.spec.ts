@@ -2,12 +2,12 @@
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { SummarizedLog } from '@app/logging';
-import { tracingSettingsOf } from '@app/tracing';
+import { tracingSettingsOf } from '../tracing-variables.js';
 import type { TraceParent, Tracing } from '@app/contracts';
 import { systemClock } from '@app/time';
-import { recordedLog } from '../../logging/src/testing/recorded-log.js';
-import { TraceCollector } from '../../../test/monitoring/trace-collector.js';
-import { startTracing } from './tracing.js';
+import { recordedLog } from '../../../logging/src/testing/recorded-log.js';
+import { TraceCollector } from '../../../../test/monitoring/trace-collector.js';
+import { startTracing } from './start-tracing.js';
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
 const CALLER = '00f067aa0ba902b7';

@@ -4,7 +4,8 @@ import { OTLPExporterBase } from '@opentelemetry/otlp-exporter-base';
 import { convertLegacyHttpOptions, createOtlpHttpExportDelegate } from '@opentelemetry/otlp-exporter-base/node-http';
 import { ProtobufTraceSerializer, TraceExporterMetricsHelper } from '@opentelemetry/otlp-transformer';
 import type { SpanExporter } from '@opentelemetry/sdk-trace';
-import type { TracingLogs, TracingSettings } from '@app/tracing';
+import type { TracingLogs } from '../tracing-ports.js';
+import type { TracingSettings } from '../tracing-variables.js';
 
 /** `ExportResultCode.SUCCESS` of the SDK. */
 const EXPORTED = { code: 0 };

@@ -1,0 +1,41 @@
+/**
+ * The bundles in dist/apps, by name, with their entry points. They are grouped so that a command builds only what it runs.
+ * Supervisors of earlier releases look for the bundles of a cluster under these names, so the names must not change.
+ */
+export const PROGRAMS = {
+  cluster: {
+    'cli/main': 'apps/cli/src/main.ts',
+    'gateway/main': 'apps/gateway/src/main.ts',
+    'favorites-service/main': 'apps/favorites-service/src/main.ts',
+    'cluster/round-robin': 'apps/round-robin/src/main.ts',
+    'tracing/tracing': 'libs/tracing/src/opentelemetry/start-tracing.ts',
+    'cassandra/main': 'apps/cassandra/src/main.ts',
+    'cassandra/driver': 'libs/cassandra-driver/src/index.ts',
+  },
+  tools: {
+    'cluster/sdk-bucket': 'libs/backup/src/storage/s3/sdk-bucket.ts',
+    'drill/generator': 'apps/drill/src/generator.ts',
+    'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
+    'drill/main': 'apps/drill/src/main.ts',
+    'cluster/main': 'apps/cluster/src/main.ts',
+    'cluster/cli': 'apps/cluster/src/cli.ts',
+    'cluster/machines': 'apps/cluster/src/machines.ts',
+    'migrate/main': 'apps/migrate/src/main.ts',
+  },
+  client: {},
+  sim: { 'sim/run': 'test/simulation/run.ts' },
+  examples: { 'examples/store-node': 'examples/store-node.ts', 'examples/rows-service': 'examples/rows-service.ts' },
+  bench: Object.fromEntries(
+    ['run', 'hello', 'messages-alone', 'noisy-load', 'redis-app', 'cassandra-app', 'fill-store'].map((name) => [
+      `bench/${name}`,
+      `bench/${name}.ts`,
+    ]),
+  ),
+};
+
+/** Large optional dependencies are separate bundles. This maps the specifier in `await import(...)` to the bundle. */
+export const LAZY_IMPORTS = {
+  './opentelemetry/start-tracing.js': 'tracing/tracing',
+  './s3/sdk-bucket.js': 'cluster/sdk-bucket',
+  '@app/cassandra-driver': 'cassandra/driver',
+};
