@@ -1,4 +1,4 @@
-/** A node's responses to a backup, which are the same over the wire and on the admin port. */
+/** Handles the backup requests that a node accepts both over the wire and on the admin port. */
 import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 import type { MarkAnswer } from '../core/backup/backup-messages.js';
@@ -8,7 +8,9 @@ import { recordLastBackup } from '../node/backup/last-backup.js';
 
 export type { MarkedNode };
 
-/** Writes a mark into the log of a node. It answers once the mark is on disk, in a segment that never changes again. Unsubscribing drops the answer. */
+/**
+ * Writes a mark to the node's log, and emits once the mark is durable in a closed segment. Unsubscribing only drops the response.
+ */
 export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswer> {
   return new Observable((subscriber) => {
     markNode(marked, mark, (answer) => {
@@ -20,9 +22,9 @@ export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswe
 }
 
 /**
- * Durably records that a backup is complete. Unsubscribing drops the response.
- * @param sentAtMs the time of the backup's mark, ms since 1970. A future time counts as now, so that a wrong clock cannot silence
- * the alert.
+ * Durably records that a backup is complete. Unsubscribing only drops the response.
+ * @param sentAtMs time of the backup's mark, in ms since 1970. Capped at the current time, so that a wrong clock cannot silence
+ *   the backup alert.
  */
 export function answerCompleted({ engine }: MarkedNode, sentAtMs: number, clock: Pick<Clock, 'wallMs'>): Observable<null> {
   return new Observable((subscriber) => {

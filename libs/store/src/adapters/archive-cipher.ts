@@ -1,11 +1,12 @@
 /**
- * Encrypts the files of a backup with AES-256-GCM, in segments of 1 MiB, so that a part of a large file can be read without the rest. The
- * format is that of Tink's streaming encryption (AES256-GCM-HKDF, 1 MB): each file has a key of its own, and segments that were changed,
- * exchanged or cut off are noticed. The file's name is the associated data, so one file cannot stand in for another.
+ * Encrypts backup files with AES-256-GCM in 1 MiB segments, which allows random access to large files. The format is Tink's
+ * streaming AEAD (AES256-GCM-HKDF, 1 MB): each file has its own key, and modified, reordered or missing segments are detected.
+ * The file name is the associated data, so one file cannot be substituted for another.
  *
- *     length of the header (1 byte, 40) | salt (32) | nonce prefix (7) | segment 0 | segment 1 | ...
+ *     header length (1 byte, 40) | salt (32) | nonce prefix (7) | segment 0 | segment 1 | ...
  *
- * Segment 0 is shorter by the header. Source: https://developers.google.com/tink/streaming-aead/aes_gcm_hkdf_streaming
+ * The header counts towards the size of segment 0.
+ * Source: https://developers.google.com/tink/streaming-aead/aes_gcm_hkdf_streaming
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
@@ -17,30 +18,33 @@ const HEADER_BYTES = 1 + SALT_BYTES + PREFIX_BYTES;
 const TAG_BYTES = 16;
 const PLAIN_BYTES = SEGMENT_BYTES - TAG_BYTES;
 
-/** Reads a part of a file; less at its end. */
+/** Reads a byte range of a file. Returns fewer bytes at the end of the file. */
 export type ReadPart = (offset: number, length: number) => Uint8Array;
 
 export class ArchiveCipher {
-  /** @param key 32 bytes   @param id names the key in messages and in moments, without giving it away */
+  /** Takes a 32-byte `key`. The `id` identifies the key in messages and restore points without revealing it. */
   constructor(
     private readonly key: Uint8Array,
     readonly id: string,
   ) {}
 
-  /** @param name of the file within the backup; needed to decrypt it */
+  /** Encrypts a file. `name` is its path within the backup; decryption requires the same name. */
   *encrypt(name: string, pieces: Iterable<Uint8Array>): Generator<Uint8Array> {
     const file = this.begin(name);
     for (const piece of pieces) yield* file.add(piece);
     yield* file.end();
   }
 
-  /** Encrypts a file whose pieces come one after the other. @param name as in `encrypt` */
+  /** Like `encrypt`, but the caller supplies the data incrementally. */
   begin(name: string): EncryptedFile {
     const [salt, prefix] = [randomBytes(SALT_BYTES), randomBytes(PREFIX_BYTES)];
     return new EncryptedFile(this.fileKey(name, salt), salt, prefix);
   }
 
-  /** @param sizeBytes of the encrypted file   @throws TriptychError STORE_RECORD_CORRUPT if it is too short to be one */
+  /**
+   * Opens an encrypted file whose stored size is `sizeBytes`.
+   * @throws TriptychError STORE_RECORD_CORRUPT if the file is too short or its header is invalid
+   */
   open(name: string, sizeBytes: number, read: ReadPart): DecryptedFile {
     const header = read(0, HEADER_BYTES);
     if (header.length < HEADER_BYTES || header[0] !== HEADER_BYTES || sizeBytes < HEADER_BYTES + TAG_BYTES)
@@ -49,7 +53,7 @@ export class ArchiveCipher {
     return new DecryptedFile(name, sizeBytes, read, key, header.subarray(1 + SALT_BYTES));
   }
 
-  /** How large an encrypted file becomes. @param sizeBytes of the plain one */
+  /** Returns the encrypted size of a file with `sizeBytes` of plaintext. */
   storedBytes(sizeBytes: number): number {
     return HEADER_BYTES + sizeBytes + TAG_BYTES * Math.max(1, Math.ceil((sizeBytes + HEADER_BYTES) / PLAIN_BYTES));
   }
@@ -74,7 +78,7 @@ export class ArchiveCipher {
   }
 }
 
-/** What its methods return is the file, in this order. */
+/** An incremental encryptor. The output of `add` and `end`, concatenated in call order, is the encrypted file. */
 export class EncryptedFile {
   #index = 0;
   #rest: Uint8Array = new Uint8Array(0);
@@ -117,7 +121,7 @@ export class EncryptedFile {
 export class DecryptedFile {
   readonly sizeBytes: number;
   readonly #lastIndex: number;
-  /** Files are read from beginning to end, in pieces smaller than a segment. */
+  /** The last decrypted segment. It is cached because reads are sequential and smaller than a segment. */
   #latest: { readonly index: number; readonly plain: Uint8Array } | null = null;
 
   constructor(
@@ -131,7 +135,10 @@ export class DecryptedFile {
     this.sizeBytes = plainBytesIn(storedBytes);
   }
 
-  /** Less at the end of the file. @throws TriptychError STORE_RECORD_CORRUPT if that part was changed, or if the key is another one */
+  /**
+   * Decrypts a byte range. Returns fewer bytes at the end of the file.
+   * @throws TriptychError STORE_RECORD_CORRUPT if the range was modified or the key is wrong
+   */
   read(offset: number, length: number): Uint8Array {
     const end = Math.min(offset + length, this.sizeBytes);
     const parts: Uint8Array[] = [];
@@ -142,7 +149,7 @@ export class DecryptedFile {
       parts.push(part);
       at += part.length;
     }
-    // An empty file has a segment too, which proves that nothing was cut off.
+    // Even an empty file has one segment, which proves that the file was not truncated.
     if (this.sizeBytes === 0) this.#segment(0);
     return Buffer.concat(parts);
   }

@@ -1,4 +1,4 @@
-/** A folder of a backup in a directory, encrypted if there is a cipher. Reading one changes nothing in it, so it may be read-only then. */
+/** One folder of a backup on the file system, optionally encrypted. Reading never writes, so it works on read-only media. */
 import fs from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { Archive } from '../ports/archive.js';
@@ -7,7 +7,7 @@ import { readFully, syncPath } from './node-disk.js';
 
 const UNFINISHED = '.part';
 
-/** Removes what an interrupted copy has left in a folder, and the folder if nothing else is in it. */
+/** Removes the partial files of an interrupted copy, and the folder too if it is then empty. */
 export function removeUnfinishedFiles(directory: string): void {
   if (!fs.existsSync(directory)) return;
   for (const name of fs.readdirSync(directory)) if (name.endsWith(UNFINISHED)) fs.rmSync(join(directory, name), { force: true });
@@ -15,7 +15,7 @@ export function removeUnfinishedFiles(directory: string): void {
 }
 
 export class ArchiveFolder implements Archive {
-  /** The encrypted file that was read last, since files are read piece by piece. */
+  /** The most recently read encrypted file. It is cached because files are read in consecutive chunks. */
   #latest: { readonly name: string; readonly file: DecryptedFile } | null = null;
 
   constructor(
@@ -74,7 +74,7 @@ export class ArchiveFolder implements Archive {
     }
   }
 
-  /** Like `write`, for pieces that come one after the other. */
+  /** Like `write`, but the caller supplies the data incrementally. */
   begin(name: string): GrowingFile {
     if (fs.mkdirSync(this.directory, { recursive: true, mode: 0o700 }) !== undefined) syncPath(join(this.directory, '..'));
     this.#latest = null;
@@ -82,13 +82,13 @@ export class ArchiveFolder implements Archive {
   }
 }
 
-/** A file of a backup. It does not exist before `finish`. */
+/** A backup file that is being written. It has a temporary name until `finish` is called. */
 export class GrowingFile {
   #descriptor: number | null;
 
   constructor(
     private readonly path: string,
-    /** Null if it is not encrypted. */
+    /** Null if the file is not encrypted. */
     private readonly encrypted: EncryptedFile | null,
   ) {
     this.#descriptor = fs.openSync(path + UNFINISHED, 'w', 0o600);
@@ -98,7 +98,7 @@ export class GrowingFile {
     this.#write(this.encrypted?.add(piece) ?? [piece]);
   }
 
-  /** Makes it durable. */
+  /** Makes the file durable under its final name. */
   finish(): void {
     this.#write(this.encrypted?.end() ?? []);
     fs.fsyncSync(this.#descriptor!);
@@ -107,7 +107,7 @@ export class GrowingFile {
     syncPath(dirname(this.path));
   }
 
-  /** Gives it up, unless it is finished. Idempotent. */
+  /** Closes the file, abandoning it if it is unfinished. Idempotent. */
   close(): void {
     if (this.#descriptor !== null) fs.closeSync(this.#descriptor);
     this.#descriptor = null;

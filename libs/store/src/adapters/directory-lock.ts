@@ -1,6 +1,7 @@
 /**
- * Keeps a data directory to one process. The lock is the kernel's, on an empty SQLite database: the only file lock that Node
- * offers. It has no race, and is released however its process ends. A file with a process id was refused, because ids are reused.
+ * Ensures that only one process uses a data directory. It holds an exclusive lock on an empty SQLite database, the only kernel
+ * file lock that Node offers. The lock is race-free and is released even if the process crashes. A PID file would be unreliable
+ * because process ids are reused.
  */
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
@@ -11,7 +12,7 @@ export const LOCK_FILE = 'LOCK';
 export class DirectoryLock {
   readonly #database: DatabaseSync;
 
-  /** @throws TriptychError STORE_FAILED, reason in-use, when any process, including this one, holds the directory */
+  /** @throws TriptychError STORE_FAILED with reason `in-use` if any process, including this one, holds the lock */
   constructor(directory: string) {
     this.#database = new DatabaseSync(join(directory, LOCK_FILE), { timeout: 0 });
     try {

@@ -1,6 +1,4 @@
-/**
- * How much room a directory has. The file system tells what is free, but knows nothing of the user's quota, which only a write can find out.
- */
+/** Measures the space available in a directory. File system statistics ignore user quotas, which only a test write can detect. */
 import fs from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,21 +6,21 @@ import { join } from 'node:path';
 const TRIAL_FILE = 'trial.tmp';
 const PIECE_BYTES = 1024 * 1024;
 
-/** Free bytes for this user on the directory's file system, whatever the quota. */
+/** Returns the bytes available to this user on the directory's file system, ignoring quotas. */
 export function freeBytesIn(directory: string): number {
-  // Blocks are counted in fragments. bsize is only the best size for a transfer, on some mounts 256 times as much.
+  // Block counts are in units of frsize. bsize is only the preferred transfer size, and is 256 times larger on some mounts.
   const { bavail, frsize } = fs.statfsSync(directory);
   return bavail * frsize;
 }
 
-/** Whether so many bytes can be written here now: writes them, and removes them again. */
+/** Tests whether `byteCount` bytes fit in the directory by writing a temporary file. */
 export async function takesBytes(directory: string, byteCount: number): Promise<boolean> {
   const path = join(directory, TRIAL_FILE);
   const piece = Buffer.alloc(PIECE_BYTES, 1);
   try {
     const file = await open(path, 'w', 0o600);
     try {
-      // It exists only while it is open, so that a killed process leaves nothing behind.
+      // Unlink the open file first, so that a killed process leaves nothing behind.
       await rm(path);
       for (let left = byteCount; left > 0; left -= PIECE_BYTES) await file.writeFile(piece.subarray(0, left));
       await file.datasync();

@@ -1,6 +1,6 @@
 /**
- * A disk that a drill can make full. Appends and replacements then fail with ENOSPC and write nothing; reads, syncs and removals
- * work. A small file system would do the same, but mounting one takes root.
+ * Lets a drill simulate a full disk. Appends and replacements then fail with ENOSPC and write nothing, while reads, syncs and
+ * removals still work. Mounting a small file system would have the same effect, but requires root.
  */
 import type { Disk, Settled } from '../ports/disk.js';
 
@@ -28,7 +28,7 @@ export class FullableDisk implements Disk {
 
   append(name: string, bytes: Uint8Array, settled: Settled): void {
     if (!this.isFull) return this.disk.append(name, bytes, settled);
-    // An empty append, so that the failure settles in order and never within this call.
+    // Queue an empty append, so that the failure is reported asynchronously and in order.
     this.disk.append(name, new Uint8Array(0), (error) => settled(error ?? noSpace('write')));
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Files of a data directory, for copying them while their node runs. They are opened first and read later. So a file that the node removes
- * in between can still be read to its end, and the node has to know nothing of the backup.
+ * Keeps the files of a data directory open so that they can be copied while the node runs. An open file remains readable after
+ * the node deletes it, so the node does not have to coordinate with the backup.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -11,19 +11,22 @@ import { readFully } from './node-disk.js';
 export class HeldFiles implements ReadableFiles {
   readonly #descriptors = new Map<string, number>();
 
-  /** Buffers of earlier reads. */
+  /** Buffers from earlier reads, available for reuse. */
   readonly #spare: Buffer[] = [];
   #readsInFlight = 0;
   #isClosed = false;
 
   constructor(private readonly directory: string) {}
 
-  /** Opens all files whose name `isWanted`, except those that are gone by then. @throws the system's error if one cannot be opened */
+  /**
+   * Opens every file whose name satisfies `isWanted`, skipping files that are deleted in the meantime.
+   * @throws a system error if a file cannot be opened
+   */
   hold(isWanted: (name: string) => boolean): void {
     for (const _ of this.holding(isWanted));
   }
 
-  /** Like `hold`, one file a step: there can be thousands. */
+  /** Like `hold`, but yields after each file, because there can be thousands. */
   *holding(isWanted: (name: string) => boolean): Generator<void> {
     for (const name of fs.readdirSync(this.directory)) {
       if (this.#isClosed) return;
@@ -46,8 +49,8 @@ export class HeldFiles implements ReadableFiles {
   }
 
   /**
-   * Like `read`, but on a thread of its own. The bytes are valid until the subscriber returns: new memory for each read would make V8 collect
-   * garbage all the time. The file stays open until it has been read, even if `close` is called.
+   * Like `read`, but runs on the thread pool. The bytes are valid only until the subscriber returns: buffers are reused to avoid
+   * constant garbage collection. If `close` is called, the file stays open until the read completes.
    */
   readLater(name: string, offset: number, length: number): Observable<Uint8Array> {
     return new Observable((subscriber) => {

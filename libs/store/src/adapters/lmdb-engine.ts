@@ -1,4 +1,4 @@
-/** The storage engine in production: a commit log and an LMDB table in one directory. */
+/** The production storage engine: a commit log and an LMDB table in one directory. */
 import type { Clock } from '@app/time';
 import { bufferedTables, type BufferLimits } from '../node/storage/buffered-table.js';
 import type { DirectoryOwner } from '../node/storage/data-directory.js';
@@ -12,15 +12,16 @@ export interface LmdbEngineOptions extends DirectoryOwner {
   readonly directory: string;
   readonly clock: Clock;
   readonly settings?: Partial<EngineSettings>;
-  /** How much is collected in memory before LMDB gets it. */
+  /** Limits on the writes that are buffered in memory before they are flushed to LMDB. */
   readonly tableBuffer?: BufferLimits;
   readonly wrapDisk?: (disk: Disk) => Disk;
 }
 
 /**
- * Opens a data directory, and recovers it after an unclean stop. Synchronous.
- * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-node, other-format or not-a-data-directory;
- * STORE_RECORD_CORRUPT if acknowledged writes may be missing; the system's error if the directory cannot be used
+ * Opens a data directory synchronously, and runs recovery if the last shutdown was unclean.
+ * @throws TriptychError STORE_FAILED with `reason` in-use, other-cluster, other-node, other-format or not-a-data-directory
+ * @throws TriptychError STORE_RECORD_CORRUPT if acknowledged writes may be missing
+ * @throws a system error if the directory is unusable
  */
 export function openLmdbEngine({
   directory,

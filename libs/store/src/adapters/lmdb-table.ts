@@ -1,9 +1,9 @@
 /**
- * The ordered table in LMDB: one database in one file. It is written without sync, since the commit log is durable, so a group is
- * one transaction of some microseconds. A writable map would halve that, but on a full disk it ends the process with SIGBUS
- * instead of returning an error.
+ * Implements OrderedTable as a single-file LMDB database. The commit log provides durability, so the table is written without
+ * syncing, and applying a group is one transaction of a few microseconds. A writable memory map would halve that time, but on a
+ * full disk it kills the process with SIGBUS instead of returning an error.
  *
- * Reads return views of LMDB's own buffers. A scan that copies each key and value costs five times as much.
+ * Reads return views of LMDB's buffers. Copying each key and value would make scans five times slower.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -15,10 +15,10 @@ import { MAX_KEY_BYTES, type KeyRange } from '../ports/storage-engine.js';
 import { MapSize } from './map-size.js';
 
 const LIVE_FILE = 'live.table';
-/** Holds the table's LSN. Longer than any record's key, and sorted after all of them. */
+/** Key of the table's LSN. It is longer than any record key, and sorts last. */
 const LSN_KEY = Buffer.alloc(MAX_KEY_BYTES + 1, 0xff);
 const FIRST_KEY = Buffer.alloc(1);
-/** Commits before it returns, all or nothing: see lmdb's TransactionFlags. */
+/** Commits atomically before returning. See TransactionFlags in the lmdb package. */
 const SYNCHRONOUS_COMMIT = 2;
 
 export class LmdbTables implements TableFiles {
@@ -29,7 +29,7 @@ export class LmdbTables implements TableFiles {
   }
 
   create(): OrderedTable {
-    // A table that does not fit is kept: recovery would only build it again, and fail.
+    // Check before deleting: if the table is too large for the map, recovery would only rebuild it and then fail.
     new MapSize().checkRoomFor(this.#path);
     fs.rmSync(this.#path, { force: true });
     fs.rmSync(`${this.#path}-lock`, { force: true });
@@ -50,8 +50,8 @@ class LmdbTable implements OrderedTable {
   readonly #map = new MapSize();
   readonly #database: RootDatabase<Uint8Array, Uint8Array>;
   /**
-   * Serves all lookups until the next write. Without it lmdb begins a transaction for the first lookup of each millisecond, and sets a
-   * timer that wakes the process to end it.
+   * Read transaction shared by all lookups until the next write. Without it, lmdb starts a transaction for the first lookup in
+   * each millisecond, and sets a timer that wakes the process to end it.
    */
   #reading: { readonly transaction: Transaction } | null = null;
 
@@ -84,7 +84,7 @@ class LmdbTable implements OrderedTable {
     if (Buffer.compare(first, end) >= 0) return;
     const range = reverse ? { start: end, end: first, reverse, exclusiveStart: true, inclusiveEnd: true } : { start: first, end };
     for (const { key, value } of this.#database.getRange(range)) {
-      if (key.length > MAX_KEY_BYTES) continue; // the LSN's
+      if (key.length > MAX_KEY_BYTES) continue; // skip LSN_KEY
       if (visit(key, value) === false) return;
     }
   }
@@ -94,7 +94,7 @@ class LmdbTable implements OrderedTable {
     this.#map.checkRoomFor(this.path);
     this.#endReading();
     database.transactionSync(() => {
-      // In a synchronous transaction both take effect at once, and return settled promises.
+      // In a synchronous transaction, `put` and `remove` take effect immediately and return settled promises.
       for (const { key, value } of mutations) void (value === null ? database.remove(key) : database.put(key, value));
     }, SYNCHRONOUS_COMMIT);
   }
@@ -133,7 +133,10 @@ class LmdbTable implements OrderedTable {
   }
 }
 
-/** The bytes just read. LMDB reuses their buffer for the next read. @param length from a scan; a lookup passes its options here instead */
+/**
+ * Returns a view of the bytes just read, valid until LMDB reuses the buffer for the next read.
+ * @param length the byte count in a scan; in a lookup, lmdb passes its options here instead
+ */
 function decode(bytes: Uint8Array, length: unknown): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, typeof length === 'number' ? length : bytes.length);
 }

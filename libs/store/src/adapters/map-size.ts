@@ -1,15 +1,15 @@
 /**
- * Chooses the size of LMDB's memory map, which takes address space but no memory. Under a limit on the address space (`ulimit
- * -v`, systemd's `LimitAS`) the usual size cannot be mapped, and the lmdb package then ends the process with SIGSEGV.
+ * Chooses the size of LMDB's memory map, which uses address space but no memory. If the address space is limited (`ulimit -v`,
+ * systemd's `LimitAS`), mapping the default size fails and the lmdb package crashes with SIGSEGV.
  */
 import fs from 'node:fs';
 import { TriptychError } from '@app/contracts';
 
 const MIB = 2 ** 20;
 const USUAL_MAP_BYTES = 2 ** 38;
-/** For threads that start later: Node aborts if it cannot create one. */
+/** Address space reserved for threads that start later. Node aborts if it cannot create a thread. */
 const RESERVED_BYTES = 256 * MIB;
-/** Room for the pages that one transaction adds. */
+/** Headroom for the pages that one transaction adds. */
 const MARGIN_BYTES = 64 * MIB;
 
 export interface AddressSpace {
@@ -20,15 +20,15 @@ export interface AddressSpace {
 export class MapSize {
   readonly bytes: number;
 
-  /** Takes at most half of the free address space: the heap needs the rest. @param space null if it is unlimited */
+  /** Takes at most half of the free address space, leaving the rest for the heap. `space` is null if there is no limit. */
   constructor(private readonly space: AddressSpace | null = addressSpace()) {
     const freeBytes = space === null ? Infinity : Math.max(0, space.limitBytes - space.usedBytes - RESERVED_BYTES);
     this.bytes = Math.min(USUAL_MAP_BYTES, Math.floor(freeBytes / 2 / MIB) * MIB);
   }
 
   /**
-   * Call before the table is opened or written. LMDB would enlarge a full map, and crash if it cannot.
-   * @throws TriptychError STORE_FAILED if a limited map has no room for the file to grow
+   * Must be called before the table is opened or written, because LMDB crashes if it fails to enlarge a full map.
+   * @throws TriptychError STORE_FAILED if the map is limited and leaves the file no room to grow
    */
   checkRoomFor(file: string): void {
     if (this.space === null || this.bytes === USUAL_MAP_BYTES) return;
@@ -41,7 +41,7 @@ export class MapSize {
   }
 }
 
-/** Null if it is unlimited, or the system has no /proc. */
+/** Returns null if the address space is unlimited or the system has no /proc. */
 function addressSpace(): AddressSpace | null {
   try {
     const limit = /^Max address space +(\d+)/m.exec(fs.readFileSync('/proc/self/limits', 'utf8'));

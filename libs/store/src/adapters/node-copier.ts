@@ -1,4 +1,4 @@
-/** Copies what a backup lacks of one node out of its data directory, while the node runs. */
+/** Incrementally backs up a running node by copying files directly from its data directory. */
 import { planCopy, type ChainState, type OfferedCheckpoint } from '../core/backup/copy-plan.js';
 import { copyFiles, isCheckpoint, logTrimmed, offeredCheckpoints, type CopiedLog } from '../node/backup/copy-files.js';
 import { listSegments } from '../node/storage/log-recovery.js';
@@ -9,13 +9,13 @@ import { zstdCompressor } from './zstd-compressor.js';
 
 export interface PlacedMark {
   readonly id: string;
-  /** The file name of the segment that has it, closed. */
+  /** File name of the closed segment that contains the mark. */
   readonly segment: string;
 }
 
 export interface CopiedFiles extends CopiedLog {
   readonly folder: string;
-  /** In the order of a replay. */
+  /** In replay order. */
   readonly files: readonly { readonly name: string; readonly sizeBytes: number }[];
 }
 
@@ -23,7 +23,10 @@ export class NodeCopier {
   readonly #held: HeldFiles;
   readonly #checkpoints: readonly OfferedCheckpoint[];
 
-  /** To be created before the mark is sent: later checkpoints may have what was written after it. @throws the system's error */
+  /**
+   * Create the copier before sending the mark, because later checkpoints may contain writes made after the mark.
+   * @throws a system error if the checkpoints cannot be opened
+   */
   constructor(
     directory: string,
     private readonly cipher: ArchiveCipher | null = null,
@@ -34,9 +37,11 @@ export class NodeCopier {
   }
 
   /**
-   * Yields the size of each file once its copy is verified, and 0 in between.
-   * @param chain what the backup has of this directory; null if nothing   @param folders for a chain that goes on, and for a new one
-   * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, STORE_FAILED if a part of the log is gone; the system's error
+   * Copies the files that the backup lacks. Yields each file's size once its copy is verified, and 0 for intermediate steps.
+   * @param chain the backup's current chain for this directory, or null if there is none
+   * @param folders the destination: `old` if the chain is continued, `new` if a new chain is started
+   * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, STORE_FAILED if part of the log is missing, or a system
+   *   error
    */
   *copy(
     chain: ChainState | null,

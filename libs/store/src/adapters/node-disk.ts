@@ -1,10 +1,10 @@
 /**
- * The Disk port on a real directory. Operations on one file run in order, on libuv's threads: a stalled disk stalls the log, but not the
- * event loop, so the node can still report it.
+ * Implements the Disk port on a real directory. Operations on a file run in order on the libuv thread pool. A stalled disk
+ * therefore blocks the log but not the event loop, and the node can still report the stall.
  *
- * An append directly followed by a sync becomes one O_DSYNC write, which saves each group of the log a trip to libuv's threads. Such a
- * write syncs only its own bytes, so everything before it must be durable already. Not on macOS, where O_DSYNC leaves the bytes in the
- * drive's cache. Only F_FULLFSYNC flushes that, and libuv uses it for every sync.
+ * An append immediately followed by a sync is combined into one O_DSYNC write, which saves a thread pool round trip per log
+ * group. Such a write syncs only its own bytes, so it is used only if the rest of the file is already durable. It is disabled on
+ * macOS, where O_DSYNC leaves data in the drive's cache. Only F_FULLFSYNC, which libuv uses for every sync, flushes that cache.
  */
 import fs from 'node:fs';
 import { join } from 'node:path';
@@ -44,9 +44,8 @@ export class NodeDisk implements Disk {
   readonly #onReleased: (() => void)[] = [];
 
   /**
-   * Creates the directory if it does not exist, and locks it.
-   * @param platform as `process.platform` names it
-   * @throws TriptychError STORE_FAILED if another process has it open; the system's error if it cannot be used
+   * Creates the directory if necessary, and locks it.
+   * @throws TriptychError STORE_FAILED if another process has the directory open, or a system error if it is unusable
    */
   constructor(
     readonly directory: string,
@@ -55,7 +54,7 @@ export class NodeDisk implements Disk {
     this.#hasDurableWrites = platform !== 'darwin';
     const made = fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#lock = new DirectoryLock(directory);
-    // A power loss can also take the names of new directories.
+    // Sync the parent of each new directory, or a power loss could drop its entry.
     if (made !== undefined)
       for (let path = directory; path.length >= made.length; path = join(path, '..')) syncPath(join(path, '..'));
   }
@@ -89,7 +88,7 @@ export class NodeDisk implements Disk {
       }
       fs.renameSync(temporary, this.#path(name));
     } catch (error) {
-      fs.rmSync(temporary, { force: true }); // on a full disk the next start may need its space
+      fs.rmSync(temporary, { force: true }); // on a full disk, the next start may need the space
       throw error;
     }
     syncPath(this.directory);
@@ -100,8 +99,8 @@ export class NodeDisk implements Disk {
   }
 
   /**
-   * Inode and creation time of the lock file, which is never written to. The device number is left out, as it may change when the
-   * machine restarts: if every node then took its disk for a copy, no replica would have a vote.
+   * Returns the inode and creation time of the lock file, which is never modified. The device number is omitted because it can
+   * change on reboot: every node could then mistake its disk for a copy, and no replica would be able to vote.
    */
   fingerprint(): string {
     const { ino, birthtimeMs } = fs.statSync(this.#path(LOCK_FILE));
@@ -158,7 +157,7 @@ export class NodeDisk implements Disk {
     file.queue.push(request);
     if (file.queue.length > 1) return;
     this.#busyFiles++;
-    // A sync may follow within this turn.
+    // Defer the start, so that an append can be combined with a sync requested in the same tick.
     queueMicrotask(() => this.#next(file));
   }
 
@@ -247,7 +246,7 @@ function writeAll(descriptor: number, bytes: Uint8Array, offset: number, done: D
   });
 }
 
-/** `length` bytes, or less at the end of the file. */
+/** Reads `length` bytes, or fewer at the end of the file. */
 export function readFully(descriptor: number, offset: number, length: number): Uint8Array {
   const bytes = Buffer.allocUnsafeSlow(length);
   let end = 0;

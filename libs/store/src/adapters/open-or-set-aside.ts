@@ -1,14 +1,15 @@
 /**
- * Opens a node's data directory. If it is damaged beyond recovery or the disk cannot read it, it is set aside, and the node starts with
- * an empty one. To the cluster that is a lost disk, which is rebuilt from the other replicas (slot-sync.ts); a node that refused to
- * start would stay away until somebody came.
+ * Opens a node's data directory. If the directory is unreadable or damaged beyond recovery, it is set aside and the node starts
+ * with an empty one. The cluster treats this as a lost disk and rebuilds it from the other replicas (slot-sync.ts). Failing to
+ * start would instead keep the node down until an operator intervened.
  *
- * The old directory is renamed, never deleted: `data` becomes `data.set-aside-1`. If it cannot be renamed, because it is a mount point
- * or its parent is read-only, its files move to `data/set-aside-1`.
+ * The old directory is never deleted: `data` is renamed to `data.set-aside-1`. If it is a mount point or its parent is read-only,
+ * its files are moved to `data/set-aside-1` instead.
  *
- * An empty start must not hide a mistake that somebody can correct. So these are refused instead: the directory of another node or
- * cluster, a newer format, one in use, missing permissions, a full disk. Nor is a directory set aside because processes ended while
- * opening it: after a power cut all nodes recover at once, and an impatient supervisor could make the whole cluster start empty.
+ * Starting empty must not hide a mistake that an operator can correct. Startup therefore still fails if the directory belongs to
+ * another node or cluster, has a newer format or is in use, if permissions are missing, or if the disk is full. Crashes during
+ * opening are not a reason to set a directory aside either: all nodes recover at once after a power failure, and a supervisor
+ * with a short timeout could make the whole cluster start empty.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -25,7 +26,7 @@ export interface SetAside {
   readonly reason: string;
 }
 
-/** @throws what openLmdbEngine throws, unless the directory is set aside for it; STORE_FAILED if it cannot be set aside */
+/** @throws the errors of `openLmdbEngine`, except those that set the directory aside; STORE_FAILED if it cannot be moved */
 export function openOrSetAside(options: LmdbEngineOptions): OpenedEngine & { readonly setAside: SetAside | null } {
   const { directory } = options;
   try {
@@ -43,7 +44,7 @@ function isBeyondRepair(error: unknown): boolean {
   return isUnreadable(error);
 }
 
-/** @throws TriptychError STORE_FAILED, whose message begins with the reason for setting it aside */
+/** @throws TriptychError STORE_FAILED, with a message that starts with `reason` */
 function setAside(directory: string, reason: string): SetAside {
   try {
     return { directory: moveAside(directory), reason };
@@ -52,7 +53,7 @@ function setAside(directory: string, reason: string): SetAside {
   }
 }
 
-/** Renames the directory durably, or moves its files if that is refused. Returns their new path. */
+/** Durably renames the directory, or moves its files if the rename fails. Returns the new location. */
 function moveAside(directory: string): string {
   const aside = freeName(`${directory}.set-aside-`);
   try {
@@ -65,9 +66,9 @@ function moveAside(directory: string): string {
 }
 
 /**
- * Moves a directory's files into a new one inside it. Subdirectories stay: `lost+found`, and what was set aside before. The lock is held
- * meanwhile, so nobody opens the rest. The identity goes first, durably: if this is interrupted, the next start sets aside a log
- * without an identity, but would accept an identity without its log.
+ * Moves a directory's files into a new subdirectory, holding the lock so that no process opens a partial set. Existing
+ * subdirectories (`lost+found`, data set aside earlier) stay in place. The identity file is moved first, durably: after an
+ * interruption, the next start sets aside a log without an identity file, but would accept an identity file without its log.
  */
 function moveFiles(directory: string, aside: string): string {
   const lock = new DirectoryLock(directory);

@@ -1,11 +1,9 @@
 /**
- * Binary encoding of the messages that replicas exchange with every request: `apply`, `digest` and their replies. All other peer
- * messages are msgpack objects, so the type of the payload tells them apart.
+ * Binary encoding of the messages that replicas exchange for every request: `apply`, `digest` and their replies. All other peer
+ * messages are msgpack objects, so the payload's type identifies the encoding.
  *
  *     request: kind u8, hlc varint, epoch varint, table, row, and for `apply` the delta
  *     reply:   kind u8, hlc varint, and for `digest` the vote u8 and the digest
- *
- * New fields go into LATER_FIELDS.
  */
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../core/codec/byte-reader.js';
@@ -17,7 +15,7 @@ import type { PeerReply, PeerRequest } from '../ports/transport.js';
 type Request<Kind> = Extract<PeerRequest, { kind: Kind }>;
 type Reply<Kind> = Extract<PeerReply, { kind: Kind }>;
 
-/** New fields of these messages go here: optional-fields.ts in core/codec tells how. */
+/** Add new fields of these messages here, as described in core/codec/optional-fields.ts. */
 export const LATER_FIELDS = {
   apply: new OptionalFields<Request<'apply'>>(),
   applied: new OptionalFields<Reply<'applied'>>(),
@@ -29,7 +27,10 @@ const APPLY = 1;
 const DIGEST = 2;
 const HEAD_BYTES = 96;
 
-/** Returns bytes, or the request itself if it is sent as msgpack. @param version that the connection speaks; null: not known yet */
+/**
+ * Returns the encoded request, or the request itself if it is sent as msgpack.
+ * @param version the connection's protocol version, or null if not yet negotiated
+ */
 export function encodePeerRequest(request: PeerRequest, version: number | null = null): Uint8Array | PeerRequest {
   if (request.kind !== 'apply' && request.kind !== 'digest') return request;
   const isApply = request.kind === 'apply';
@@ -62,7 +63,7 @@ function readRequest(reader: ByteReader): PeerRequest {
   throw unknown(kind);
 }
 
-/** @param version that the connection speaks; null: not known yet */
+/** @param version the connection's protocol version, or null if not yet negotiated */
 export function encodePeerReply(reply: PeerReply, version: number | null = null): Uint8Array | PeerReply {
   if (reply.kind !== 'applied' && reply.kind !== 'digest') return reply;
   const writer = new ByteWriter(32);

@@ -1,6 +1,7 @@
 /**
- * Copies what a backup lacks of one node, from another machine, while the node runs. It is NodeCopier over the wire: the same plan, and every copy
- * is verified. A lost connection is made again, and an interrupted run continues with the files that it has not copied.
+ * Incrementally backs up a running node from another machine. This is the network equivalent of NodeCopier: it uses the same copy
+ * plan and verifies every copy. It reconnects if the connection is lost, and a run that follows an interrupted one skips the
+ * files that were already copied.
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
@@ -26,28 +27,28 @@ import type { CopiedFiles, PlacedMark } from './node-copier.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
 const ANSWER_TIMEOUT_MS = 10_000;
-/** For how long a copy waits for a node that cannot be reached. A restarted one no longer holds the files. */
+/** How long a copy waits for an unreachable node. A node that has restarted no longer holds the files. */
 const LOST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 500;
-/** Pieces asked for before the first has arrived: enough for distant nodes. */
+/** Number of chunk requests in flight, enough to hide the latency of a distant node. */
 const PIECES_AHEAD = 4;
-/** How often a node hears of a run that is copying another one. It lets go of the files after five minutes of silence (served-backups.ts). */
+/** Keepalive interval while the run copies other nodes. A node releases its files after five idle minutes (served-backups.ts). */
 const SIGN_OF_LIFE_MS = 60_000;
-/** How long a copy is verified at a stretch, so that the connection stays alive. */
+/** Longest time that verification may block the event loop, so that the connection stays alive. */
 const TURN_MS = 50;
 
 export interface RemoteNodeOptions {
   readonly member: Pick<RingMember, 'node' | 'host' | 'port'>;
-  /** With the role `backup`. */
+  /** Must have the role `backup`. */
   readonly identity: WireIdentity;
   readonly network: WireNetwork;
-  /** Unique for each run of the backup: 1 to 64 letters, digits, _ or - */
+  /** Unique id of this backup run: 1 to 64 letters, digits, underscores or hyphens. */
   readonly run: string;
-  /** The most that is copied, so that requests have the rest of the disk and the network. */
+  /** Rate limit for copying, which leaves disk and network bandwidth for client requests. */
   readonly bytesPerSecond: number;
   /** Null if the backup is not encrypted. */
   readonly cipher?: ArchiveCipher | null;
-  /** For the signs of life. Default: the system's. */
+  /** Schedules the keepalives. Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
@@ -55,7 +56,7 @@ export class RemoteNode {
   readonly #client: WireClient;
   #checkpoints: readonly OfferedCheckpoint[] = [];
   #segments: readonly OfferedSegment[] = [];
-  /** When the next piece may be asked for, by `performance.now()`. */
+  /** Earliest time at which the next chunk may be requested, on the `performance.now()` scale. */
   #nextPieceMs = 0;
   #endSigns: Cancel = () => {};
 
@@ -71,7 +72,10 @@ export class RemoteNode {
     });
   }
 
-  /** To be called before the mark is sent: later checkpoints may have what was written after it. @throws TriptychError, ROUTE_UNKNOWN from an older release */
+  /**
+   * Starts a run. Call this before sending the mark, because later checkpoints may contain writes made after the mark.
+   * @throws TriptychError, with code ROUTE_UNKNOWN if the node's release does not support remote backups
+   */
   static async begin(options: RemoteNodeOptions): Promise<RemoteNode> {
     const node = new RemoteNode(options);
     try {
@@ -83,20 +87,17 @@ export class RemoteNode {
     }
   }
 
-  /**
-   * @returns null if the node runs an earlier release
-   * @throws TriptychError
-   */
+  /** Returns the node's standing, or null if its release is too old to report one. Rejects with a TriptychError. */
   standing(): Promise<BackupStanding | null> {
     return this.#ask<BackupStanding>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
   }
 
-  /** Tells the node that the backup has everything up to a mark. An earlier release ignores it. @throws TriptychError */
+  /** Tells the node that the backup is complete up to `mark`. Older releases ignore this. Rejects with a TriptychError. */
   async completed(mark: Mark): Promise<void> {
     await this.#ask({ kind: 'completed', run: this.options.run, mark }).catch(nullIfUnknown);
   }
 
-  /** @throws TriptychError */
+  /** Writes a mark to the node's log, and starts sending keepalives. Rejects with a TriptychError. */
   async mark(mark: Mark): Promise<MarkAnswer> {
     const { segments, ...answer } = await this.#ask<MarkedLog>({ kind: 'mark', run: this.options.run, mark });
     this.#segments = segments;
@@ -109,7 +110,7 @@ export class RemoteNode {
     return answer;
   }
 
-  /** As NodeCopier.copy. @throws TriptychError, with a code WIRE_... if the node was lost */
+  /** Works like `NodeCopier.copy`. Throws a TriptychError, with a WIRE_* code if the node became unreachable. */
   async *copy(
     chain: ChainState | null,
     { id }: PlacedMark,
@@ -130,16 +131,16 @@ export class RemoteNode {
     return { folder, files, ...copies.log() };
   }
 
-  /** Lets go of the node's files. */
+  /** Tells the node to release its files, and disconnects. */
   async close(): Promise<void> {
     this.#endSigns();
     await this.#ask({ kind: 'end', run: this.options.run }).catch(() => {
-      // The node does so by itself after a while.
+      // The node releases the files anyway after its idle timeout.
     });
     this.#client.close();
   }
 
-  /** Reads nothing of a file. The next read of a piece reports whatever is wrong. */
+  /** Sends a zero-length read as a keepalive. Errors are ignored, because the next real read reports them. */
   #giveSign(): void {
     const [segment] = this.#segments;
     if (segment !== undefined)
@@ -156,7 +157,7 @@ export class RemoteNode {
     }
   }
 
-  /** Whether an interrupted run has copied the file. Sends hashes, and stops at the first difference. */
+  /** Checks whether an interrupted run already copied the file. Compares chunk hashes, and stops at the first mismatch. */
   async #isSame(to: ArchiveFolder, name: string, sizeBytes: number): Promise<boolean> {
     try {
       if (!to.list().includes(name) || to.sizeBytes(name) !== sizeBytes) return false;
@@ -168,7 +169,7 @@ export class RemoteNode {
       }
       return true;
     } catch (error) {
-      // It was encrypted with another key, or is damaged.
+      // The existing copy is damaged, or was encrypted with a different key.
       if (error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT') return false;
       throw error;
     }
@@ -179,7 +180,7 @@ export class RemoteNode {
     for (let offset = 0; offset < sizeBytes || asked.length > 0; offset += PIECE_MAX_BYTES) {
       if (offset < sizeBytes) {
         const piece = this.#read({ name, offset });
-        // It is awaited later, or not at all after another one has failed.
+        // Prevent an unhandled rejection: the promise is awaited later, or never if an earlier chunk fails.
         piece.catch(() => {});
         asked.push(piece);
       }
@@ -205,7 +206,7 @@ export class RemoteNode {
     }
   }
 
-  /** @param take gets the answer before its bytes are used again */
+  /** @param take converts the response before its buffer is reused */
   #ask<Answer>(request: BackupRequest, take = (answer: unknown): Answer => answer as Answer): Promise<Answer> {
     const context = backgroundCall(systemClock, 'backup', ANSWER_TIMEOUT_MS);
     return firstValueFrom(this.#client.call(PATTERNS.backup, request, context).pipe(map(take)));
@@ -219,7 +220,7 @@ function nullIfUnknown(error: unknown): null {
 
 const copyOfBytes = (bytes: unknown): Uint8Array | null => (bytes === null ? null : new Uint8Array(bytes as Uint8Array));
 
-/** Whether the node could not be asked, as opposed to refusing. */
+/** Returns true if the node was unreachable, and false if it rejected the request. */
 const isLost = (error: unknown): boolean =>
   error instanceof TriptychError && error.code.startsWith('WIRE_') && error.code !== 'WIRE_HANDSHAKE_REFUSED';
 

@@ -1,7 +1,7 @@
 /**
- * Finds the items that were written after one time and were gone at a later time. Neither state of the rows contains these items,
- * so the logs are searched. Whether a version was written in between is decided by the causal contexts of the two states, not by
- * clocks.
+ * Finds the items that were written after one restore point and removed before a later one. Neither state contains these items,
+ * so the logs are searched. The causal contexts of the two states, not timestamps, determine whether a version was written in
+ * between.
  */
 import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';
@@ -15,7 +15,7 @@ import type { RestoredRows } from './restored-rows.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
 export class RemovedItems {
-  /** By row id; the versions by item. */
+  /** The versions found, by row id and then by item. */
   readonly #rows = new Map<string, { readonly key: RowKey; readonly versions: Map<string, LiveDelta[]> }>();
 
   /** @param tables the names of the tables to search */
@@ -39,7 +39,7 @@ export class RemovedItems {
     }
   }
 
-  /** The rows in which something was found. */
+  /** The rows in which removed items were found. */
   get rows(): RowKey[] {
     return Array.from(this.#rows.values(), ({ key }) => key);
   }

@@ -1,6 +1,7 @@
 /**
- * Restores the data directory of one node of a new cluster, on the node's own machine. All is done in a folder `restoring` inside, so the directory
- * may be a volume. A node refuses to start there until the restore is complete, and another restore begins anew.
+ * Restores the data directory of one node of a new cluster, on that node's machine. All work happens in the subdirectory
+ * `restoring`, so the data directory may be a mount point. A node does not start until the restore is complete. Repeating an
+ * interrupted restore starts it from scratch.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -14,16 +15,16 @@ export interface RestoreDirectoryOptions extends Pick<
   RestoreOptions,
   'clusterId' | 'replicationFactor' | 'tables' | 'restorePoint' | 'onMerged' | 'onDamaged'
 > {
-  /** Empty, or with what an interrupted restore has left. Created if it does not exist. */
+  /** Must be empty, apart from the leftovers of an interrupted restore. Created if it does not exist. */
   readonly directory: string;
   readonly member: RingMember;
   /** All members of the new cluster. */
   readonly members: readonly RingMember[];
-  /** @param scratch a directory for files that are fetched; removed afterwards */
+  /** @param scratch a temporary directory for fetched files */
   readonly chainsIn: (scratch: string) => readonly ArchivedChain[];
 }
 
-/** @throws TriptychError STORE_FAILED if the directory is in use or has something else in it; as restoreNodes */
+/** @throws TriptychError STORE_FAILED if the directory is in use or not empty, and the errors of `restoreNodes` */
 export async function restoreDirectory({ directory, member, chainsIn, ...options }: RestoreDirectoryOptions): Promise<void> {
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   const leftOver = requireEmpty(directory);
@@ -31,7 +32,7 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
   const work = path.join(directory, RESTORING);
   const restored = path.join(work, 'data');
   try {
-    // `restoring` goes last, or a node could take the rest for an empty directory.
+    // Remove `restoring` last. Without it, a node could mistake the leftovers for an empty data directory.
     for (const name of leftOver) if (name !== RESTORING) fs.rmSync(path.join(directory, name), { recursive: true });
     fs.rmSync(restored, { recursive: true, force: true });
     fs.mkdirSync(work, { recursive: true, mode: 0o700 });
@@ -49,7 +50,7 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
   }
 }
 
-/** Returns what an interrupted restore has left. @throws TriptychError STORE_FAILED if there is anything else */
+/** Returns the leftovers of an interrupted restore. Throws STORE_FAILED if the directory contains anything else. */
 function requireEmpty(directory: string): string[] {
   const found = fs.readdirSync(directory).filter((name) => name !== LOCK_FILE && !isSystemFile(name));
   if (found.length === 0 || (found.includes(RESTORING) && !found.includes(IDENTITY_FILE))) return found;
@@ -60,7 +61,7 @@ function requireEmpty(directory: string): string[] {
   );
 }
 
-/** The identity goes last, durably: with it, the directory is complete. */
+/** Moves the identity file last, durably, because its presence marks the directory as complete. */
 function moveUp(from: string, to: string): void {
   const names = fs.readdirSync(from).filter((name) => name !== IDENTITY_FILE && !isSystemFile(name));
   for (const name of names) fs.renameSync(path.join(from, name), path.join(to, name));

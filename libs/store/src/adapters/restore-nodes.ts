@@ -1,6 +1,6 @@
 /**
- * Fills the data directories of a new cluster from a backup, before any of its nodes starts. Each gets the rows of which it will be a replica,
- * merged from all archived nodes, so the new cluster may have other zones and nodes.
+ * Fills the data directories of a new cluster from a backup, before any node starts. Each node receives the rows that it will
+ * replicate, merged from all archived nodes, so the new cluster may have different zones and nodes.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -26,28 +26,31 @@ import { LmdbTables } from './lmdb-table.js';
 import { writeRestorePoint } from './restore-point-file.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
-/** What a backup has of one node. */
+/** The backup of one node. */
 export interface ArchivedChain {
   readonly folder: string;
-  /** Null or absent if its files are not encrypted. */
+  /** Null or absent if the files are not encrypted. */
   readonly cipher?: ArchiveCipher | null;
-  /** Brings the files into `folder`, if they are not there; returns what removes them again. */
+  /** Downloads the files into `folder` if they are not local. Resolves to a function that removes them. */
   readonly fetch?: () => Promise<() => void>;
-  /** Of its files, in the order in which they were copied. */
+  /** File names, in the order in which the files were copied. */
   readonly names: readonly string[];
   /** The id of the mark to which this node is restored. */
   readonly mark: string;
-  /** Restores it to a time between the mark `after` and this one. */
+  /** If set, restores the node to the time `atMs` between the marks `after` and `before`. */
   readonly cut?: { readonly after: Mark; readonly before: Mark; readonly atMs: number };
 }
 
 export interface MergeOptions {
   readonly chains: readonly ArchivedChain[];
-  /** A directory for the records of one archived node at a time; removed afterwards. */
+  /** A temporary directory, which holds the records of one archived node at a time. */
   readonly scratch: string;
-  /** Called after each archived node. */
+  /** Called after each archived node has been merged. */
   readonly onMerged?: (chain: ArchivedChain, counts: MergeCounts) => void;
-  /** Called for a damaged chain, which is then left out. Throws if the others may lack some of its rows; that is the default. */
+  /**
+   * Called for a damaged chain, which is then skipped. Must throw if the other chains may lack its rows. The default always
+   * throws.
+   */
   readonly onDamaged?: (chain: ArchivedChain, damage: Error) => void;
 }
 
@@ -55,15 +58,18 @@ export interface RestoreOptions extends MergeOptions {
   readonly clusterId: string;
   readonly replicationFactor: number;
   readonly tables: readonly TableSchema[];
-  /** Names the backup and the time. Nodes with different restore points reject each other. */
+  /** Identifies the backup and the point in time. Nodes with different restore points reject each other. */
   readonly restorePoint?: string;
-  /** All members of the new cluster, if others are restored on their own machines. Default: those of `nodes`. */
+  /** All members of the new cluster, for when some are restored on other machines. Defaults to the members in `nodes`. */
   readonly members?: readonly RingMember[];
-  /** Each with its new, empty data directory. */
+  /** The nodes to restore, each with a new, empty data directory. */
   readonly nodes: readonly { readonly member: RingMember; readonly directory: string }[];
 }
 
-/** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete; the system's error. The directories are then useless */
+/**
+ * Restores the given nodes. If it fails, their directories are unusable.
+ * @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error
+ */
 export async function restoreNodes(options: RestoreOptions): Promise<void> {
   const {
     clusterId,
@@ -92,7 +98,7 @@ export async function restoreNodes(options: RestoreOptions): Promise<void> {
   }
 }
 
-/** Rows that are on disk only once the engine is closed, which is much faster. */
+/** Creates a RowStore for bulk loading. For speed, its writes are only guaranteed to be durable once the engine is closed. */
 export function rowsToFill(engine: StorageEngine, clusterId: string, tables: readonly TableSchema[]): RowStore {
   const siblings = new Map(tables.map((table) => [table.name, table.siblings]));
   return new RowStore(
@@ -105,7 +111,7 @@ export function rowsToFill(engine: StorageEngine, clusterId: string, tables: rea
   );
 }
 
-/** Merges the rows of all archived nodes. @throws as restoreNodes */
+/** Merges the rows of all archived nodes. Throws the same errors as `restoreNodes`. */
 export async function mergeChains(
   { chains, scratch, onMerged = () => {}, onDamaged = refuse }: MergeOptions,
   replicasOf: (key: RowKey) => readonly RowStore[],
@@ -115,7 +121,7 @@ export async function mergeChains(
       const release = await chain.fetch?.();
       const table = openScratch(scratch);
       try {
-        // Nothing is merged before all of it has been read.
+        // Replay the whole chain before merging, so that a damaged chain contributes nothing.
         const damage = await replay(chain, table);
         if (damage === null) onMerged(chain, await runToEnd(mergeRows(table, replicasOf)));
         else onDamaged(chain, damage);
@@ -133,7 +139,7 @@ function refuse(_: ArchivedChain, damage: Error): never {
   throw damage;
 }
 
-/** Returns the damage that it meets, if any. */
+/** Replays a chain into `table`. Returns the error if the chain is damaged or unreadable, otherwise null. */
 async function replay({ folder, cipher, names, mark, cut }: ArchivedChain, table: OrderedTable): Promise<Error | null> {
   try {
     await runToEnd(
@@ -162,7 +168,7 @@ function openScratch(directory: string): OrderedTable {
   return new LmdbTables(directory).create();
 }
 
-/** Lets writes go on whenever the work waits for them. */
+/** Runs a generator to completion, yielding to the event loop between steps so that pending writes can finish. */
 export async function runToEnd<T>(steps: Generator<unknown, T>): Promise<T> {
   for (;;) {
     const step = steps.next();

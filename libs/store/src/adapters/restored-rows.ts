@@ -1,4 +1,4 @@
-/** Reads the rows of a backup without a cluster: merges them into a single copy in a directory of its own. */
+/** Reads the rows of a backup without a cluster, by merging all replicas into a single copy in a working directory. */
 import type { Item, RowKey } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { LostWrites } from '../core/backup/lost-writes.js';
@@ -15,7 +15,7 @@ const OWNER = { clusterId: 'restored', nodeId: 'reader' };
 
 export interface RestoredRowsOptions extends Pick<MergeOptions, 'chains' | 'onDamaged'> {
   readonly tables: readonly TableSchema[];
-  /** Empty or new; the caller removes it. */
+  /** An empty or new working directory. The caller removes it afterwards. */
   readonly directory: string;
 }
 
@@ -25,7 +25,7 @@ export class RestoredRows {
     private readonly store: RowStore,
   ) {}
 
-  /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete; the system's error */
+  /** @throws TriptychError STORE_RECORD_CORRUPT if the backup is damaged or incomplete, or a system error */
   static async open({ tables, directory, ...merge }: RestoredRowsOptions): Promise<RestoredRows> {
     const { engine } = openLmdbEngine({ directory: `${directory}/rows`, ...OWNER, clock: systemClock });
     const store = rowsToFill(engine, OWNER.clusterId, tables);
@@ -39,32 +39,35 @@ export class RestoredRows {
     }
   }
 
-  /** By name. */
+  /** Yields the rows of a table, ordered by name. */
   rowsOf(table: string): Generator<RowKey> {
     return rowsIn(this.engine, table);
   }
 
-  /** All items of a row, in order. */
+  /** Returns all items of a row, in list order. */
   items(key: RowKey): readonly Item[] {
     return this.store.page(key, Infinity).items;
   }
 
-  /** The writes that made an item what it is, encoded. A replica that knows of its removal ignores them. */
+  /** Returns the encoded deltas of an item's live versions. A replica that has seen the item's removal ignores them. */
   writesOf(key: RowKey, item: string): readonly Uint8Array[] {
     return this.store.versions(key, item).map((delta) => encodeDelta(delta));
   }
 
-  /** The operations that a row has applied. */
+  /** Returns the set of operations that the row has seen. */
   knowledge(key: RowKey): RowKnowledge {
     return this.store.header(key);
   }
 
-  /** The live versions of an item. */
+  /** Returns the live versions of an item. */
   versions(key: RowKey, item: string): readonly LiveDelta[] {
     return this.store.versions(key, item);
   }
 
-  /** What a running cluster lacks of a row. @param seen of a quorum read of the row in that cluster */
+  /**
+   * Determines which writes to a row a running cluster has lost.
+   * @param seen the `seen` field returned by a quorum read of the row in that cluster
+   */
   lostWrites(key: RowKey, seen: Uint8Array): LostWrites {
     return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
   }

@@ -1,6 +1,6 @@
 /**
- * A store node's end of backups over the wire (core/backup/backup-messages.ts). Files are read by libuv's threads, so requests do not wait for the
- * disk. The process that makes the backup sets the pace: it asks for one piece after the other.
+ * The store node's side of a remote backup (core/backup/backup-messages.ts). Files are read on the libuv thread pool, so client
+ * requests do not wait for the disk. The backup process controls the rate by requesting the chunks in sequence.
  */
 import { createHash } from 'node:crypto';
 import { TriptychError } from '@app/contracts';
@@ -19,11 +19,11 @@ import { listSegments } from '../node/storage/log-recovery.js';
 import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import { HeldFiles } from './held-files.js';
 
-/** Files of a run that is silent for so long are let go of. It may be verifying a large copy meanwhile. */
+/** Idle time after which a run's files are released. It is long because the run may be verifying a large copy. */
 const SILENCE_LIMIT_MS = 5 * 60_000;
-/** Each keeps files on the disk that the node has removed. */
+/** Limit on concurrent runs. Each run holds deleted files open, which uses disk space. */
 const RUNS_MAX = 4;
-/** Opening one takes some 10 us. */
+/** Files opened per event loop turn. Opening one takes about 10 microseconds. */
 const FILES_A_TURN = 50;
 const NAME = /^[\w-]{1,64}$/;
 
@@ -33,7 +33,7 @@ interface Run {
 }
 
 export interface ServedBackupsPorts extends MarkedNode {
-  /** The node's data. */
+  /** The node's data directory. */
   readonly directory: string;
   readonly clock: Clock;
 }
@@ -44,8 +44,8 @@ export class ServedBackups {
   constructor(private readonly ports: ServedBackupsPorts) {}
 
   /**
-   * @param payload a BackupRequest, unchecked
-   * @throws TriptychError REQUEST_INVALID; STORE_FAILED if the run is not known, because the node was restarted or the run was silent
+   * Validates and handles a BackupRequest.
+   * @throws TriptychError REQUEST_INVALID; STORE_FAILED if the run is unknown because it timed out or the node restarted
    */
   answer(payload: unknown): Observable<BegunBackup | BackupStanding | MarkedLog | Uint8Array | null> {
     const request = checked(payload);
@@ -106,7 +106,7 @@ export class ServedBackups {
   }
 }
 
-/** Lets requests be served in between. */
+/** Runs the steps in batches, yielding to the event loop in between so that requests are still served. */
 function byTurns(steps: Generator<void>): Observable<never> {
   return new Observable((subscriber) => {
     const goOn = (): void => {
@@ -125,7 +125,7 @@ function readPiece(
   files: HeldFiles,
   { name, offset, length, known }: Extract<BackupRequest, { kind: 'read' }>,
 ): Observable<Uint8Array | null> {
-  // The request is a view of a buffer that is used again.
+  // Copy the hash, because the request is a view of a buffer that will be reused.
   const hash = known === undefined ? null : Buffer.from(known);
   return files
     .readLater(name, offset, length)

@@ -1,4 +1,4 @@
-/** Calls to other replicas over the wire: one client per peer, connected as soon as the node starts. */
+/** Implements PeerTransport with one WireClient per peer. The clients connect as soon as the node starts. */
 import { Observable, type Subscriber } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext, type NodeId, type RingMember } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -35,7 +35,7 @@ export class WirePeerTransport implements PeerTransport {
     this.reach(options.members);
   }
 
-  /** Replaces the peers that can be called. Calls in flight to any other peer fail. */
+  /** Replaces the set of peers. In-flight calls to a removed peer fail. */
   reach(members: readonly RingMember[]): void {
     const { self, members: _, ...shared } = this.options;
     this.#members = members;
@@ -91,7 +91,7 @@ export class WirePeerTransport implements PeerTransport {
 }
 
 class ReplySink implements CallSink {
-  /** A client known to be down refuses within the call, but the port promises that nothing settles that early. */
+  /** True during `begin`. A disconnected client fails synchronously, but the port guarantees that calls settle asynchronously. */
   isStarting = true;
 
   constructor(

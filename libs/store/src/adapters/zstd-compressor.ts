@@ -1,13 +1,14 @@
 /**
- * Compresses checkpoints with Zstandard, level 1. On records of favorites, deflate at level 1 takes twice the time for a larger result, and
- * higher Zstandard levels take more time to save a few percent. Simulations compress too, so another version of Zstandard may change the
- * run of a seed. Source: Collet and Kucherawy, Zstandard Compression and the application/zstd Media Type, RFC 8878.
+ * Compresses checkpoints with Zstandard level 1. On favorites records, deflate level 1 takes twice as long and compresses less,
+ * and higher Zstandard levels are slower for a gain of a few percent. Simulations compress too, so a different Zstandard version
+ * may change the run that a seed produces.
+ * Source: Collet and Kucherawy, Zstandard Compression and the application/zstd Media Type, RFC 8878.
  */
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
 import type { Compressor } from '../ports/compressor.js';
 
 const COMPRESSION = { params: { [constants.ZSTD_c_compressionLevel]: 1 } };
-/** Level 1 uses a window of 512 KiB. A frame that asks for more is not ours, and gets no memory. */
+/** Level 1 uses a 512 KiB window. A frame that needs more was not written by the store, and is rejected before allocation. */
 const WINDOW_LOG_MAX = 19;
 
 export const zstdCompressor: Compressor = {
@@ -20,7 +21,7 @@ export const zstdCompressor: Compressor = {
       });
       return expanded.length === byteCount ? expanded : null;
     } catch {
-      return null; // every error means that we did not write these bytes
+      return null; // any error means that `compress` did not produce these bytes
     }
   },
 };

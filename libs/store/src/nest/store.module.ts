@@ -1,6 +1,6 @@
 /**
- * A store node in a Nest application: `StoreNode` can be injected. In a microservice over the wire, the module also answers those messages
- * of clients whose payloads are plain msgpack. A node started by `startNode` answers all messages by itself (node-messages.ts).
+ * Makes a `StoreNode` injectable in a Nest application. In a wire microservice, the module also handles the client messages that
+ * have plain msgpack payloads. A node started by `startNode` handles all messages itself (node-messages.ts).
  */
 import { assert, PATTERNS } from '@app/contracts';
 import { WireContext, type WireHandler } from '@app/wire';

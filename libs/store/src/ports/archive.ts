@@ -1,8 +1,8 @@
-/** A folder of a backup: files that are written once and read later. */
+/** One folder of a backup. Its files are written once and never modified. */
 import type { ReadableFiles } from './disk.js';
 
 export interface Archive extends ReadableFiles {
-  /** Begins a file, which is written all-or-nothing and replaces a file of the same name. @throws the system's error */
+  /** Starts a file that is written atomically and replaces any file of the same name. May throw a system error. */
   begin(name: string): ArchiveFile;
 }
 

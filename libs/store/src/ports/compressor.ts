@@ -1,12 +1,12 @@
 /**
- * Compresses and expands pieces of at most a few MiB, within the call. The result depends on the bytes alone, so simulations can use
- * the production implementation.
+ * Synchronously compresses and decompresses chunks of up to a few MiB. The output is deterministic, so simulations can use the
+ * production implementation.
  */
 export interface Compressor {
   compress(bytes: Uint8Array): Uint8Array;
   /**
-   * Returns what `compress` was given; null if that is not exactly `byteCount` bytes, or if the input is malformed. Never allocates
-   * more than `byteCount`, whatever the input claims, and never throws.
+   * Decompresses `bytes`. Returns null if the input is malformed or the result is not exactly `byteCount` bytes. Never throws,
+   * and never allocates more than `byteCount`, whatever size the input claims.
    */
   expand(bytes: Uint8Array, byteCount: number): Uint8Array | null;
 }

@@ -1,40 +1,41 @@
 /**
- * The disk, as the commit log sees it: a flat directory of append-only files. What is promised, and what is not:
- * bytes appended are readable at once by `read`, survive the end of the process, and survive a power loss only when a
- * `sync` that was asked for after the append has succeeded. Anything not synced may be lost, whole or in part, from the
- * end or torn in the middle. A failed `sync` proves nothing about any byte since the last good one, for ever: the caller
- * must stop trusting the file (fsyncgate), never ask again and believe the second answer.
+ * The commit log's view of the disk: a flat directory of append-only files.
  *
- * Calls made while a node serves (`append`, `sync`, `remove`) take a callback, called exactly once and never within the
- * call, so a stalled disk stalls them and not the process; those about one file are carried out in the order asked for. The
- * rest are synchronous and throw the system's error: for start and stop, and for reading back what was just written.
+ * Appended bytes are immediately visible to `read` and survive a process crash. They survive a power loss only after a later
+ * `sync` has succeeded. Unsynced data may be lost entirely, truncated, or torn in the middle. After a failed `sync`, all bytes
+ * written since the last successful one are permanently in doubt. The caller must stop trusting the file, even if a retry
+ * succeeds (fsyncgate).
+ *
+ * The methods used while a node serves requests (`append`, `sync`, `remove`) take a callback, which is called exactly once and
+ * always asynchronously, so a stalled disk does not block the process. Operations on one file run in call order. The other
+ * methods are synchronous and throw system errors. They are meant for startup, shutdown, and reading back recently written data.
  */
 export interface Disk {
   list(): string[];
   sizeBytes(name: string): number;
-  /** The whole file, or `length` bytes of it from `offset` (less at its end), as the caller's own bytes. */
+  /** Reads the whole file, or up to `length` bytes at `offset`. The caller owns the result. */
   read(name: string, offset?: number, length?: number): Uint8Array;
-  /** Writes a whole small file, durable and all-or-nothing (temporary file, sync, rename, directory sync). */
+  /** Writes a small file atomically and durably (temporary file, sync, rename, directory sync). */
   replace(name: string, bytes: Uint8Array): void;
   freeBytes(): number;
-  /** Stays the same for this directory on this device; a copy, or another disk, has a different one. */
+  /** Returns an id that is stable for this directory on this device, and differs for a copy or another disk. */
   fingerprint(): string;
 
   /** Appends all of `bytes`, creating the file if needed. The caller must not change `bytes` until `settled` runs. */
   append(name: string, bytes: Uint8Array, settled: Settled): void;
-  /** Makes all that was appended to the file before this call durable, its name in the directory included. */
+  /** Makes all earlier appends to the file durable, along with its directory entry. */
   sync(name: string, settled: Settled): void;
   /** Removes a file, if it exists. It may reappear after a power loss. */
   remove(name: string, settled?: Settled): void;
-  /** Closes the directory. Calls in progress are not settled any more; `released` runs once they have ended. Idempotent. */
+  /** Closes the directory. Operations in progress never settle; `released` runs once they have finished. Idempotent. */
   close(released?: () => void): void;
 }
 
-/** Files that only need to be read. */
+/** Read-only access to a directory. */
 export type ReadableFiles = Pick<Disk, 'list' | 'sizeBytes' | 'read'>;
 
 export type Settled = (error?: Error) => void;
 
-/** The system's error codes for data that the medium or file system cannot return. */
+/** System error codes that mean that the medium or file system cannot return the data. */
 const UNREADABLE: ReadonlySet<unknown> = new Set(['EIO', 'EUCLEAN', 'EBADMSG']);
 export const isUnreadable = (error: unknown): boolean => UNREADABLE.has((error as { readonly code?: unknown } | null)?.code);

@@ -1,21 +1,23 @@
 /**
- * Storage as a node sees it: an ordered map from bytes to bytes, with one writer. A batch is written whole or not at all, and batches
- * become durable in the order of `write`. **Reads show durable state only**: a batch becomes visible to `get` and `scan` when it is
- * durable, all at once, just before its callback runs. A writer must keep track of its own batches in flight.
+ * A node's view of storage: an ordered map from bytes to bytes, with a single writer. Batches are atomic, and become durable in
+ * the order of the `write` calls. **Reads see only durable state**: a batch becomes visible to `get` and `scan` once it is
+ * durable, just before its callback runs. The writer must track its own in-flight batches.
  *
- * Every record has a checksum over key and value, verified on every read; a damaged record is never returned. Keys are 1 to 1024 bytes,
- * compared as unsigned bytes. Values are at most 1 MiB.
+ * Every read verifies a checksum over the record's key and value, so a damaged record is never returned. Keys are 1 to 1024
+ * bytes, compared as unsigned bytes. Values are at most 1 MiB.
  */
 import type { Mutation, WriteBatch } from '../core/codec/log-record.js';
 
 export type { Mutation, WriteBatch };
 
-/** 'commit': settled when the write is on disk. 'periodic': when the operating system has it, with a sync later (EngineSettings). */
+/**
+ * When a write settles. 'commit': once it is on disk. 'periodic': once the OS has it, to be synced later (see EngineSettings).
+ */
 export type Durability = 'commit' | 'periodic';
 
 export interface StorageEngine {
   /**
-   * The value as a copy that the caller may keep; undefined if there is none.
+   * Returns a copy of the value, or undefined if the key does not exist.
    * @throws TriptychError STORE_RECORD_CORRUPT if the record fails its checksum
    */
   get(key: Uint8Array): Uint8Array | undefined;
@@ -26,42 +28,45 @@ export interface StorageEngine {
    */
   scan(range: KeyRange, visit: (key: Uint8Array, value: Uint8Array | null) => boolean | void): void;
   /**
-   * Makes the batch durable, then visible, then calls `settled` once, never within this call. The bytes are copied at once, so the
-   * caller may reuse them. After a failure neither this batch nor any later one becomes visible, `state` is 'failed', and every later
-   * write fails: what reached the disk is unknown until a restart has recovered it.
+   * Makes the batch durable, then visible, then calls `settled` exactly once, asynchronously. The bytes are copied immediately,
+   * so the caller may reuse them. After a failure, `state` is 'failed', every later write fails, and neither this batch nor any
+   * later one becomes visible. What reached the disk is unknown until recovery runs at the next start.
    *
-   * Several batches can become visible together. `shown` runs for each of them before any is settled, to update whatever must agree
-   * with the records; it does not run if the batch fails.
-   * @throws TriptychError STORE_VALUE_TOO_LARGE if a key or value exceeds its limit; nothing was written
+   * Several batches can become visible together. `shown` runs for each of them before any is settled, so that derived state can
+   * be kept consistent with the records. It does not run if the batch fails.
+   * @throws TriptychError STORE_VALUE_TOO_LARGE if a key or value exceeds its limit; nothing is written
    */
   write(batch: WriteBatch, settled: (error?: Error) => void, durability?: Durability, shown?: () => void): void;
   readonly state: 'open' | 'failed' | 'closed';
-  /** The error that ended writing, if `state` is 'failed'. Its cause is the system's error. */
+  /** The error that stopped writes, if `state` is 'failed'. Its `cause` is the system error. */
   readonly failure: Error | null;
-  /** Log sequence number of the last durable batch, counting from 1 in a new directory. Peers witness it. */
+  /** Log sequence number (LSN) of the last durable batch, starting at 1 in a new directory. The node's witnesses record it. */
   readonly durableLsn: number;
   stats(): EngineStats;
   /**
-   * Reads the files that the next recovery would use, and returns what is damaged. Each step reads a piece of at most 256 KiB, or one
-   * group if that is larger, and yields its size in bytes. The caller sets the pace.
+   * Verifies the files that the next recovery would use, and returns any damage found. Each step reads up to 256 KiB, or one
+   * group if that is larger, and yields the number of bytes read, so that the caller can limit the rate.
    */
   checkFiles(): Generator<number, readonly FileDamage[]>;
   /**
-   * Sets the function that is called with the keys of damaged records when a checkpoint comes across them. It must rewrite or delete them:
-   * that checkpoint fails, and so does the next one that finds them. Reads report damage to their callers instead. An engine
-   * without checkpoints does not need it.
+   * Registers a handler for the keys of damaged records found during a checkpoint. That checkpoint fails, and so does every later
+   * one until the handler rewrites or deletes the records. Reads report damage to their callers instead. An engine without
+   * checkpoints can omit this method.
    */
   onDamage?(repair: (keys: readonly Uint8Array[]) => void): void;
-  /** Takes a checkpoint now. Used when a checkpoint or the log behind it is found damaged, because recovery then depends less on it. */
+  /**
+   * Takes a checkpoint now. Used when a checkpoint or the log after it is damaged, to make recovery less dependent on those
+   * files.
+   */
   takeCheckpoint(): void;
   /**
-   * Closes the last segment of the log, for backups. `closed` gets its file name once the file never changes again; it is not called if the
-   * engine fails first. Call it after a write: a log without any has no segment.
+   * Closes the log's current segment for a backup. `closed` receives the file name once the file is immutable, and is not called
+   * if the engine fails first. Call this only after a write, because an empty log has no segment.
    */
   closeSegment(closed: (name: string) => void): void;
   /**
-   * Marks the directory, durably before this returns, as one that releases without features (features.ts) must refuse.
-   * @throws the system's error if the disk refuses
+   * Synchronously and durably marks the directory, so that releases without feature support (features.ts) cannot open it.
+   * @throws a system error if the write fails
    */
   raiseFormat(): void;
   /** Waits for writes in flight, leaves a clean-stop marker unless the engine has failed, and closes. Idempotent. */
@@ -77,7 +82,7 @@ export interface KeyRange {
 export const MAX_KEY_BYTES = 1024;
 export const MAX_VALUE_BYTES = 1024 * 1024;
 
-/** Counts since the engine was opened, unless stated otherwise. */
+/** Counters since the engine was opened, unless stated otherwise. */
 export interface EngineStats {
   readonly batches: number;
   /** Syncs of the log. batches / syncs is the group-commit ratio. */
@@ -98,21 +103,23 @@ export interface FileDamage {
   readonly reason: string;
 }
 
-/** How the last run ended, as found on opening. Decides which rows keep their vote. */
+/** How the previous run ended, as determined on opening. This decides on which rows the node can still vote. */
 export interface Recovery {
   /** The directory was empty: the node is new, or lost its disk. */
   readonly isNew: boolean;
-  /** False after a crash, a kill or a power loss, in a copy of a directory and in a new one: acknowledged writes may be missing. */
+  /** False after a crash, kill or power loss, and for a copied or new directory. Acknowledged writes may then be missing. */
   readonly cleanStop: boolean;
   /** False if this is a copy of the directory last opened, or if it is on another device now. */
   readonly sameDirectory: boolean;
   /** The last batch found. If peers have witnessed a higher number, this is an old disk. */
   readonly durableLsn: number;
   readonly replayedBatches: number;
-  /** Bytes at the end of the last log segment that were cut off because they were not a complete group. */
+  /** Bytes truncated from the end of the last log segment because they did not form a complete group. */
   readonly tornBytes: number;
-  /** The log was cut before complete batches, as `periodic` durability requires: acknowledged writes may be missing. */
+  /** Recovery discarded complete batches after a gap, which `periodic` durability allows. Acknowledged writes may be missing. */
   readonly isCut: boolean;
-  /** Some tables were periodic since the last clean stop. They may lack acknowledged writes, whatever their setting is now. */
+  /**
+   * Some tables have been periodic since the last clean stop. They may lack acknowledged writes, whatever their current setting.
+   */
   readonly wasPeriodic: boolean;
 }

@@ -1,26 +1,26 @@
 /**
- * What `backup` asks of a store node on another machine, in the pattern `store.backup`. A run holds the files that it copies, so the node can go
- * on and remove them:
+ * The requests that `triptych backup` sends to a remote store node, under the pattern `store.backup`. The node keeps a run's
+ * files open, so it can still delete them as usual while they are copied.
  *
- *     begin      before the mark is sent: holds the node's checkpoints
- *     standing   tells whether a mark would count, without writing one
- *     mark       writes a mark into the log, and holds the closed segments up to it
- *     read       a piece of a file: bytes, fewer at its end, or null if the backup has the same
- *     completed  records that the backup has everything up to the mark
- *     end        lets go of the files
+ *     begin      holds the node's checkpoints open; sent before the mark
+ *     standing   reports whether a mark would count, without writing one
+ *     mark       writes a mark to the log, and holds the closed segments up to the mark
+ *     read       returns a chunk of a file (shorter at its end), or null if the backup's copy is identical
+ *     completed  records that the backup is complete up to the mark
+ *     end        releases the files
  *
- * Every request may be repeated. Only processes with the role `backup` may send them. Earlier releases reject `standing` and
- * `completed` with REQUEST_INVALID.
+ * Every request is safe to retry, and requires the role `backup`. Older releases reject `standing` and `completed` with
+ * REQUEST_INVALID.
  */
 import type { RingMember } from '@app/contracts';
 import type { OfferedCheckpoint, OfferedSegment } from './copy-plan.js';
 import type { Mark } from './mark.js';
 
-/** The most that one `read` returns. Larger pieces would delay the requests of devices. */
+/** Maximum size of one `read`. Larger chunks would delay client requests. */
 export const PIECE_MAX_BYTES = 256 * 1024;
 
 export type BackupRequest =
-  /** `run` is a unique name that the sender chooses. */
+  /** `run` is a unique id chosen by the sender. */
   | { readonly kind: 'begin'; readonly run: string }
   | { readonly kind: 'standing'; readonly run: string }
   | { readonly kind: 'completed'; readonly run: string; readonly mark: Mark }
@@ -30,9 +30,9 @@ export type BackupRequest =
       readonly run: string;
       readonly name: string;
       readonly offset: number;
-      /** 1 to PIECE_MAX_BYTES. */
+      /** At most PIECE_MAX_BYTES. A length of 0 serves as a keepalive. */
       readonly length: number;
-      /** The SHA-256 of what the backup has of this piece. */
+      /** SHA-256 of the backup's existing copy of this chunk. */
       readonly known?: Uint8Array;
     }
   | { readonly kind: 'end'; readonly run: string };
@@ -42,25 +42,25 @@ export interface BegunBackup {
   readonly checkpoints: readonly OfferedCheckpoint[];
 }
 
-/** What decides whether a node's copy counts for a restore point. */
+/** The node state that determines whether the node's copy counts towards a restore point. */
 export interface BackupStanding {
-  /** False while the node has no vote for some of the rows that it has among `members`: it may lack acknowledged writes. */
+  /** False while the node cannot vote on some of the rows that it replicates under `members`: it may lack acknowledged writes. */
   readonly isComplete: boolean;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';
   /** During a membership change, the old members. */
   readonly members: readonly RingMember[];
-  /** The new members during a change, else null. Absent from earlier releases. */
+  /** The new members during a membership change, otherwise null. Older releases omit this field. */
   readonly next?: readonly RingMember[] | null;
-  /** False if the node has certainly accepted no proposal for the next epoch. Absent from earlier releases. */
+  /** False only if the node has definitely not accepted a proposal for the next epoch. Older releases omit this field. */
   readonly mayHaveVoted?: boolean;
 }
 
-/** How a node took a mark. */
+/** A node's response to a mark. */
 export interface MarkAnswer extends BackupStanding {
-  /** File name of the segment with the mark. */
+  /** File name of the segment that contains the mark. */
   readonly segment: string;
-  /** Another one after a disk was lost or replaced: its log begins anew. */
+  /** Identifies the data directory. It changes when the disk is lost or replaced, and the log then starts from scratch. */
   readonly directory: string;
 }
 

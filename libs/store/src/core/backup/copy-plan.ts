@@ -1,15 +1,16 @@
 /**
- * What to copy of a node's files. A backup keeps a **chain** of each node: a checkpoint, and all segments of the log from there on without a
- * gap. The next backup adds the segments since the last one.
+ * Decides which of a node's files to copy. A backup keeps a **chain** for each node: a checkpoint followed by an unbroken
+ * sequence of log segments. Each incremental backup appends the new segments.
  *
- * A new chain begins if the node has trimmed segments that the old one lacks, or if its disk was replaced. It also begins once the chain is
- * far longer than a new one would be, because a restore has to replay all of it, and once it is older than backups are to be kept. Such a chain
- * begins before the last mark, so that times between that mark and the next can be restored too (time-cut.ts).
+ * A new chain is required if the node has trimmed segments that the old chain lacks, or if its disk was replaced. A new chain is
+ * also started if the old one exceeds the retention period, or is much longer than a new one would be, since a restore replays
+ * the whole chain. In these two cases the new chain starts before the last mark, so that times between that mark and the next
+ * remain restorable (time-cut.ts).
  */
 export interface OfferedCheckpoint {
   readonly name: string;
   readonly lsn: number;
-  /** The last batch of which it may have something. */
+  /** LSN of the last batch that the checkpoint may contain, even in part. */
   readonly throughLsn: number;
   readonly sizeBytes: number;
 }
@@ -21,7 +22,7 @@ export interface OfferedSegment {
 }
 
 export interface Offer {
-  /** Complete before the mark was sent, newest first. */
+  /** Checkpoints that were complete before the mark was sent, newest first. */
   readonly checkpoints: readonly OfferedCheckpoint[];
   /** Closed segments up to the mark, oldest first. */
   readonly segments: readonly OfferedSegment[];
@@ -29,26 +30,29 @@ export interface Offer {
 
 export interface ChainState {
   readonly throughLsn: number;
-  /** Of the last mark. */
+  /** LSN of the last mark. */
   readonly markLsn: number;
-  /** Of all its files. */
+  /** Total size of the chain's files. */
   readonly sizeBytes: number;
-  /** Begin a new one as soon as a checkpoint allows it. */
+  /** If true, a new chain is started as soon as a suitable checkpoint exists. */
   readonly isOld?: boolean;
 }
 
 export interface CopyPlan {
   readonly beginsChain: boolean;
-  /** In the order of a replay: a checkpoint first, if any. */
+  /** File names in replay order, starting with the checkpoint if there is one. */
   readonly names: readonly string[];
 }
 
-/** With a chain at most this many times as long as a new one, backups write at most half again as much as the log. */
+/** Maximum size of a chain, as a multiple of a new one. With this value, backups write at most 1.5 times as much as the log. */
 const CHAIN_LENGTH_MAX = 3;
-/** Shorter chains are replayed in seconds. */
+/** A chain below this size replays in seconds, so its length is no reason to replace it. */
 const SHORT_CHAIN_BYTES = 256 * 1024 * 1024;
 
-/** Null if the offer has a gap: the node trimmed its log while it was being listed. @param chain null if there is none to continue */
+/**
+ * Returns the files to copy, or null if the offer has a gap because the node trimmed its log during the listing.
+ * @param chain the chain to continue, or null if there is none
+ */
 export function planCopy(chain: ChainState | null, { checkpoints, segments }: Offer): CopyPlan | null {
   const next = chain === null ? -1 : segments.findIndex(({ firstLsn }) => firstLsn === chain.throughLsn + 1);
   if (chain !== null && next >= 0) {

@@ -3,8 +3,8 @@
  * removal leaves no record, but can be inferred: the backup's causal context covers the item's dots, yet the backup no longer
  * holds the item. A dot that the backup has never seen was written later, so its item is left unchanged.
  *
- * Contexts cannot show whether a lost item was removed again after the loss, because they do not tell which item a dot belongs to.
- * Such an item is marked as doubtful.
+ * Contexts do not record which item a dot belongs to, so they cannot show whether a lost item was removed after the loss. Such an
+ * item is marked as doubtful.
  */
 import type { CausalContext } from '../causality/causal-context.js';
 import { sameDot, type Dot } from '../causality/dot.js';
@@ -13,11 +13,11 @@ import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDelta, encodeDelta, isCell, type LiveDelta } from '../row/delta.js';
 
 export interface ItemRepair {
-  /** Deltas to commit again, encoded. Replicas that know of their removal ignore them. */
+  /** Encoded deltas to commit again. Replicas that have seen their removal ignore them. */
   readonly writes: readonly Uint8Array[];
   /** Whether to remove the cluster's versions of the item after the writes. */
   readonly isOutdated: boolean;
-  /** Set if the item may have been removed since the backup. It is then put back only if `writes` is not empty. */
+  /** Set if the item may have been removed since the backup. The item is then restored only if `writes` is not empty. */
   readonly isDoubtful?: true;
 }
 
@@ -26,7 +26,10 @@ const NOTHING: ItemRepair = { writes: [], isOutdated: false };
 export class LostWrites {
   readonly #applied: CausalContext;
 
-  /** @param versionsOf the live versions of an item in the backup   @param seen of a quorum read of the row in the cluster */
+  /**
+   * @param versionsOf returns the live versions of an item in the backup
+   * @param seen the `seen` field returned by a quorum read of the row in the cluster
+   */
   constructor(
     private readonly backup: RowKnowledge,
     private readonly versionsOf: (item: string) => readonly LiveDelta[],
@@ -40,19 +43,22 @@ export class LostWrites {
     return this.#applied.covers(this.backup.context);
   }
 
-  /** For an item that the cluster does not have. */
+  /** Returns the repair for an item that is absent from the cluster. */
   ofAbsent(item: string): ItemRepair {
     const lost = this.#lostVersions(item);
     const cells = lost.filter(isCell);
     if (cells.length === 0) return NOTHING;
     const writes = lost.map((delta) => encodeDelta(delta));
     if (this.backup.context.covers(this.#applied)) return { writes, isOutdated: false };
-    // If the cluster applied what a lost write replaced, it probably had that value until a later removal.
+    // If the cluster applied a version that a lost write superseded, the item was probably present until a later removal.
     const isProbablyRemoved = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot)));
     return { writes: isProbablyRemoved ? [] : writes, isOutdated: false, isDoubtful: true };
   }
 
-  /** For an item that the cluster has. @param removal prepared in the cluster, so it names the item's live dots there */
+  /**
+   * Returns the repair for an item that is present in the cluster.
+   * @param removal a removal of the item prepared in the cluster, which lists the item's live dots there
+   */
   ofPresent(item: string, removal: Uint8Array): ItemRepair {
     const dots = decodeDelta(removal).supersedes;
     if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;

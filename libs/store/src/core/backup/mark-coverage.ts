@@ -1,11 +1,12 @@
 /**
- * Whether a cluster can be restored to a mark that some nodes have missed. A write is acknowledged by W of the N replicas of its row, so
- * N - W + 1 of them must have the mark: then one of them has the write before it (row model, F9). With three zones, one may be missing.
+ * Decides whether a cluster can be restored to a mark that some nodes missed. W of a row's N replicas acknowledge each write, so
+ * if N - W + 1 replicas have the mark, at least one of them logged the write before the mark (row model, F9). With three zones,
+ * one zone may be missing.
  */
 import type { NodeId } from '@app/contracts';
 import type { ReplicaSet } from '../ring/replica-sets.js';
 
-/** The nodes that are missing from the first set of replicas with too few marks; null if no set has too few. */
+/** Returns the unmarked nodes of the first replica set that has too few marks, or null if every set has enough. */
 export function missingFor(sets: readonly Pick<ReplicaSet, 'nodes'>[], marked: ReadonlySet<string>): readonly NodeId[] | null {
   for (const { nodes } of sets) {
     const missing = nodes.filter((node) => !marked.has(node));

@@ -1,14 +1,14 @@
 /**
- * A mark is a moment to which a cluster can be restored: every node writes it into its own log. Clocks may be an hour wrong, so a time alone
- * says nothing about what happened before what. Of a mark we know two things:
+ * A mark is a record that every node writes to its own log to define a restore point. Clocks may be off by an hour, so timestamps
+ * alone cannot order events. A mark gives two guarantees:
  *
- *     - A write that was acknowledged before the mark was sent is before it in the log of each replica that acknowledged.
- *     - A write that began after all nodes had the mark is after it everywhere.
+ * - A write acknowledged before the mark was sent precedes the mark in the log of every replica that acknowledged it.
+ * - A write started after all nodes had the mark follows the mark in every log.
  *
- * Writes in between may be on either side.
+ * Concurrent writes may fall on either side.
  *
- * The batch that writes the record also removes it, so only the log ever contains it. Checkpoints, the scrubber and older releases never see
- * one.
+ * The batch that writes the record also deletes it, so a mark exists only in the log. Checkpoints, the scrubber and older
+ * releases never see it.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -16,9 +16,9 @@ import { unseal, type Mutation, type WriteBatch } from '../codec/log-record.js';
 import { nodeKey } from '../row/row-keys.js';
 
 export interface Mark {
-  /** Unique. ASCII. */
+  /** A unique ASCII string. */
   readonly id: string;
-  /** By the sender's clock, ms since 1970. For people who choose a moment; nothing else depends on it. */
+  /** The sender's wall time, in ms since 1970. Used only to choose a restore point. */
   readonly sentAtMs: number;
 }
 
@@ -36,7 +36,10 @@ export function markBatch({ id, sentAtMs }: Mark): WriteBatch {
   ];
 }
 
-/** The mark that a logged record is; null if it is another record. @param value sealed   @throws TriptychError STORE_RECORD_CORRUPT */
+/**
+ * Decodes a log mutation, whose value is sealed, as a mark. Returns null if it is not a mark.
+ * @throws TriptychError STORE_RECORD_CORRUPT
+ */
 export function markIn({ key, value }: Mutation): Mark | null {
   if (value === null || Buffer.compare(key, MARK_KEY) !== 0) return null;
   return ByteReader.decode(unseal(key, value) ?? new Uint8Array(0), (reader) => {

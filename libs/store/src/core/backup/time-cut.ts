@@ -1,9 +1,10 @@
 /**
- * Finds the end of a node's log at a time between two marks. Every group has the time of its writer's clock. That clock may be an hour wrong,
- * but both marks have the sender's time, so they show by how much. If it was equally wrong at both marks and never went back in between, it
- * was so all the time, and the cut is right to about a second.
+ * Finds the position in a node's log that corresponds to a time between two marks. Each group is stamped with the node's clock,
+ * which may be off by an hour, but the marks carry the sender's time and so reveal the offset. If the offset is the same at both
+ * marks and the clock never went backwards in between, the offset was constant and the cut is accurate to about a second.
  *
- * Refused: a mark each second. It would cost an idle cluster a sync a second on each node, and whoever sent them would have to be always up.
+ * Writing a mark every second would avoid this, but would cost each idle node a sync per second and require a sender that is
+ * always running.
  */
 import { TriptychError } from '@app/contracts';
 import type { Mark } from './mark.js';
@@ -12,11 +13,11 @@ const TOLERANCE_MS = 1_000;
 
 export class TimeCut {
   #isPast = false;
-  /** By how much the node's clock was ahead of the sender's; null before the first mark. */
+  /** Offset of the node's clock from the sender's, positive if ahead. Null until the first mark is reached. */
   #aheadMs: number | null = null;
   #latestMs = 0;
 
-  /** @param atMs by the sender's clock, after the one mark and before the other */
+  /** @param atMs the target time on the sender's clock, between the two marks */
   constructor(
     private readonly after: Mark,
     private readonly before: Mark,
@@ -24,9 +25,10 @@ export class TimeCut {
   ) {}
 
   /**
-   * Whether a group was written by then. Must be asked for every group, in order, up to the one that has the second mark.
-   * @param wallMs when the group was opened, by the node's clock   @param marks that the group has
-   * @throws TriptychError STORE_FAILED if the clock was changed between the marks
+   * Returns whether a group was written by the target time. Call it for every group in order, up to the one with the second mark.
+   * @param wallMs the time at which the group was opened, on the node's clock
+   * @param marks the marks in the group
+   * @throws TriptychError STORE_FAILED if the node's clock was adjusted between the marks
    */
   includes(wallMs: number, marks: readonly Mark[]): boolean {
     const has = ({ id }: Mark): boolean => marks.some((mark) => mark.id === id);

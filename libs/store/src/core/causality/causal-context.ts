@@ -1,22 +1,25 @@
 /**
- * An immutable set of dots, stored as intervals per actor: the store's version vector. A row's context is the set of operations applied
- * to it. A hole, left by a dot that was prepared but never committed, costs one more interval. "Highest counter plus the dots beyond the
- * gap" would grow with every later dot instead (row model, C2).
+ * The store's version vector: an immutable set of dots, stored as intervals per actor. A row's context is the set of operations
+ * applied to it. A dot that was prepared but never committed leaves a gap, which costs one extra interval. The usual
+ * representation, a highest contiguous counter plus individual dots, would grow with every dot after the gap (row model, C2).
  */
 import type { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
 import type { ActorId, Dot } from './dot.js';
 
-/** Inclusive intervals in one flat array: [first, last, first, last, ...], ascending, with a gap between neighbours. */
+/** Inclusive intervals as a flat array [first, last, first, last, ...], ascending and never adjacent. */
 type Intervals = readonly number[];
 
 export class CausalContext {
   static readonly EMPTY = new CausalContext([], []);
-  /** Cached from the second use on: every reply contains the row's context, which has many actors after many restarts. */
+  /** The encoding, cached from its second use. Every reply contains the row's context, which grows with each restart. */
   #bytes: Uint8Array | null = null;
   #wasEncoded = false;
 
-  /** @param actors sorted; shared with the contexts that this one was made from   @param ranges the intervals of each, never none */
+  /**
+   * @param actors sorted; the array may be shared with the context that this one was derived from
+   * @param ranges the intervals of each actor, never empty
+   */
   private constructor(
     private readonly actors: readonly ActorId[],
     private readonly ranges: readonly Intervals[],
@@ -56,7 +59,7 @@ export class CausalContext {
     return index >= 0 && contains(this.ranges[index]!, dot.counter);
   }
 
-  /** 0 if the actor has no dots. */
+  /** Returns the actor's highest counter, or 0 if the actor has no dots. */
   highest(actor: ActorId): number {
     const index = indexOf(this.actors, actor);
     return index < 0 ? 0 : this.ranges[index]!.at(-1)!;
@@ -131,7 +134,9 @@ export class CausalContext {
     }
   }
 
-  /** Layout: actor count; per actor, sorted: 8 bytes and the interval count; per interval: the gap since the last one and its length. */
+  /**
+   * Layout: actor count; for each actor in order, its 8-byte id and interval count; for each interval, the gap and the length.
+   */
   encode(writer: ByteWriter): void {
     if (this.actors.length < 2 || !this.#wasEncoded) {
       this.#wasEncoded = true;
@@ -160,7 +165,7 @@ export class CausalContext {
     }
   }
 
-  /** @throws TriptychError STORE_RECORD_CORRUPT on bytes that `encode` cannot have written */
+  /** @throws TriptychError STORE_RECORD_CORRUPT if the bytes are not a valid encoding */
   static decode(reader: ByteReader): CausalContext {
     const actorCount = reader.varint();
     if (actorCount === 0) return CausalContext.EMPTY;
@@ -182,7 +187,7 @@ export class CausalContext {
         end = last + 1;
       }
       actors.push(actor);
-      ranges.push(intervals.slice()); // `push` leaves room for 17 numbers, and headers are cached
+      ranges.push(intervals.slice()); // trim spare capacity: `push` allocates 17 slots, and headers are cached
     }
     return new CausalContext(actors, ranges);
   }
@@ -195,7 +200,7 @@ export class CausalContext {
 
 const NO_INTERVALS: Intervals = [];
 
-/** The index of the actor; if it is absent, the bitwise complement of the index where it belongs. */
+/** Returns the actor's index or, if the actor is absent, the bitwise complement of its insertion point. */
 function indexOf(actors: readonly ActorId[], actor: ActorId): number {
   let low = 0;
   let high = actors.length - 1;

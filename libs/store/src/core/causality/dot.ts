@@ -1,17 +1,18 @@
 /**
- * A dot identifies one operation in one row: the actor that created it, and that actor's counter in the row. An actor is one run of a
- * node, 16 random hex digits, and never a client. So the number of actors is bounded by replicas and their restarts.
+ * A dot identifies one operation on one row: the actor that created it, and that actor's counter for the row. An actor is one run
+ * of a node, identified by 16 random hex digits. Clients are never actors, so the number of actors is bounded by the replicas and
+ * their restarts.
  *
- * No actor uses a counter twice in a row (row model, F10). That is why every start draws a fresh actor, and so does a row that is found
- * damaged. Keeping the old one would save 12 bytes per restart and row, but every counter would have to be on disk before PREPARE
- * answers, since a prepared delta may be committed hours later.
+ * An actor must never reuse a counter within a row (row model, F10). A node therefore picks a new actor on every start, and for
+ * any row that it finds damaged. Keeping the old actor would save 12 bytes per restart and row, but PREPARE would have to make
+ * each counter durable before responding, since a prepared delta may be committed hours later.
  * Source: Preguiça et al., Dotted Version Vectors (2012).
  */
 export type ActorId = string & { readonly __brand: 'ActorId' };
 
 export interface Dot {
   readonly actor: ActorId;
-  /** 1, 2, 3 ... for each actor and row; below 2^53. */
+  /** Starts at 1 for each actor and row. Always below 2^53. */
   readonly counter: number;
 }
 

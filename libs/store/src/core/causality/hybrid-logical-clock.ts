@@ -1,32 +1,33 @@
 /**
- * A clock for dating operations. It stays close to wall time, never goes back, and is always ahead of every reading it has heard of. So
- * an operation that knew of another one gets the later date, even if the machines' clocks disagree.
+ * Generates timestamps for operations. The clock stays close to wall time, never goes backwards, and stays ahead of every reading
+ * that it has adopted. An operation that causally follows another therefore gets the later timestamp, even under clock skew.
  *
- * A reading is one number: milliseconds * 256 + a count within the millisecond. A full count carries over into the milliseconds.
- * Readings stay below 2^53 until the year 3084.
+ * A reading is a single number: milliseconds * 256 + a logical counter, which overflows into the milliseconds. Readings stay
+ * below 2^53 until the year 3084.
  *
- * One machine whose clock is far ahead must not take the cluster's dates with it, so a reading more than `maxAheadMs` ahead of our wall
- * clock is not adopted, though its operation is accepted. If most peers are that far ahead, our own clock is behind, and we adopt theirs.
- * Source: Kulkarni et al., Logical physical clocks (2014); the limit on what is adopted follows CockroachDB.
+ * To stop one fast clock from dragging the whole cluster forward, a reading more than `maxAheadMs` ahead of the local wall clock
+ * is not adopted, although its operation is accepted. If most peers are that far ahead, the local clock is assumed to be slow,
+ * and their readings are adopted.
+ * Source: Kulkarni et al., Logical physical clocks (2014); the limit on adopted readings follows CockroachDB.
  */
 import { assert } from '@app/contracts';
 
 const READINGS_PER_MS = 256;
 
-/** The latest date that a reading can hold, ms since 1970 UTC. */
+/** The latest time that a reading can represent, in ms since 1970 UTC. */
 export const MAX_PHYSICAL_MS = 2 ** 45 - 1;
 
-/** ms since 1970 UTC. */
+/** Returns the physical part of a reading, in ms since 1970 UTC. */
 export const physicalMs = (hlc: number): number => Math.floor(hlc / READINGS_PER_MS);
 
-/** The first reading of a millisecond. @param dateMs ms since 1970 UTC, an integer, 0 to MAX_PHYSICAL_MS */
+/** Returns the first reading of a millisecond. `dateMs` is in ms since 1970 UTC, an integer from 0 to MAX_PHYSICAL_MS. */
 export const readingAt = (dateMs: number): number => dateMs * READINGS_PER_MS;
 
 export class HybridLogicalClock {
   #last: number;
   readonly #ahead = new Set<string>();
 
-  /** @param last the highest reading known from before a restart; this clock stays above it */
+  /** @param last the highest reading known from before a restart; new readings are higher */
   constructor(
     readonly maxAheadMs = 60_000,
     last = 0,
@@ -39,7 +40,7 @@ export class HybridLogicalClock {
     return this.#last;
   }
 
-  /** A reading above all that were issued or adopted. @param wallMs ms since 1970 UTC, an integer, 0 to MAX_PHYSICAL_MS */
+  /** Issues a reading higher than `last`. `wallMs` is in ms since 1970 UTC, an integer from 0 to MAX_PHYSICAL_MS. */
   next(wallMs: number): number {
     assert(Number.isInteger(wallMs) && wallMs >= 0 && wallMs <= MAX_PHYSICAL_MS, 'wall time out of range');
     this.#last = Math.max(this.#last + 1, readingAt(wallMs));
@@ -47,7 +48,7 @@ export class HybridLogicalClock {
     return this.#last;
   }
 
-  /** Adopts another node's reading. @returns false if it is too far ahead or not a valid reading */
+  /** Adopts another node's reading. Returns false if the reading is invalid or too far ahead. */
   observe(remote: number, wallMs: number): boolean {
     if (!Number.isSafeInteger(remote) || remote < 0) return false;
     if (remote <= this.#last) return true;
@@ -56,7 +57,9 @@ export class HybridLogicalClock {
     return true;
   }
 
-  /** Like `observe`, for a reading that came with a peer's reply. @param peers all peers */
+  /**
+   * Like `observe`, for a reading in a peer's reply. Also adopts a reading that is too far ahead if most of `peers` are ahead.
+   */
   observePeer(peer: string, peers: readonly string[], remote: number, wallMs: number): boolean {
     const isAhead = Number.isSafeInteger(remote) && physicalMs(remote) > wallMs + this.maxAheadMs;
     if (!isAhead) this.#ahead.delete(peer);

@@ -1,10 +1,10 @@
 /**
- * What one session has seen of one row. The client carries it, so replicas keep no sessions. A replica whose row covers `context` may
- * answer a SESSION read alone. An answer at any other level must cover it too (row model, F19).
+ * The state of one row as seen by one session. The client carries it, so replicas keep no session state. A replica whose row
+ * covers `context` can serve a SESSION read alone. A response at any other level must cover `context` too (row model, F19).
  *
- * `context` never says what a write supersedes: that would remove items that others added meanwhile (C5). Only the dots in `pending`
- * are superseded, by the session's next write to the item (F14).
- * Layout: format, flags (1: on a quorum; 2 and 4: what was forgotten), hlc, context, count of pending dots, each with its item.
+ * `context` never determines what a write supersedes, because that would remove items that others have added in the meantime
+ * (C5). The session's next write to an item supersedes only the dots in `pending` (F14).
+ * Layout: format, flags (1: `isOnQuorum`; 2 and 4: `forgotten`), hlc, context, number of pending dots, each dot with its item.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -17,16 +17,16 @@ export interface SeenRow {
   readonly context: CausalContext;
   /** Whether a quorum of replicas is known to have all of `context`. */
   readonly isOnQuorum: boolean;
-  /** The highest hybrid logical clock reading that the session was given; 0 if none. */
+  /** The highest hybrid logical clock reading that the session has received, or 0. */
   readonly hlc: number;
   /**
-   * The session's writes of unknown outcome, oldest first. An add is preceded by the dots that it supersedes, unless a quorum has them:
-   * whoever overrides the add must name those too (superseded-dots.ts).
+   * The session's writes whose outcome is unknown, oldest first. An add is preceded by the dots that it supersedes, unless a
+   * quorum has them, because a write that supersedes the add must supersede those dots too (superseded-dots.ts).
    */
   readonly pending: readonly PendingDot[];
   /**
-   * Whether `context` is incomplete because the session's token had no room for all of it. 'on-quorum': a quorum has what is missing,
-   * so the next read asks a quorum. 'anywhere': perhaps a single replica has it, so the next read asks all.
+   * Whether part of `context` was dropped to fit into the session token. With 'on-quorum', a quorum has the dropped part, so the
+   * next read queries a quorum. With 'anywhere', only one replica may have it, so the next read queries all replicas.
    */
   readonly forgotten: 'nothing' | 'on-quorum' | 'anywhere';
 }
@@ -44,10 +44,12 @@ export const NOTHING_SEEN: SeenRow = {
   forgotten: 'nothing',
 };
 
-/** The row covers what the session had seen, unless no replica does any more. */
+/**
+ * Updates the session after a read. `row` covers everything that the session had seen, unless all replicas have lost part of it.
+ */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
   const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
-  // A dot that only one replica has seen stays listed as long as a write that may supersede it does.
+  // A dot that only one replica has seen remains pending for as long as a write that may supersede it is pending.
   const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
   return {
     context: row.context,
@@ -78,7 +80,7 @@ export function mergeSeen(one: SeenRow, other: SeenRow): SeenRow {
     context: one.context.union(other.context),
     isOnQuorum: one.isOnQuorum && other.isOnQuorum,
     hlc: Math.max(one.hlc, other.hlc),
-    // A write that either reply settles is settled.
+    // A write remains pending only if it is pending in both.
     pending: one.pending.filter(({ dot }) => other.pending.some((also) => sameDot(also.dot, dot))),
     forgotten: one.forgotten === 'nothing' ? 'nothing' : other.forgotten,
   };
@@ -88,11 +90,11 @@ const FORMAT = 1;
 const ON_QUORUM = 1;
 const FORGOTTEN = ['nothing', 'on-quorum', 'anywhere'] as const;
 
-/** Typical size of an actor in a context: its id, and one interval of a few thousand writes. */
+/** Typical encoded size of an actor in a context: its id, and one interval of a few thousand writes. */
 const ACTOR_BYTES = 14;
 
 export function encodeSeen({ context, isOnQuorum, hlc, pending, forgotten }: SeenRow): Uint8Array {
-  // Large enough from the start: contexts have many actors after many restarts, and every reply contains one.
+  // Preallocate to avoid growing the buffer: every reply contains a context, and contexts gain an actor with each restart.
   const writer = new ByteWriter(64 + ACTOR_BYTES * context.actorCount);
   writer.u8(FORMAT);
   writer.u8((isOnQuorum ? ON_QUORUM : 0) | (FORGOTTEN.indexOf(forgotten) << 1));
@@ -105,7 +107,7 @@ export function encodeSeen({ context, isOnQuorum, hlc, pending, forgotten }: See
   return writer.finish();
 }
 
-/** @throws TriptychError STORE_RECORD_CORRUPT on bytes that `encodeSeen` did not write */
+/** @throws TriptychError STORE_RECORD_CORRUPT if the bytes are not a valid encoding */
 export function decodeSeen(bytes: Uint8Array): SeenRow {
   return ByteReader.decode(bytes, (reader) => {
     reader.format('session', FORMAT);

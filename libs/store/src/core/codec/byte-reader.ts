@@ -1,18 +1,18 @@
 /**
- * Reads what ByteWriter wrote, from bytes that may be damaged. It accepts only the one encoding that the writer uses (no overlong
- * varints, no malformed UTF-8, no trailing bytes), so whatever it accepts encodes to the same bytes again. Every method throws
- * TriptychError STORE_RECORD_CORRUPT, with the offset, on anything else.
+ * Decodes the output of ByteWriter from possibly damaged bytes. It accepts only the canonical encoding (no overlong varints,
+ * malformed UTF-8 or trailing bytes), so re-encoding an accepted value yields the same bytes. On any other input, its methods
+ * throw TriptychError STORE_RECORD_CORRUPT with the offset.
  */
 import { isUtf8 } from 'node:buffer';
 import { TriptychError } from '@app/contracts';
 import { bufferViewOf, latin1Of } from './byte-views.js';
 
-/** A power of two. */
+/** Must be a power of two. */
 const NAMES_KEPT = 64;
-/** Recently read names, hashed by length, first and last character. */
+/** Cache of recently read names, hashed by length and by first and last character. */
 const names: (string | undefined)[] = new Array<string | undefined>(NAMES_KEPT).fill(undefined);
 
-/** Recently read ids of eight bytes, by their first byte. A row has few actors, and every operation names them. */
+/** Cache of recently read 8-byte ids, indexed by first byte. A row has few actors, and they recur in every operation. */
 const ids = Array.from({ length: 256 }, () => ({ high: 0, low: 0, hex: '0000000000000000' }));
 
 export class ByteReader {
@@ -27,7 +27,7 @@ export class ByteReader {
     this.#end = end;
   }
 
-  /** Reads a value that takes all of `bytes`. */
+  /** Decodes a value that must span all of `bytes`. */
   static decode<Value>(bytes: Uint8Array, read: (reader: ByteReader) => Value): Value {
     const reader = new ByteReader(bytes);
     const value = read(reader);
@@ -76,12 +76,12 @@ export class ByteReader {
     throw this.corrupt('a varint is unfinished');
   }
 
-  /** A view of the input. */
+  /** Returns the next bytes as a view of the input. */
   fixed(byteCount: number): Uint8Array {
     return bufferViewOf(this.#buffer, this.#take(byteCount), byteCount);
   }
 
-  /** A copy, which does not keep the input in memory. */
+  /** Returns a copy of the next bytes, so that the input can be garbage collected. */
   copied(byteCount: number): Uint8Array {
     return new Uint8Array(this.fixed(byteCount));
   }
@@ -109,28 +109,28 @@ export class ByteReader {
     return id.hex;
   }
 
-  /** Reads the byte that a format begins with. @param what names the format in the error   @param newest the one that is written */
+  /** Reads a format version byte, and checks that it is between `oldest` and `newest`. `what` names the format in the error. */
   format(what: string, newest: number, oldest = newest): number {
     const format = this.u8();
     if (format < oldest || format > newest) throw this.corrupt(`${what} format ${format} is not known`);
     return format;
   }
 
-  /** One byte: the index of a choice. */
+  /** Reads a one-byte index into `choices`. */
   oneOf<Choice>(choices: readonly Choice[]): Choice {
     const index = this.u8();
     if (index >= choices.length) throw this.corrupt(`${index} is not among the choices 0 to ${choices.length - 1}`);
     return choices[index]!;
   }
 
-  /** A count, then that many elements. */
+  /** Reads a count followed by that many elements. */
   list<Element>(read: () => Element): Element[] {
     const elements: Element[] = [];
     for (let left = this.varint(); left > 0; left--) elements.push(read());
     return elements;
   }
 
-  /** A byte count, then that many bytes, as a view of the input. */
+  /** Reads length-prefixed bytes, as a view of the input. */
   bytes(): Uint8Array {
     return this.fixed(this.varint());
   }

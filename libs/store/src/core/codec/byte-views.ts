@@ -1,6 +1,6 @@
 /**
- * Parts of a byte array, as text or as a Buffer. These call what Buffer's own methods call in the end, without the checks of their
- * arguments, which take as long again. They accept any Uint8Array.
+ * Fast conversions of a byte range to a string or a Buffer. They call Buffer's internals directly, because the argument checks of
+ * the public methods double the cost. They accept any Uint8Array.
  */
 import { Buffer } from 'node:buffer';
 
@@ -9,9 +9,9 @@ const BufferView = (
   Buffer as unknown as { [Symbol.species]: new (memory: ArrayBufferLike, offset: number, length: number) => Buffer }
 )[Symbol.species];
 
-/** One character for each byte. @param start 0 to `end`   @param end exclusive, at most the length */
+/** Decodes bytes[start, end) as one character per byte. Requires 0 <= start <= end <= bytes.length. */
 export const latin1Of = (bytes: Uint8Array, start = 0, end = bytes.length): string => latin1Slice.call(bytes, start, end);
 
-/** Shares the memory. The caller has checked that `bytes` has this part. */
+/** Returns a Buffer that shares memory with `bytes`. The caller must check the bounds. */
 export const bufferViewOf = (bytes: Uint8Array, start: number, byteCount: number): Buffer =>
   new BufferView(bytes.buffer, bytes.byteOffset + start, byteCount);

@@ -1,18 +1,20 @@
-/** Writes the binary formats of disk and wire. Equal values have equal bytes and equal hashes, which msgpack does not guarantee. */
+/**
+ * Writes the binary disk and wire formats. Unlike msgpack, it guarantees that equal values have equal bytes, and so equal hashes.
+ */
 import { assert, InvariantViolation, TriptychError } from '@app/contracts';
 
-/** Hex digit values by character code. Any other character makes the byte too large. */
+/** HEX_VALUES maps character codes to digit values. A non-digit maps to NO_DIGIT, which pushes the byte out of range. */
 const NO_DIGIT = 256;
 const HEX_VALUES = new Uint16Array(128).fill(NO_DIGIT);
 for (let digit = 0; digit < 16; digit++) HEX_VALUES[digit.toString(16).charCodeAt(0)] = digit;
 
 /**
- * Small writers take their memory from a common block, as Node's small buffers do, but without the calls that those cost. What they wrote
- * keeps the whole block in memory: copy what lives long.
+ * Small writers allocate from a shared block, like Node's buffer pool but without its call overhead. Their output keeps the whole
+ * block in memory, so copy any output that is long-lived.
  */
 const BLOCK_BYTES = 64 * 1024;
 let block = Buffer.allocUnsafeSlow(BLOCK_BYTES);
-/** Kept beside it, because the getter `buffer` is a native call. */
+/** Cached because the `buffer` getter is a native call. */
 let blockMemory = block.buffer;
 let blockUsed = 0;
 
@@ -21,7 +23,7 @@ export class ByteWriter {
   #memory = blockMemory;
   #start = 0;
   #end = 0;
-  /** Where the next byte goes. */
+  /** Offset of the next byte to write. */
   #at = 0;
 
   constructor(capacityBytes = 128) {
@@ -38,7 +40,7 @@ export class ByteWriter {
     this.#buffer[this.#at++] = value;
   }
 
-  /** Four bytes, big-endian, so that bytes sort like numbers. */
+  /** Writes four bytes, big-endian, so that byte order matches numeric order. */
   u32(value: number): void {
     if (value >>> 0 !== value) throw new InvariantViolation('u32 out of range');
     if (this.#end - this.#at < 4) this.#grow(4);
@@ -55,7 +57,7 @@ export class ByteWriter {
     this.#at = this.#buffer.writeBigUInt64BE(value, this.#at);
   }
 
-  /** LEB128, 1 to 8 bytes: an integer, 0 to 2^53 - 1. */
+  /** Writes an integer from 0 to 2^53 - 1 as LEB128, in 1 to 8 bytes. */
   varint(value: number): void {
     if (value < 0 || !Number.isSafeInteger(value)) throw new InvariantViolation('varint out of range');
     if (this.#end - this.#at < 8) this.#grow(8);
@@ -72,27 +74,27 @@ export class ByteWriter {
     this.#at = at;
   }
 
-  /** Without a count, which the reader must know. */
+  /** Writes bytes without a length prefix. */
   fixed(bytes: Uint8Array): void {
     if (this.#end - this.#at < bytes.length) this.#grow(bytes.length);
     this.#buffer.set(bytes, this.#at);
     this.#at += bytes.length;
   }
 
-  /** Like `fixed`. @returns a view of the copy, valid until `clear` */
+  /** Like `fixed`, but returns a view of the written bytes, valid until `clear`. */
   kept(bytes: Uint8Array): Uint8Array {
     this.fixed(bytes);
     return new Uint8Array(this.#memory, this.#buffer.byteOffset + this.#at - bytes.length, bytes.length);
   }
 
-  /** Writes from[start, end), without a count. */
+  /** Writes from[start, end) without a length prefix. */
   copy(from: Uint8Array, start: number, end: number): void {
     if (this.#end - this.#at < end - start) this.#grow(end - start);
     this.#buffer.set(new Uint8Array(from.buffer, from.byteOffset + start, end - start), this.#at);
     this.#at += end - start;
   }
 
-  /** The bytes that these hex digits stand for, without their count. @param digits an even number of 0-9 a-f */
+  /** Writes an even number of lowercase hex digits as bytes, without a length prefix. */
   hex(digits: string): void {
     const { length } = digits;
     if (length % 2 !== 0) throw new InvariantViolation('not hex digits: half a byte');
@@ -104,7 +106,7 @@ export class ByteWriter {
     }
   }
 
-  /** A varint with the count, then what `write` writes for each element. */
+  /** Writes the element count as a varint, then calls `write` for each element. */
   list<Element>(elements: readonly Element[], write: (element: Element) => void): void {
     this.varint(elements.length);
     for (const element of elements) write(element);
@@ -115,7 +117,10 @@ export class ByteWriter {
     this.fixed(bytes);
   }
 
-  /** A varint with the byte count, then UTF-8. @throws TriptychError REQUEST_INVALID on an unpaired surrogate, which UTF-8 cannot encode */
+  /**
+   * Writes the byte count as a varint, then the text as UTF-8.
+   * @throws TriptychError REQUEST_INVALID on an unpaired surrogate, which UTF-8 cannot encode
+   */
   string(text: string): void {
     const { length } = text; // read once: V8 cannot cache the property, since strings have many shapes
     if (length < 0x80 && this.#shortAscii(text, length)) return;
@@ -129,7 +134,7 @@ export class ByteWriter {
     }
   }
 
-  /** The low byte of each character, without a count. */
+  /** Writes the low byte of each character, without a length prefix. */
   latin1(text: string): void {
     const { length } = text;
     if (this.#end - this.#at < length) this.#grow(length);
@@ -139,7 +144,10 @@ export class ByteWriter {
     this.#at = start + length;
   }
 
-  /** ASCII, then a byte 0, so that keys sort like the tuple of their strings. @throws TriptychError REQUEST_INVALID on other characters */
+  /**
+   * Writes NUL-terminated ASCII, so that composite keys sort like tuples of their strings.
+   * @throws TriptychError REQUEST_INVALID if the text contains NUL or a non-ASCII character
+   */
   ordered(text: string): void {
     this.#reserve(text.length + 1);
     for (let i = 0; i < text.length; i++) {
@@ -151,7 +159,7 @@ export class ByteWriter {
     this.#buffer[this.#at++] = 0;
   }
 
-  /** What was written, as a view. Do not write again until you are done with it; then call `clear`. */
+  /** Returns a view of the output. To reuse the writer, call `clear` once the view is no longer needed. */
   finish(): Uint8Array {
     return new Uint8Array(this.#memory, this.#buffer.byteOffset + this.#start, this.#at - this.#start);
   }
@@ -160,7 +168,7 @@ export class ByteWriter {
     this.#at = this.#start;
   }
 
-  /** Begins bytes whose count is not known yet: `endBytes` puts it before them. @returns what `endBytes` needs */
+  /** Starts a length-prefixed field of unknown length. Pass the result to `endBytes`, which fills in the length. */
   beginBytes(): number {
     this.u8(0);
     return this.length;
@@ -172,7 +180,7 @@ export class ByteWriter {
       this.#buffer[this.#start + begun - 1] = byteCount;
       return;
     }
-    // The count takes more than the byte that was kept for it. Written at the end first, it shows how far the bytes have to move.
+    // The length needs more than the one reserved byte. Append it first to measure its size, then shift the content to make room.
     this.varint(byteCount);
     const countBytes = this.length - begun - byteCount;
     const start = this.#start + begun - 1;
@@ -182,7 +190,7 @@ export class ByteWriter {
     this.#at = start + countBytes + byteCount;
   }
 
-  /** Most strings are short ids, for which this loop is faster than a native call. Returns false if the text is not ASCII. */
+  /** Fast path for short ids, where this loop beats a native call. Returns false if the text is not ASCII. */
   #shortAscii(text: string, length: number): boolean {
     if (this.#end - this.#at <= length) this.#grow(1 + length);
     const buffer = this.#buffer;

@@ -1,6 +1,7 @@
 /**
- * CRC-32 (IEEE 802.3, as in zlib and gzip), eight bytes per step. It detects every burst of up to 32 damaged bits, and misses one in
- * 2^32 other errors. From 256 bytes on, zlib's own implementation is used; below that, the native call costs more than the loop.
+ * CRC-32 (IEEE 802.3, as in zlib and gzip), computed eight bytes at a time. It detects every burst error of up to 32 bits, and
+ * misses one in 2^32 other errors. Inputs of 256 bytes or more use zlib; for shorter ones, the native call costs more than the
+ * loop.
  * Source: Kounavis and Berry, A systematic approach to building high performance, software-based, CRC generators (2005).
  */
 import { crc32 as zlibCrc32 } from 'node:zlib';
@@ -10,7 +11,7 @@ const TABLES = slicingTables();
 const [T0, T1, T2, T3, T4, T5, T6, T7] = TABLES as [Table, Table, Table, Table, Table, Table, Table, Table];
 type Table = Int32Array;
 
-/** An unsigned 32-bit integer. @param seed checksum of the preceding bytes: crc32(b, crc32(a)) is that of a followed by b */
+/** Returns an unsigned 32-bit checksum. Pass `seed` to chain calls: crc32(b, crc32(a)) is the checksum of a followed by b. */
 export function crc32(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length): number {
   if (end - start >= ZLIB_FROM_BYTES) return zlibCrc32(bytes.subarray(start, end), seed);
   let crc = ~seed;

@@ -1,9 +1,9 @@
 /**
- * The binary encoding of LIST, PREPARE and COMMIT, the messages of every request: msgpack took a tenth of a store node's CPU time for an
- * add. The others stay msgpack, where a new field is just a new key. Here it goes into LATER_FIELDS.
+ * Binary encoding of LIST, PREPARE and COMMIT, the messages on the hot path. With msgpack, they took a tenth of a store node's
+ * CPU time per add. All other messages use msgpack, where a new field is just a new key.
  *
- * Fields follow one another in the order written here. A byte before an optional field tells whether it is there; a missing level is the
- * empty string.
+ * Fields are encoded in the order in which they appear here. An optional field is preceded by a presence byte, except that a
+ * missing level is encoded as the empty string.
  */
 import {
   PATTERNS,
@@ -30,7 +30,7 @@ import { ByteWriter } from './byte-writer.js';
 import { OptionalFields, type AllFields } from './optional-fields.js';
 import { packItems, unpackItems } from './packed-list.js';
 
-/** New fields of these messages go here: optional-fields.ts tells how. */
+/** Add new fields of these messages here, as described in optional-fields.ts. */
 export const LATER_FIELDS = {
   prepareRequest: new OptionalFields<PrepareRequest>().add(
     1,
@@ -46,16 +46,16 @@ export const LATER_FIELDS = {
 };
 
 /**
- * Decoded byte arrays are views of the payload. Encoders take the version that the connection speaks; without it they leave out the fields
- * that the oldest peer does not know.
+ * Decoded byte arrays are views of the payload. Encoders take the connection's protocol version; without it, they omit the fields
+ * that the oldest supported peer does not know.
  */
 export interface MessageCodec<Request, Reply> {
-  /** @throws TriptychError REQUEST_INVALID on values that cannot be encoded: an unpaired surrogate, a limit that is not a count */
+  /** @throws TriptychError REQUEST_INVALID on an unpaired surrogate, or a limit that is not a non-negative integer */
   readonly encodeRequest: (request: Request, version?: number | null) => Uint8Array;
-  /** @throws TriptychError REQUEST_INVALID on anything that `encodeRequest` did not write */
+  /** @throws TriptychError REQUEST_INVALID if the payload is malformed */
   readonly decodeRequest: (payload: unknown) => Request;
   readonly encodeReply: (reply: Reply, version?: number | null) => Uint8Array;
-  /** @throws TriptychError WIRE_PROTOCOL on anything that `encodeReply` did not write */
+  /** @throws TriptychError WIRE_PROTOCOL if the payload is malformed */
   readonly decodeReply: (payload: unknown) => Reply;
 }
 
@@ -191,8 +191,8 @@ const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encode
 };
 
 /**
- * The payload of a request: bytes for the three patterns above, otherwise the request itself, which travels as msgpack.
- * @param version that the connection speaks; null: not known yet
+ * Returns the payload of a request: bytes for the three patterns above, otherwise the request itself, to be sent as msgpack.
+ * @param version the connection's protocol version, or null if not yet negotiated
  */
 export function encodeClientRequest(pattern: string, request: unknown, version: number | null = null): unknown {
   return CODECS[pattern]?.encodeRequest(request as never, version) ?? request;
@@ -204,7 +204,7 @@ export function decodeClientReply(pattern: string, payload: unknown): unknown {
   return codec === undefined ? payload : codec.decodeReply(payload);
 }
 
-/** Decodes a whole message. @throws TriptychError with `code` if the payload is malformed */
+/** Decodes a whole message. Throws a TriptychError with `code` if the payload is malformed. */
 export function readMessage<Message>(
   payload: unknown,
   code: Extract<ErrorCode, 'REQUEST_INVALID' | 'WIRE_PROTOCOL'>,
@@ -226,7 +226,7 @@ function writeRowRequest(writer: ByteWriter, { table, row, level, seen }: RowReq
   writeOptionalBytes(writer, seen);
 }
 
-/** Any text: the coordinator checks whether it names a level. */
+/** Accepts any string. The coordinator validates the level. */
 const readLevel = (reader: ByteReader): ConsistencyLevel | undefined =>
   (reader.name() || undefined) as ConsistencyLevel | undefined;
 
@@ -395,7 +395,7 @@ function writeOptionalBytes(writer: ByteWriter, bytes: Uint8Array | undefined): 
 
 const readOptionalBytes = (reader: ByteReader): Uint8Array | undefined => (isNext(reader) ? reader.bytes() : undefined);
 
-/** An optional field that is there is true. */
+/** A boolean optional field has no content: its presence means true. */
 function writeTrue(): void {}
 function readTrue(): true {
   return true;

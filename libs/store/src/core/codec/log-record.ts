@@ -1,31 +1,32 @@
 /**
- * The format of the commit log and of checkpoints.
+ * The file format of the commit log and of checkpoints.
  *
- *     file      "TRIPTLOG" or "TRIPTCKP"  version u32  LSN u64  CRC u32 of these      then groups, one after another
- *     group     F5 'G' 'R' 'P'  length u32  CRC u32 of length and payload     then the payload, `length` bytes
- *     payload   first LSN, wall ms when it was opened (varints)               then batches until its end
- *     batch     count of mutations (varint)                                   then the mutations
- *     mutation  key length (varint), key, sealed length (varint; 0 removes), value, record CRC u32
- *     frame     F5 'Z' 'G' 'P'  length u32  CRC u32 of length and payload     in a checkpoint, in place of a group
- *     payload   bytes of the group (varint), then the group, compressed; without it: bytes of all groups before this frame
+ *     file      "TRIPTLOG" or "TRIPTCKP"  version u32  LSN u64  CRC u32 of these      then a sequence of groups
+ *     group     F5 'G' 'R' 'P'  length u32  CRC u32 of length and payload     then `length` bytes of payload
+ *     payload   first LSN, wall time in ms when opened (varints)              then a sequence of batches
+ *     batch     number of mutations (varint)                                  then the mutations
+ *     mutation  key length (varint), key, sealed length (varint; 0 deletes), value, record CRC u32
+ *     frame     F5 'Z' 'G' 'P'  length u32  CRC u32 of length and payload     replaces a group in a checkpoint
+ *     payload   group size (varint), then the compressed group; or only the total size of all preceding groups
  *
- * A group is what one sync makes durable, and the unit of checksum. The log writes a group only after the previous one is durable, so
- * at most one can be torn, and it is the last. Refused: a checksum per batch. A lost sector in the middle of the last group would then
- * leave good batches behind a bad one, which recovery could not tell from damage to acknowledged writes.
+ * A group is the unit of both syncing and checksumming. The log writes a group only after the previous one is durable, so only
+ * the last group can be torn. With a checksum per batch, a lost sector in the middle of the last group would leave valid batches
+ * after an invalid one, which recovery could not distinguish from damage to acknowledged writes.
  *
- * A *sealed* value is followed by the checksum of its record, key and value. The table stores it sealed, so every read verifies the
+ * A *sealed* value is followed by a checksum of its key and value. The table stores values sealed, so every read verifies the
  * checksum that the writer computed.
  *
- * A frame's checksum covers the compressed bytes, so damaged ones are never expanded. Checkpoints of version 1 contain only groups. The
- * end mark is a group in both versions: a program that knows only version 1 then refuses a newer checkpoint by its version, rather than
- * deleting it as cut short. Marks begin with a byte that UTF-8 text never contains, so a search finds the next group after a damaged one.
+ * A frame's checksum covers the compressed bytes, so damaged data is never decompressed. Version 1 checkpoints contain only
+ * groups. The end marker is a group in both versions, so a release that knows only version 1 rejects a newer checkpoint because
+ * of its version, instead of deleting it as truncated. Groups and frames start with a byte that never occurs in UTF-8, so a scan
+ * can find the next group after a damaged one.
  */
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 import { crc32 } from './checksum.js';
 
-/** The version written, and the oldest one that is read. */
+/** The format version that is written, and the oldest version that can be read. */
 const VERSIONS = { log: { written: 1, oldest: 1 }, checkpoint: { written: 2, oldest: 1 } };
 export const FILE_HEADER_BYTES = 24;
 const MAGIC = { log: Buffer.from('TRIPTLOG', 'latin1'), checkpoint: Buffer.from('TRIPTCKP', 'latin1') };
@@ -38,7 +39,7 @@ const FRAME_HEADER = Buffer.concat([FRAME_MARK, Buffer.alloc(8)]);
 
 const SEAL_BYTES = 4;
 
-/** Mutations that are written together or not at all. */
+/** Mutations that are written atomically. */
 export type WriteBatch = readonly Mutation[];
 export interface Mutation {
   readonly key: Uint8Array;
@@ -56,7 +57,10 @@ export function encodeFileHeader(kind: keyof typeof MAGIC, lsn: number): Uint8Ar
   return writer.finish();
 }
 
-/** The LSN in a file's header, or null if the header is missing or damaged. @throws TriptychError STORE_FAILED on an unknown version */
+/**
+ * Returns the LSN in a file's header, or null if the header is missing or damaged.
+ * @throws TriptychError STORE_FAILED if the version is not supported
+ */
 export function decodeFileHeader(kind: keyof typeof MAGIC, bytes: Uint8Array): number | null {
   if (bytes.length < FILE_HEADER_BYTES) return null;
   const reader = new ByteReader(bytes.subarray(0, FILE_HEADER_BYTES));
@@ -120,7 +124,7 @@ export class GroupWriter {
     this.#batchCount++;
   }
 
-  /** A view that is valid until the next `open`. */
+  /** Returns the encoded group as a view, valid until the next `open`. */
   finish(): Uint8Array {
     return fillHeader(this.#writer.finish());
   }
@@ -129,14 +133,14 @@ export class GroupWriter {
 export interface Group {
   readonly firstLsn: number;
   readonly batchCount: number;
-  /** Wall time of the writer, ms since 1970, for point-in-time restore. */
+  /** The writer's wall time in ms since 1970, for point-in-time restore. */
   readonly wallMs: number;
   /** The mutations of all batches, in order, with sealed values. Views of the decoded bytes. */
   readonly mutations: readonly Mutation[];
   readonly byteLength: number;
 }
 
-/** The group that begins at `offset`, or null if there is no complete and undamaged one. */
+/** Decodes the group at `offset`. Returns null if it is incomplete or damaged. */
 export function decodeGroup(bytes: Uint8Array, offset: number): Group | null {
   const end = endOf(GROUP_MARK, bytes, offset);
   if (end === null) return null;
@@ -155,7 +159,7 @@ export function decodeGroup(bytes: Uint8Array, offset: number): Group | null {
   return { firstLsn, batchCount, wallMs, mutations, byteLength: end - offset };
 }
 
-/** The offset of the first complete and undamaged group at or after `offset`; -1 if there is none. */
+/** Returns the offset of the first intact group at or after `offset`, or -1 if there is none. */
 export function findGroup(bytes: Uint8Array, offset: number): number {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = buffer.indexOf(GROUP_MARK, offset); at >= 0; at = buffer.indexOf(GROUP_MARK, at + 1)) {
@@ -165,13 +169,13 @@ export function findGroup(bytes: Uint8Array, offset: number): number {
 }
 
 export interface Frame {
-  /** Size of the group inside; if `compressed` is empty, size of all groups before this frame. */
+  /** Uncompressed size of the group. If `compressed` is empty, the total size of all preceding groups. */
   readonly groupBytes: number;
   readonly compressed: Uint8Array;
   readonly byteLength: number;
 }
 
-/** @param compressed a group of `groupBytes`; or empty, to record the total size of all groups before */
+/** @param compressed a compressed group of `groupBytes` bytes, or empty to record the total size of all preceding groups */
 export function encodeFrame(groupBytes: number, compressed: Uint8Array): Uint8Array {
   const writer = new ByteWriter(MARKED_HEADER_BYTES + 8 + compressed.length);
   writer.fixed(FRAME_HEADER);
@@ -180,7 +184,7 @@ export function encodeFrame(groupBytes: number, compressed: Uint8Array): Uint8Ar
   return fillHeader(writer.finish());
 }
 
-/** The frame that begins at `offset`, or null if there is no complete and undamaged one. */
+/** Decodes the frame at `offset`. Returns null if it is incomplete or damaged. */
 export function decodeFrame(bytes: Uint8Array, offset: number): Frame | null {
   const end = endOf(FRAME_MARK, bytes, offset);
   if (end === null) return null;
@@ -189,7 +193,7 @@ export function decodeFrame(bytes: Uint8Array, offset: number): Frame | null {
   return { groupBytes, compressed: reader.fixed(reader.remaining), byteLength: end - offset };
 }
 
-/** The value inside a sealed one, as a view; null if the checksum does not match key and value. */
+/** Returns a view of a sealed value without its checksum, or null if the checksum does not match. */
 export function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array | null {
   const end = sealed.length - SEAL_BYTES;
   if (end < 0) return null;
@@ -197,7 +201,7 @@ export function unseal(key: Uint8Array, sealed: Uint8Array): Uint8Array | null {
   return recordChecksum(key, sealed, end) === seal ? sealed.subarray(0, end) : null;
 }
 
-/** Starts with the key's length, so that bytes moved between key and value are detected. */
+/** Seeds the checksum with the key's length, to detect a shifted boundary between key and value. */
 function recordChecksum(key: Uint8Array, value: Uint8Array, valueEnd: number): number {
   return crc32(value, crc32(key, key.length), 0, valueEnd);
 }
@@ -209,7 +213,7 @@ function fillHeader(bytes: Uint8Array): Uint8Array {
   return bytes;
 }
 
-/** Covers the length field and the payload: everything but the mark and the checksum itself. */
+/** Checksums the length field and the payload, but not the marker or the checksum field. */
 function checksum(bytes: Uint8Array, start: number, end: number): number {
   return crc32(bytes, crc32(bytes, 0, start + 4, start + 8), start + MARKED_HEADER_BYTES, end);
 }

@@ -1,26 +1,26 @@
 /**
- * Fields that a binary message got after its first release. They follow the message's own fields, each as a tag (varint, ascending, at
- * least 1) and bytes. A reader skips the tags that it does not know, so releases with and without a field understand each other.
+ * Fields added to a binary message after its first release. They follow the original fields, each as a tag (an ascending varint,
+ * at least 1) and length-prefixed bytes. Readers skip unknown tags, so releases with and without a field are compatible.
  *
- * To add one, say `note` to the request of LIST:
+ * For example, to add `note` to the LIST request:
  *
- *   1. Declare it in the message's interface as optional: `readonly note?: string`. Write `note: undefined` where the compiler then misses
- *      it, in the message's decoder.
- *   2. Add it to the message's entry in LATER_FIELDS (client-messages.ts, peer-messages.ts) with the next free tag. A tag is never
- *      used again for another field.
+ * 1. Declare it as optional in the message's interface: `readonly note?: string`. The compiler then requires `note: undefined` in
+ *   the message's decoder.
+ * 2. Add it to the message's entry in LATER_FIELDS (client-messages.ts, peer-messages.ts) with the next free tag. Never reuse a
+ *   tag.
  *
- *          listRequest: new OptionalFields<ListRequest>().add(1, 'note', (writer, note) => writer.string(note), (reader) => reader.string()),
+ *     listRequest: new OptionalFields<ListRequest>().add(1, 'note', (w, note) => w.string(note), (r) => r.string()),
  *
- * An older peer never gets the field, nor does one whose version is not known yet. So no correct answer may depend on it.
+ * The field is never sent to an older peer, or before the peer's version is known, so correctness must not depend on it.
  */
 import { assert } from '@app/contracts';
 import { ByteReader } from './byte-reader.js';
 import { ByteWriter } from './byte-writer.js';
 
-/** The version of the wire (WIRE_VERSION in libs/wire) from which on every reader accepts such fields. */
+/** The first protocol version (WIRE_VERSION in libs/wire) whose readers accept optional fields. */
 const FIRST_VERSION = 4;
 
-/** The message with every optional field present, though possibly undefined: a decoder typed with this cannot forget one. */
+/** The message with every optional field required, though possibly undefined, so that a decoder cannot omit one. */
 export type AllFields<Message> = { readonly [Field in keyof Required<Message>]: Message[Field] };
 
 interface OptionalField {
@@ -33,7 +33,7 @@ interface OptionalField {
 export class OptionalFields<Message extends object> {
   readonly #fields: OptionalField[] = [];
 
-  /** @param tag higher than those before it */
+  /** @param tag must be higher than all earlier tags */
   add<Name extends keyof Message & string>(
     tag: number,
     name: Name,
@@ -45,7 +45,7 @@ export class OptionalFields<Message extends object> {
     return this;
   }
 
-  /** Writes the fields that the message has. @param version that the connection speaks; null: not known yet */
+  /** Writes the fields that are set. `version` is the connection's protocol version, or null if not yet negotiated. */
   write(writer: ByteWriter, message: Message, version: number | null): void {
     if (this.#fields.length === 0 || version === null || version < FIRST_VERSION) return;
     for (const { tag, name, write } of this.#fields) {
@@ -58,7 +58,7 @@ export class OptionalFields<Message extends object> {
     }
   }
 
-  /** Reads to the end. @returns the message, with the fields that were sent and are known here */
+  /** Consumes the rest of the input, and returns `message` extended with the known fields that it contained. */
   read(reader: ByteReader, message: AllFields<Message>): AllFields<Message> {
     return reader.remaining === 0 ? message : { ...message, ...this.#readAll(reader) };
   }

@@ -1,13 +1,14 @@
 /**
- * The binary encoding of a page of items. Each is encoded once and reused for as long as the node caches it (first-page-cache.ts).
- * msgpack took about ten times the CPU time.
+ * Binary encoding of a page of items, at about a tenth of the CPU cost of msgpack. A page is encoded once, and the result is
+ * reused for as long as the node caches the page (first-page-cache.ts). All numbers are little-endian.
  *
- *     count u32   length of all names u32   of all positions u32            little-endian, as all numbers here
- *     for each item   writtenAtMs f64   lengths of name, position u16   index of its value u32
- *     all names, one after another, then all positions, ASCII
- *     the distinct values: length u32, bytes
+ *     item count u32   total length of names u32   total length of positions u32
+ *     for each item: writtenAtMs f64   name length u16   position length u16   value index u32
+ *     all names concatenated, then all positions, in ASCII
+ *     for each distinct value: length u32, bytes
  *
- * Values repeat, since a favorite's value is only its device and genre. Decoded items with the same value share its bytes.
+ * Values are deduplicated because they often repeat: a favorite's value is only its device and genre. Decoded items with equal
+ * values share the same bytes.
  */
 import type { Item } from '@app/contracts';
 import { TriptychError } from '@app/contracts';
@@ -15,7 +16,7 @@ import { bufferViewOf, latin1Of } from './byte-views.js';
 
 const HEAD_BYTES = 12;
 const ITEM_BYTES = 16;
-/** V8 copies a substring of up to this length. A longer one keeps the whole string in memory, and names end up in caches. */
+/** V8 copies substrings up to this length. A longer one would keep its parent string alive, and names end up in caches. */
 const COPIED_MAX_LENGTH = 12;
 
 const packed = new WeakMap<readonly Item[], Uint8Array>();
@@ -61,18 +62,18 @@ function bytesOf(items: readonly Item[]): Uint8Array {
   return bytes;
 }
 
-/** @returns where it ends */
+/** Returns the offset after the text. */
 function writeAscii(into: Uint8Array, at: number, text: string): number {
   for (let i = 0; i < text.length; i++) into[at + i] = text.charCodeAt(i);
   return at + text.length;
 }
 
-/** Numbers the values of a page in the order in which they first appear. */
+/** Assigns indexes to the distinct values of a page, in order of first appearance. */
 class DistinctValues {
   readonly all: Uint8Array[] = [];
   byteCount = 0;
   readonly #indexes = new Map<string, number>();
-  /** The items of a small row share the bytes of equal values, and neighbours usually have the same. */
+  /** Fast path: neighbouring items usually have equal values, and in a small row those are the same object. */
   #last: Uint8Array | null = null;
   #lastIndex = 0;
 
@@ -89,7 +90,7 @@ class DistinctValues {
   }
 }
 
-/** @throws TriptychError WIRE_PROTOCOL on bytes that `packItems` did not make */
+/** @throws TriptychError WIRE_PROTOCOL if the bytes are malformed */
 export function unpackItems(bytes: Uint8Array): Item[] {
   const numbers = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   try {

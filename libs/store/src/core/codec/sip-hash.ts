@@ -1,12 +1,14 @@
 /**
- * SipHash-2-4 with a 128-bit result: a keyed hash, fast on short inputs. Without the key, nobody can choose inputs that collide.
- * Each 64-bit word is handled as two 32-bit halves; BigInt would be about fifty times slower. Refused: SHA-256 of node:crypto, which is
- * ten times slower on such inputs, and unkeyed hashes such as Murmur, with which a client could make two rows look equal.
- * Source: Aumasson and Bernstein, SipHash: a fast short-input PRF (2012); the 128-bit result is the authors' own variant.
+ * SipHash-2-4 with 128-bit output: a keyed hash that is fast on short inputs. Collisions cannot be constructed without the key,
+ * whereas an unkeyed hash such as Murmur would let a client make two rows look equal. SHA-256 from node:crypto is ten times
+ * slower on these inputs. Each 64-bit word is held as two 32-bit halves, because BigInt is about fifty times slower.
+ * Source: Aumasson and Bernstein, SipHash: a fast short-input PRF (2012); the 128-bit output is the authors' own variant.
  */
 import { assert } from '@app/contracts';
 
-/** Hashes bytes[start, end) into four 32-bit words. Word 0 holds the first four bytes of the result, little-endian. @param key 16 bytes */
+/**
+ * Hashes bytes[start, end) with a 16-byte key into four 32-bit words. Word 0 holds the first four output bytes, little-endian.
+ */
 export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32Array, start = 0, end = bytes.length): void {
   assert(key.length === 16, 'a SipHash key has 16 bytes');
   const k0l = word(key, 0);
@@ -24,7 +26,7 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
 
   const length = end - start;
   const wholeWords = length >>> 3;
-  // Phases: the whole words; the last word (remaining bytes and the length); then the two halves of the result.
+  // One phase per full word, one for the last word (remaining bytes and length), and one for each half of the output.
   for (let phase = 0; phase <= wholeWords + 2; phase++) {
     let ml = 0;
     let mh = 0;
@@ -49,7 +51,7 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
     v3l ^= ml;
     v3h ^= mh;
     for (let round = 0; round < rounds; round++) {
-      // The 64-bit sum carries if its low half is smaller than what was added.
+      // 64-bit addition: there is a carry if the low half of the sum is less than the low half of an operand.
       let sum = (v0l + v1l) | 0;
       v0h = (v0h + v1h + (sum >>> 0 < v1l >>> 0 ? 1 : 0)) | 0;
       v0l = sum;
@@ -99,7 +101,7 @@ export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32A
 const scratch = new Uint32Array(4);
 const view = new DataView(new ArrayBuffer(8));
 
-/** Writes the 16 bytes of the hash, as the authors' code orders them, to `target` at `offset`, and returns `target`. */
+/** Writes the 16-byte hash to `target` at `offset`, in the reference implementation's byte order. Returns `target`. */
 export function sipHash128(key: Uint8Array, bytes: Uint8Array, target = new Uint8Array(16), offset = 0): Uint8Array {
   assert(target.length >= offset + 16, 'a SipHash result takes 16 bytes');
   sipHashWords(key, bytes, scratch);
@@ -107,7 +109,9 @@ export function sipHash128(key: Uint8Array, bytes: Uint8Array, target = new Uint
   return target;
 }
 
-/** The first eight bytes as one big-endian number. This is not the authors' 64-bit variant, which starts from another state. */
+/**
+ * Returns the first eight output bytes, big-endian. This differs from standard 64-bit SipHash, which has another initial state.
+ */
 export function sipHash64(key: Uint8Array, bytes: Uint8Array, start = 0, end = bytes.length): bigint {
   sipHashWords(key, bytes, scratch, start, end);
   view.setUint32(0, scratch[0]!, true);

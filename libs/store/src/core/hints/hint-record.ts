@@ -1,11 +1,12 @@
 /**
- * The record of one hint: a delta that a replica has not acknowledged, kept by the node that sent it.
+ * The storage format of a hint: a delta that a replica has not acknowledged, kept by the node that sent it.
  *
  *     0 'hint' 0 target 0 hlc (8 bytes) actor (8 bytes) counter (8 bytes)   ->   format, table, row, delta
  *
- * Hints sort by date, and a second hint for the same operation and target overwrites the first. Date and dot are unique across rows,
- * because an actor's clock never issues a date twice. The exception is a set, which is dated after the value that it replaces: if two
- * get the same key, the second is not kept (hint-queue.ts).
+ * Hints sort by timestamp, and a second hint for the same operation and target overwrites the first. Timestamp and dot together
+ * are unique across rows, because an actor's clock never repeats a reading. The exception is a write that sets a value, whose
+ * timestamp is derived from the value that it replaces. If two such hints get the same key, the second is dropped
+ * (hint-queue.ts).
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
@@ -37,7 +38,7 @@ export const targetOf = (key: Uint8Array): NodeId =>
 
 export const hlcOf = (key: Uint8Array): number => Number(Buffer.from(key).readBigUInt64BE(key.length - ORDER_BYTES));
 
-/** @param target null for all targets */
+/** Returns the key range of the hints for `target` (null for all targets), starting after the key `after` if given. */
 export function hintRange(target: NodeId | null, after: Uint8Array | null): { start: Uint8Array; end: Uint8Array } {
   const prefix = target === null ? 'hint' : `${PREFIX}${target}`;
   return {

@@ -1,4 +1,4 @@
-/** Tracks how a membership change advances, from the reports of the nodes that gain rows. Times are monotonic, in ms. */
+/** Tracks the progress of a membership change, based on reports from the nodes that gain rows. Times are monotonic, in ms. */
 import type { NodeId } from '@app/contracts';
 
 /** A change is stuck when a node that still lacks rows has fetched none for this long. */
@@ -7,22 +7,27 @@ export const STUCK_AFTER_MS = 60_000;
 export interface ChangeStatus {
   /** For example "b3 joins zone-b with weight 1". */
   readonly what: string;
-  /** Since this node learned of the change, or restarted, ms. */
+  /** Time since this node learned of the change or restarted, in ms. */
   readonly runningForMs: number;
   /**
-   * The nodes that still lack rows. They do not count in a read quorum for those rows, so the cluster tolerates one failure fewer than
-   * usual until they have them.
+   * The nodes that still lack rows. They do not count towards a read quorum for those rows, so until they catch up, the cluster
+   * tolerates one failure fewer than usual.
    */
   readonly waitingFor: readonly NodeId[];
-  /** Extrapolated from the progress so far, ms; null while there is none. */
+  /**
+   * Estimated remaining time in ms, extrapolated from the progress so far. Null if there is no progress or the change is stuck.
+   */
   readonly estimatedLeftMs: number | null;
-  /** The longest time for which one of `waitingFor` has made no progress, ms. With none left, the time since the last one finished. */
+  /**
+   * The longest time in ms that a node in `waitingFor` has gone without progress. If all are done, the time since the last
+   * finished.
+   */
   readonly stalledForMs: number;
   readonly isStuck: boolean;
 }
 
 interface NodeProgress {
-  /** The slots left at the node's first and latest reports. Null before the first report. */
+  /** The number of slots remaining at the node's first and latest reports. Null before the first report. */
   readonly slots: { readonly first: number; readonly firstAtMs: number; readonly left: number } | null;
   readonly rowsPulled: number;
   readonly advancedAtMs: number;
@@ -39,7 +44,7 @@ export class ChangeProgress {
     this.#nodes = new Map(gaining.map((node) => [node, { slots: null, rowsPulled: 0, advancedAtMs: beganAtMs }]));
   }
 
-  /** @param rowsPulled since the node started. It shows progress on a large node, where a batch of slots takes minutes. */
+  /** @param rowsPulled total since the node started; shows progress on a large node, where one batch of slots takes minutes */
   report(node: NodeId, slotsLeft: number, rowsPulled: number, nowMs: number): void {
     const before = this.#nodes.get(node);
     if (before === undefined) return;
@@ -48,7 +53,7 @@ export class ChangeProgress {
     this.#nodes.set(node, { slots, rowsPulled, advancedAtMs: hasAdvanced ? nowMs : before.advancedAtMs });
   }
 
-  /** By node, for those that have reported. */
+  /** The number of slots remaining for each node that has reported. */
   get slotsLeft(): Readonly<Record<NodeId, number>> {
     return Object.fromEntries([...this.#nodes].flatMap(([node, { slots }]) => (slots === null ? [] : [[node, slots.left]])));
   }

@@ -1,20 +1,20 @@
-/** What nodes gossip every second. The member list itself is sent only to a node that is behind. */
+/** The summary of an epoch that nodes gossip every second. The full member list is sent only to a node that is behind. */
 import type { NodeId } from '@app/contracts';
 
 export interface EpochDigest {
   /** 0 for a node that does not know its cluster yet. */
   readonly epoch: number;
-  /** Of the membership. Nodes with the same epoch but different hashes belong to different clusters. Empty with epoch 0. */
+  /** Hash of the membership; empty in epoch 0. Nodes with the same epoch but different hashes belong to different clusters. */
   readonly hash: string;
   /** One bit per member, sorted by node id: whether that member is known to have stored this epoch. */
   readonly adopted: Uint8Array;
   /** Whether the sender has accepted a value for the next epoch. */
   readonly hasVoted: boolean;
-  /** The sender, and the features that it knows and that are not in use yet (features.ts). Absent if there are none. */
+  /** The features that the sender supports but the cluster has not activated (features.ts). Absent if there are none. */
   readonly offer?: { readonly from: NodeId; readonly features: readonly string[] };
 }
 
-/** @param everyone sorted by id */
+/** Encodes `adopted` as a bitmap over `everyone`, which must be sorted by id. */
 export function adoptedBits(everyone: readonly NodeId[], adopted: ReadonlySet<NodeId>): Uint8Array {
   const bits = new Uint8Array(Math.ceil(everyone.length / 8));
   everyone.forEach((node, i) => {

@@ -1,10 +1,11 @@
 /**
- * Decides the value of each epoch once and for ever, by a majority of the members of the epoch before; of both sets, if it is joint.
+ * Single-decree Paxos, which irrevocably decides the membership of each epoch. A decision needs a majority of the previous
+ * epoch's members, or of both member sets if that epoch is joint. A node makes its vote durable before it responds, and votes
+ * only on the epoch that follows its own.
  *
- * This is single-decree Paxos. A node stores its vote durably before it answers, and votes on one epoch at a time, the one after its
- * own. Refused: a leader, whose election is the same problem, for a change made twice a year; and gossip alone, with which each half of
- * a split network would create its own next epoch.
- * Source: Lamport, Paxos made simple (2001); members of one decision vote on the next as in its section 3.
+ * There is no leader: membership changes about twice a year, and electing a leader would need the same consensus. Gossip alone
+ * would let each side of a partition create its own next epoch.
+ * Source: Lamport, Paxos made simple (2001); as in its section 3, the members chosen by one decision vote on the next.
  */
 import type { NodeId } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
@@ -13,7 +14,7 @@ import { isMajorityOfEach } from './membership.js';
 
 export interface Ballot {
   readonly round: number;
-  /** 16 hex digits, random for each attempt, so a proposer never reuses a ballot, even after losing its memory. */
+  /** 16 hex digits, random for each attempt, so that a proposer never reuses a ballot even after losing its state. */
   readonly attempt: string;
 }
 
@@ -33,7 +34,9 @@ export interface Vote {
 
 export const NO_VOTE: Vote = { promised: null, accepted: null };
 
-/** Identifies an epoch across clusters: two clusters founded under the same name use the same numbers. */
+/**
+ * Identifies an epoch across clusters. The number is not enough, because two clusters may be bootstrapped under the same name.
+ */
 export interface EpochName {
   readonly epoch: number;
   readonly hash: string;
@@ -42,17 +45,17 @@ export interface EpochName {
 export type VoteAnswer =
   | { readonly kind: 'granted'; readonly vote: Vote }
   | { readonly kind: 'refused'; readonly promised: Ballot | null }
-  /** This node is not in the epoch whose successor is voted on. */
+  /** The node's current epoch is not the one whose successor is being decided. */
   | { readonly kind: 'elsewhere' }
   | { readonly kind: 'abstains' };
 
-/** Null if a higher ballot was promised. */
+/** Paxos phase 1. Returns the updated vote, or null if a higher ballot was promised. */
 export function promise(vote: Vote, ballot: Ballot): Vote | null {
   if (isSame(ballot, vote.promised)) return vote;
   return isAbove(ballot, vote.promised) ? { ...vote, promised: ballot } : null;
 }
 
-/** Null if a higher ballot was promised. */
+/** Paxos phase 2. Returns the updated vote, or null if a higher ballot was promised. */
 export function accept(vote: Vote, ballot: Ballot, value: Uint8Array): Vote | null {
   if (!isAbove(ballot, vote.promised) && !isSame(ballot, vote.promised)) return null;
   return { promised: ballot, accepted: { ballot, value } };
@@ -66,7 +69,10 @@ export class Proposal {
   readonly #refusals = new Set<NodeId>();
   #highest: Acceptance | null = null;
 
-  /** @param electorates sets that each need a majority   @param value null to only complete what another proposer may have begun */
+  /**
+   * @param electorates the sets of voters; a majority of each is required
+   * @param value the value to propose, or null to only complete a decision that another proposer may have started
+   */
   constructor(
     readonly ballot: Ballot,
     private readonly electorates: readonly (readonly NodeId[])[],
@@ -77,7 +83,7 @@ export class Proposal {
     return [...new Set(this.electorates.flat())];
   }
 
-  /** Promises after the first majority are ignored, so the proposed value stays the same. */
+  /** Records a promise. Promises that arrive after a majority are ignored, so that the proposed value does not change. */
   promised(node: NodeId, accepted: Acceptance | null): ProposalOutcome {
     if (this.#outcome(this.#promises) === 'majority') return 'majority';
     this.#promises.add(node);
@@ -90,14 +96,16 @@ export class Proposal {
     return this.#outcome(this.#acceptances);
   }
 
-  /** Or did not answer. */
+  /** Records that a node rejected the ballot or did not respond. */
   refused(node: NodeId): ProposalOutcome {
     this.#refusals.add(node);
     const possible = new Set(this.voters.filter((voter) => !this.#refusals.has(voter)));
     return isMajorityOfEach(this.electorates, possible) ? 'waiting' : 'lost';
   }
 
-  /** The value to propose after a majority of promises: one that may have been decided already, or else our own. */
+  /**
+   * The value to propose after a majority of promises: the accepted value with the highest ballot, or else the proposer's own.
+   */
   get choice(): Uint8Array | null {
     return this.#highest?.value ?? this.value;
   }

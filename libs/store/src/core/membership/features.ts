@@ -1,12 +1,13 @@
 /**
- * A feature is something that a newer release adds and an older one would misunderstand: a table, a new kind of record, a new request.
- * A cluster begins to use it once every member runs a release that knows it (feature-activation.ts). From then on the membership
- * lists it, and a release without it can neither join nor open the data.
+ * A feature is an addition in a newer release that an older release would misinterpret, such as a table, a record type or a
+ * request. The cluster activates a feature once every member supports it (feature-activation.ts). The membership then lists the
+ * feature, and a release that lacks it can neither join the cluster nor open the data.
  *
- * Until then nothing of it is stored or sent, so releases can run side by side, and the cluster can return to the older one.
+ * Until activation, nothing that depends on the feature is stored or sent, so releases can run side by side and a rollback is
+ * possible.
  */
 
-/** Features of the store itself. Once listed by a release, a name keeps its meaning for ever. */
+/** Features of the store itself. Once a name has been released, its meaning must never change. */
 const OWN_FEATURES: readonly string[] = [];
 
 interface TableNames {
@@ -16,7 +17,7 @@ interface TableNames {
 
 export const tableFeature = (table: string): string => `table ${table}`;
 
-/** The features that a node with these tables knows. Sorted. */
+/** Returns the sorted features that a node with these tables supports. */
 export function featuresKnown(tables: readonly TableNames[]): readonly string[] {
   return [
     ...OWN_FEATURES,
@@ -24,6 +25,6 @@ export function featuresKnown(tables: readonly TableNames[]): readonly string[] 
   ].sort();
 }
 
-/** Whether a table may be used where these features are in use. */
+/** Returns whether a table is usable, given the active features. */
 export const isTableInUse = ({ name, addedLater }: TableNames, inUse: readonly string[]): boolean =>
   addedLater !== true || inUse.includes(tableFeature(name));

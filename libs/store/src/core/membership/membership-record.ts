@@ -1,4 +1,4 @@
-/** The encoding of a membership, on disk and between nodes. Nodes compare its hash to check that they mean the same epoch. */
+/** The disk and wire encoding of a membership. Nodes compare its hash to verify that they agree on an epoch. */
 import { nodeId, zoneId, type RingMember } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -6,7 +6,7 @@ import { sipHash64 } from '../codec/sip-hash.js';
 import type { Survival } from '../ring/check-layout.js';
 import type { ChangeOutcome, HistoryEntry, Membership } from './membership.js';
 
-/** Format 2 ends with a list of features. Without any, format 1 is written, which every release reads. */
+/** Format 2 appends a list of features. If no feature is active, format 1 is written, which every release can read. */
 const [PLAIN, WITH_FEATURES] = [1, 2] as const;
 const AIMS: readonly Survival[] = ['nothing', 'node', 'zone'];
 const OUTCOMES: readonly ChangeOutcome[] = ['under-way', 'done', 'cancelled'];
@@ -61,14 +61,14 @@ export function decodeMembership(bytes: Uint8Array): Membership {
   });
 }
 
-/** 16 hex digits. */
+/** Returns the hash of an encoded membership, as 16 hex digits. */
 export const membershipHash = (bytes: Uint8Array): string => sipHash64(HASH_KEY, bytes).toString(16).padStart(16, '0');
 
 function writeMembers(writer: ByteWriter, members: readonly RingMember[]): void {
   writer.list(members, ({ node, zone, region, host, port, weight, place }) => {
     for (const text of [node, zone, region, host, place ?? '']) writer.string(text);
     writer.varint(port);
-    // Weights may be fractions; as text each has one encoding.
+    // Weights may be fractional. Writing them as text gives each a single encoding.
     writer.string(String(weight));
   });
 }

@@ -1,24 +1,25 @@
 /**
- * The members of the cluster, one immutable value per epoch, and how a change leads to the next.
+ * The cluster's membership, one immutable value per epoch, and the transitions between epochs.
  *
- * A change goes through a **joint** epoch: old -> joint -> new. In the joint epoch both member sets exist, and every quorum needs a
- * majority of each (row model, F18). So operations of neighbouring epochs always share a replica, and rows never change owners
- * abruptly. The new set stands alone only once the nodes that gain rows have them. Only one change runs at a time.
+ * A change passes through a **joint** epoch: old -> joint -> new. In the joint epoch, every quorum needs a majority of both
+ * member sets (row model, F18). Operations in consecutive epochs therefore always share a replica, and rows never change owners
+ * abruptly. The joint epoch ends only when the nodes that gain rows have received them. Only one change runs at a time.
  *
- * Only an administrator changes the member list; a node that is down remains a member. Sources: Ongaro and Ousterhout, Raft (2014), 6,
- * for joint consensus; DeCandia et al., Dynamo (SOSP 2007), 4.8.1, for explicit changes with a persisted history.
+ * Only an administrator changes the member list; a node that is down remains a member.
+ * Sources: Ongaro and Ousterhout, Raft (2014), 6, for joint consensus; DeCandia et al., Dynamo (SOSP 2007), 4.8.1, for explicit
+ * changes with a persisted history.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import { checkLayout, type Survival } from '../ring/check-layout.js';
 
-/** What an administrator may request. A weight of 0 drains a node: it gives up its rows but stays a member. */
+/** A change that an administrator can request. A weight of 0 drains a node: it gives up its rows but remains a member. */
 export type MemberChange = {
-  /** Other members that the administrator declares lost for good: the change does not wait for them. */
+  /** Other members that the administrator declares permanently lost. The change does not wait for them. */
   readonly gone?: readonly NodeId[];
 } & (
   | { readonly kind: 'join'; readonly member: RingMember }
   | { readonly kind: 'leave'; readonly node: NodeId }
-  /** `member` takes over the place of `node` on the ring: exactly the rows of `node` move, to `member`. */
+  /** `member` takes the place of `node` on the ring. The rows of `node` move to `member`, and no other rows move. */
   | { readonly kind: 'replace'; readonly node: NodeId; readonly member: RingMember }
   | { readonly kind: 'weigh'; readonly node: NodeId; readonly weight: number }
 );
@@ -26,12 +27,12 @@ export type MemberChange = {
 export type ChangeOutcome = 'under-way' | 'done' | 'cancelled';
 
 export interface HistoryEntry {
-  /** The joint epoch with which the change began; 1 for the founding. */
+  /** The joint epoch that started the change, or 1 for the bootstrap. */
   readonly epoch: number;
-  /** "b3 joins zone-b with weight 1". */
+  /** For example "b3 joins zone-b with weight 1". */
   readonly what: string;
   readonly by: string;
-  /** Wall clock of the node that was asked, ms since 1970. For people only; nothing depends on it. */
+  /** Wall time on the node that received the request, in ms since 1970. Informational only. */
   readonly beganAtMs: number;
   readonly outcome: ChangeOutcome;
   readonly endedAtMs: number | null;
@@ -41,26 +42,26 @@ export interface Membership {
   /** Increases by one with each membership, starting at 1. */
   readonly epoch: number;
   readonly replicationFactor: number;
-  /** Changes that would break this are refused. */
+  /** The loss that the cluster must survive. A change that would violate this is rejected. */
   readonly survive: Survival;
   /** Sorted by node id. During a change, the old set. */
   readonly members: readonly RingMember[];
-  /** The new set during a change, else null. */
+  /** The new set during a change, otherwise null. */
   readonly next: readonly RingMember[] | null;
   /** Oldest first, at most HISTORY_MAX entries. */
   readonly history: readonly HistoryEntry[];
-  /** What newer releases have added and every member knows (features.ts), sorted. Absent: none. */
+  /** The active features (features.ts), sorted. Absent if there are none. */
   readonly features?: readonly string[];
 }
 
-/** At most some 50 kB, sent only when the epoch changes. */
+/** Limits the history to about 50 kB. It is sent only when the epoch changes. */
 export const HISTORY_MAX = 200;
 
 export type ChangeVerdict =
   | { readonly ok: true; readonly membership: Membership }
   | { readonly ok: false; readonly reason: string };
 
-/** The first epoch. It needs no vote, because all founding members have the same configuration. */
+/** Returns the first epoch. It needs no vote, because all initial members have the same configuration. */
 export function initialMembership(
   members: readonly RingMember[],
   replicationFactor: number,
@@ -112,7 +113,7 @@ export function endChange(joint: Membership, outcome: 'done' | 'cancelled', atMs
   };
 }
 
-/** The next epoch: the same members, using these features too. @param by the node that found that all members know them */
+/** Returns the next epoch, which has the same members and activates `features`. `by` is the node that proposes the activation. */
 export function beginFeatures(now: Membership, features: readonly string[], by: string, atMs: number): Membership {
   const epoch = now.epoch + 1;
   const what = `${features.join(', ')} ${features.length === 1 ? 'is' : 'are'} in use`;
@@ -127,7 +128,7 @@ export function beginFeatures(now: Membership, features: readonly string[], by: 
 
 export const rowHolders = (members: readonly RingMember[]): RingMember[] => members.filter(({ weight }) => weight > 0);
 
-/** Sorted by node id; during a change, those of both sets. */
+/** Returns the members sorted by node id, including those of both sets during a change. */
 export function allMembers({ members, next }: Membership): readonly RingMember[] {
   if (next === null) return members;
   const after = new Map(next.map((member) => [member.node, member]));
@@ -165,7 +166,7 @@ function membersAfter(members: readonly RingMember[], change: MemberChange): Rin
 
 const placeOf = ({ place, node }: RingMember): NodeId => place ?? node;
 
-/** A node that joins under a former name may find its place on the ring taken; then it gets a new one. */
+/** Picks a new place on the ring for a node that joins under a former member's name, if a replacement still holds that place. */
 function freePlace(members: readonly RingMember[], node: NodeId): { place?: NodeId } {
   const taken = new Set(members.map(placeOf));
   if (!taken.has(node)) return {};

@@ -1,10 +1,10 @@
 /**
- * The witnesses of a node are the few peers that record how far its log has come (node/membership/witness.ts). They follow from the
- * member list alone, so a node that starts on an old or empty disk still knows whom to ask:
+ * A node's witnesses are the few peers that record its log position (node/membership/witness.ts). They are derived from the
+ * member list alone, so a node that starts on an old or empty disk still knows which peers to ask.
  *
- * - They come from each zone in turn, so half of them remain if a zone is lost.
- * - Within a zone they are chosen by a hash of both names. So a membership change replaces at most one witness, and every node is a
- *   witness for about equally many others.
+ * - They are taken from each zone in turn, so at least half remain if a zone is lost.
+ * - Within a zone, they are ranked by a hash of both node names. A membership change therefore replaces at most one witness, and
+ *   every node is a witness for about the same number of peers.
  */
 import type { NodeId, RingMember } from '@app/contracts';
 import { tokenOf } from '../ring/token.js';
@@ -13,8 +13,9 @@ import { tokenOf } from '../ring/token.js';
 export const WITNESSES = 6;
 
 /**
- * @param members each once; may include `self`
- * @param count at least 3: after a membership change one witness may know nothing yet, and the half that answers must include another
+ * Returns the witnesses of `self`.
+ * @param members distinct members; may include `self`
+ * @param count at least 3, because a new witness may know nothing yet, and the half that responds must include another one
  */
 export function witnessesOf(self: NodeId, members: readonly RingMember[], count = WITNESSES): NodeId[] {
   const peers = Map.groupBy(
@@ -33,7 +34,7 @@ export function witnessesOf(self: NodeId, members: readonly RingMember[], count 
   return rounds.flat().slice(0, count);
 }
 
-/** Sorts names in an order that differs per node and stays stable when names are added or removed. */
+/** Sorts names in a pseudorandom order that depends on `self` and is stable when names are added or removed. */
 function drawn<Name extends string>(self: NodeId, names: readonly Name[]): Name[] {
   const tokens = new Map(names.map((name) => [name, tokenOf(self, name)]));
   return names.toSorted((a, b) => (tokens.get(a)! < tokens.get(b)! ? -1 : 1));
@@ -42,31 +43,34 @@ function drawn<Name extends string>(self: NodeId, names: readonly Name[]): Name[
 /*
  * Why six witnesses are enough to detect an old disk.
  *
- * A node that starts on an existing directory needs answers from half of its witnesses: three of six. Let B be the last batch on an old
- * disk. The node wrote more after B and told its witnesses within a second, and what a peer has recorded never goes back. It remains to
- * show that at least five of the six that are asked were told, as far as they could be reached. One membership change replaces one witness
- * at most, because zones take turns and the order within a zone is a hash of two names.
+ * A node that starts on an existing directory needs responses from half of its witnesses: three of six. Let B be the last batch
+ * on an old disk. The node wrote past B and reported this to its witnesses within a second, and a recorded position never
+ * decreases. It remains to show that at least five of the six witnesses now queried received such a report, provided that they
+ * were reachable. One membership change replaces at most one witness, because zones take turns and the order within a zone is a
+ * hash of two names.
  *
- * 1. The disk may hold an older list of members than the node last had. But the first position after B was told within a second, so to the
- *    witnesses by the list on the disk, or by the list one change later. Five of the six asked are among those. Witnesses that have left
- *    since do not answer, and then the node has no vote until it learns the present members.
- * 2. The node may learn of newer members before it has decided. It missed one change at most since its last run, since the next one waits
- *    until every member has seen the last (M18). Entering an epoch is itself a batch, told to the witnesses of that epoch. So one of the
- *    six may be new and know nothing. A member that was declared gone and returns may have missed more changes, but it fetches all its
- *    rows before it has a vote (M27).
- * 3. The disk may be from before the node was a member, and name no members. But every node that hears of a new member asks it, and is told
- *    of its directory in return. So all of them know this one.
+ * 1. The disk may hold an older member list than the node last had. But the first position after B was reported within a second,
+ *   to the witnesses under either the list on the disk or the list one change later. Five of the six queried are among them.
+ *   Witnesses that have since left do not respond, in which case the node cannot vote until it learns the current members.
+ * 2. The node may learn of a newer member list before it decides. It has missed at most one change since its last run, because a
+ *   change waits until every member has seen the previous one (M18). Entering an epoch is itself a batch, which is reported to
+ *   the witnesses of that epoch. So at most one of the six is new and uninformed. A member that was declared gone and returns may
+ *   have missed more changes, but it fetches all its rows before it can vote (M27).
+ * 3. The disk may predate the node's membership and list no members. But every node that learns of a new member queries it, and
+ *   the response identifies its directory. So every witness knows this directory.
  *
- * So of three witnesses that answer, at least two were told. With three witnesses, as in some simulations, two were told and two must
- * answer. With two witnesses the argument fails: a new one could vouch for the disk alone.
+ * Of any three witnesses that respond, at least two therefore received the report. With three witnesses in total, as in some
+ * simulations, two received it and two must respond. With two witnesses the argument fails, because a new one could vouch for the
+ * disk alone.
  *
- * What is given up: an old disk passes while all witnesses are away that could be reached in the node's last hours, if three answer that
- * could not, or that have lost their own disks since. And a node with only two witnesses up must wait for a third, or for a change of the
- * members, even if half of all peers are there.
+ * Limitations: an old disk goes undetected if all witnesses that were reachable during the node's last hours are down, and three
+ * respond that were unreachable then or have since lost their own disks. Also, a node with only two live witnesses must wait for
+ * a third or for a membership change, even if half of all its peers are up.
  *
- * Lost disks are detected without witnesses: every peer has each new directory on disk, and two majorities of all peers meet (witness.ts).
- * A peer that lost its own disk is told again, because it asks every peer when it starts.
+ * Lost disks are detected without witnesses: every peer durably records each new directory, and any two majorities of peers
+ * intersect (witness.ts). A peer that has lost its own disk learns the directories again, because it queries every peer at
+ * startup.
  *
- * Refused: telling all peers in turn. With 72 nodes, the position that half of them know would be six seconds old, not one. Also refused:
- * the positions of all nodes in one gossip message, which would grow with the cluster.
+ * Rejected alternatives: reporting to all peers in turn is too slow (with 72 nodes, the position known to half of them would be
+ * six seconds old instead of one), and a gossip message with the positions of all nodes would grow with the cluster.
  */

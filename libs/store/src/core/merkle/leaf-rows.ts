@@ -1,4 +1,4 @@
-/** The encoding of the rows in some Merkle leaves, which two nodes compare once their trees have shown which leaves differ. */
+/** Encodes the rows of a set of Merkle leaves. Two nodes compare these lists after their trees have shown which leaves differ. */
 import type { RowKey } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -6,7 +6,7 @@ import { HASH_BYTES } from '../row/row-header.js';
 
 export interface LeafRow {
   readonly key: RowKey;
-  /** Null if the row is damaged there: it is no source, and must not be repaired until it has been rebuilt. */
+  /** Null if the sender's copy is damaged. Such a copy is neither a source nor a target of repair until it has been rebuilt. */
   readonly digest: Uint8Array | null;
 }
 

@@ -1,13 +1,13 @@
 /**
- * How two nodes compare their Merkle trees. The first question is the asker's root over the slots that both nodes hold. If the roots are
- * equal, the answer is empty. Otherwise it contains the child hashes, and the asker continues with those that differ, until it reaches
- * the leaves after four answers.
+ * The protocol by which two nodes compare their Merkle trees. The initiator first sends its root hash over the slots that both
+ * nodes hold. If the roots match, the response is empty. Otherwise it contains the child hashes, and the initiator descends into
+ * those that differ, reaching the leaves after four responses.
  *
- * The search is depth-first, so neither side holds more than a few thousand hashes, however much differs. For d differing rows there are
- * at least 4 and at most about 4 d / 64 questions, and 0.3 to 1 kB of answers per differing row.
+ * The search is depth-first, so neither side holds more than a few thousand hashes, however much the trees differ. For d
+ * differing rows it takes between 4 and about 4 d / 64 requests, and 0.3 to 1 kB of responses per differing row.
  *
- * Both trees may change meanwhile. That is harmless: the rows of a leaf are compared before anything is sent, and a new difference is
- * found in the next round.
+ * Either tree may change during the comparison. This is harmless: the rows of a leaf are compared before any data is sent, and
+ * the next round finds any new difference.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -15,23 +15,23 @@ import { HASH_BYTES, sameBytes } from '../row/row-header.js';
 import { EMPTY_HASH, FAN_OUT, LEAF_LEVEL } from './merkle-tree.js';
 
 export interface SharedTree {
-  /** Like MerkleTree.hash. A view, valid until the tree changes. */
+  /** Like `MerkleTree.hash`. Returns a view that is valid until the tree changes. */
   hash(level: number, index: number): Uint8Array;
 }
 
-/** Keeps an answer below 17 KiB, with all children. */
+/** Keeps a response below 17 KiB, even if every child is present. */
 const NODES_PER_QUESTION = 64;
 const ROOT = 0;
 
 export class MerkleDiff {
-  /** Tree nodes that differ and have not been asked about, by level. */
+  /** Tree nodes that differ and have not been queried yet, by level. */
   readonly #differing: number[][] = Array.from({ length: LEAF_LEVEL }, () => []);
   #isBegun = false;
   #asked: { level: number; indexes: number[] } | null = null;
 
   constructor(private readonly tree: SharedTree) {}
 
-  /** The next question; null if nothing is left to ask. Read its answer before asking again. */
+  /** Returns the next request, or null if the comparison is complete. Call `readAnswer` before calling this again. */
   nextQuestion(): Uint8Array | null {
     const question = new ByteWriter();
     if (!this.#isBegun) {
@@ -50,7 +50,7 @@ export class MerkleDiff {
     return question.finish();
   }
 
-  /** Returns the leaves that the answer shows to differ. @throws TriptychError STORE_RECORD_CORRUPT */
+  /** Processes a response, and returns the differing leaves that it reveals. Throws STORE_RECORD_CORRUPT if it is malformed. */
   readAnswer(answer: Uint8Array): number[] {
     const { level, indexes } = this.#asked!;
     const leaves: number[] = [];
@@ -70,7 +70,10 @@ export class MerkleDiff {
   }
 }
 
-/** The children of the tree nodes in a question; empty if the roots are equal. @throws TriptychError STORE_RECORD_CORRUPT */
+/**
+ * Responds to a request with the child hashes of the queried tree nodes, or with no bytes if the roots match.
+ * @throws TriptychError STORE_RECORD_CORRUPT
+ */
 export function answerDiff(tree: SharedTree, question: Uint8Array): Uint8Array {
   const reader = new ByteReader(question);
   const level = reader.u8();

@@ -1,12 +1,12 @@
 /**
- * A Merkle tree over the rows of one node, by which two replicas find where they differ. It has 65,536 leaves, sixteen per slot of the
- * ring. A leaf is the XOR of one keyed hash per row, so a write updates it from the row's old and new hash alone.
+ * A Merkle tree over one node's rows, which two replicas use to find their differences. It has 65,536 leaves, sixteen per ring
+ * slot. A leaf is the XOR of one keyed hash per row, so a write needs only the row's old and new hash to update it.
  *
- * **Leaves are fixed** by the first bits of the token, not by who holds the rows. So a membership change never rebuilds a tree: two
- * nodes compare the slots that both hold. Dynamo has a tree per key range, and must recalculate trees when ranges change (6.1).
+ * **Leaves are fixed** by the leading bits of the token, regardless of ownership. Two nodes compare the slots that they share, so
+ * a membership change never rebuilds a tree. Dynamo, with a tree per key range, must recalculate trees when ranges change (6.1).
  *
- * **Inner levels are XORs too**, computed on demand: only leaves and slots are stored. XOR is safe here because the hashes are keyed and
- * include table and row: without the key nobody can choose rows that cancel out (row model, C9).
+ * **Inner levels are XORs too.** Only leaves and slots are stored, and higher levels are computed on demand. XOR is safe because
+ * the hashes are keyed and include table and row, so rows that cancel out cannot be constructed without the key (row model, C9).
  * Sources: Merkle (1987); DeCandia et al., Dynamo (SOSP 2007), 4.7; the mergeable XOR trees of Riak's Tictac AAE.
  */
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -28,10 +28,10 @@ export const leafOf = (token: Token): number => Number(token >> BigInt(64 - LEAF
 
 export const slotOfLeaf = (leaf: number): number => Math.floor(leaf / LEAVES_PER_SLOT);
 
-/** The first token of a leaf. For LEAF_COUNT, the end of the ring, 2^64. */
+/** Returns the first token of a leaf. For LEAF_COUNT, returns the end of the ring, 2^64. */
 export const firstTokenOf = (leaf: number): bigint => BigInt(leaf) << BigInt(64 - LEAF_BITS);
 
-/** What one row contributes to its leaf: 16 bytes. */
+/** Returns the 16-byte hash that a row contributes to its leaf. */
 export function rowHash(key: Uint8Array, table: string, row: string, digest: Uint8Array): Uint8Array {
   writer.clear();
   writer.string(table);
@@ -45,7 +45,7 @@ export class MerkleTree {
   readonly #leaves = new Hashes(LEAF_COUNT);
   readonly #slots = new Hashes(SLOT_COUNT);
 
-  /** Adds a row's hash to a leaf, or removes it: with XOR, the two are the same. */
+  /** Adds a row's hash to a leaf or removes it. With XOR, these are the same operation. */
   toggle(leaf: number, hash: Uint8Array): void {
     xorInto(this.#leaves.at(leaf), hash);
     xorInto(this.#slots.at(slotOfLeaf(leaf)), hash);
@@ -57,27 +57,32 @@ export class MerkleTree {
     this.toggle(leaf, change);
   }
 
-  /** Replaces a leaf that a memory error changed. Its slot may be right, so it stays; call `recomputeSlot` afterwards. */
+  /**
+   * Overwrites a leaf corrupted in memory, without touching its slot, which may still be correct. Call `recomputeSlot`
+   * afterwards.
+   */
   overwriteLeaf(leaf: number, hash: Uint8Array): void {
     this.#leaves.at(leaf).set(hash);
   }
 
-  /** Returns whether the slot was wrong. */
+  /** Recomputes a slot's hash from its leaves. Returns true if the stored hash was wrong. */
   recomputeSlot(slot: number): boolean {
     return this.#slots.recompute(slot, this.#leaves, slot * LEAVES_PER_SLOT, (slot + 1) * LEAVES_PER_SLOT);
   }
 
-  /** The first leaf from `leaf` on that is not empty; LEAF_COUNT if there is none. */
+  /** Returns the first non-empty leaf at or after `leaf`, or LEAF_COUNT if there is none. */
   firstNonEmpty(leaf: number): number {
     return this.#leaves.firstNonEmpty(leaf);
   }
 
-  /** A view, valid until the next change. */
+  /** Returns a leaf's hash as a view, valid until the next change. */
   leaf(leaf: number): Uint8Array {
     return this.#leaves.at(leaf);
   }
 
-  /** The hash of one tree node. @param level 0 to 4   @param index 0 to 16^level - 1   @param slots 1 for each slot to include, else 0 */
+  /**
+   * Returns the hash of tree node `index` (0 to 16^level - 1) at `level` (0 to 4), over the slots whose entry in `slots` is 1.
+   */
   hash(level: number, index: number, slots: Uint8Array): Uint8Array {
     if (level === LEAF_LEVEL) return slots[slotOfLeaf(index)] === 1 ? this.leaf(index) : EMPTY_HASH;
     const width = FAN_OUT ** (SLOT_LEVEL - level);
@@ -117,9 +122,9 @@ class Hashes {
     return isMended;
   }
 
-  /** @param counts 1 for each hash to include, else 0 */
+  /** Returns the XOR of the hashes in [start, end) whose entry in `counts` is 1. */
   sum(start: number, end: number, counts: Uint8Array): Uint8Array {
-    // Four local variables: 35 us for all slots, half the time of a loop over the words.
+    // Unrolled: this takes 35 microseconds for all slots, half as long as a loop over the words.
     const words = this.#words;
     let [a, b, c, d] = [0, 0, 0, 0];
     for (let i = start; i < end; i++) {

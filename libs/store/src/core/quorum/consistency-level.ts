@@ -1,12 +1,13 @@
 /**
- * How many replicas must answer at each consistency level. A read sees every acknowledged write if R + W > N. QUORUM for both is the
- * cheapest such pair that survives the loss of a replica.
+ * The number of replicas that must respond at each consistency level. A read sees every acknowledged write if R + W > N. QUORUM
+ * for both is the cheapest such combination that tolerates the loss of a replica.
  *
- * N is the number of copies a row should have, not the number of replicas alive: otherwise each half of a split network could take
- * itself for a quorum. Two levels go beyond Dynamo:
+ * N is the replication factor, not the number of live replicas. Otherwise each side of a partition could form its own quorum. Two
+ * levels go beyond Dynamo:
  *
- *     SESSION       reads from one replica if it has everything that the session has seen, else from a quorum; writes to a quorum
- *     LINEARIZABLE  reads a state that is equal on a quorum (quorum-read.ts); writes first read their item from a quorum
+ *     SESSION       reads from one replica if it has everything the session has seen, otherwise from a quorum; writes to a quorum
+ *     LINEARIZABLE  reads a state that is identical on a quorum (quorum-read.ts); a write first reads its item from a quorum
+ *
  * Source: DeCandia et al., Dynamo (SOSP 2007), 4.5.
  */
 import { assert, CONSISTENCY_LEVELS, TriptychError, type ConsistencyLevel } from '@app/contracts';
@@ -30,28 +31,36 @@ const REQUIRED: Readonly<Record<ConsistencyLevel, Count>> = {
 
 const FORGOTTEN: Readonly<Record<SeenRow['forgotten'], Count>> = { nothing: () => 0, 'on-quorum': majority, anywhere: all };
 
-/** TWO can exceed the number of copies. @param replicationFactor >= 1 */
+/**
+ * Returns the number of replicas that a level requires. For TWO, this can exceed `replicationFactor`, which must be at least 1.
+ */
 export function replicasRequired(level: ConsistencyLevel, replicationFactor: number): number {
   assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'a row has at least one copy');
   return REQUIRED[level](replicationFactor);
 }
 
-/** Votes that a read starts with; see `escalatedVotes`. */
+/** Returns the number of votes that a read needs initially. `escalatedVotes` may raise it. */
 export function votesToRead(level: ConsistencyLevel, replicationFactor: number, seen: SeenRow): number {
-  // A session that has seen nothing of the row needs a quorum: a single replica may know nothing of the row either.
+  // An empty context needs a quorum, because even a replica that knows nothing about the row would cover it.
   if (level === 'SESSION' && seen.forgotten === 'nothing' && !seen.context.isEmpty) return 1;
   return Math.max(replicasRequired(level, replicationFactor), FORGOTTEN[seen.forgotten](replicationFactor));
 }
 
-/** Votes needed after `votes` replicas lacked what the session has seen: a quorum, then one more each time. Null if all have voted. */
+/**
+ * Returns the number of votes needed after `votes` replicas failed to cover the session: first a quorum, then one more each time.
+ * Returns null if all replicas have voted.
+ */
 export function escalatedVotes(votes: number, replicationFactor: number): number | null {
   return votes >= replicationFactor ? null : Math.max(votes + 1, majority(replicationFactor));
 }
 
-/** Levels that need zones grouped into regions, which do not exist yet. */
+/** Levels that require regions, which are not implemented yet. */
 const REGIONAL_LEVELS = ['LOCAL_ONE', 'LOCAL_QUORUM', 'EACH_QUORUM'];
 
-/** @param name in any letter case   @throws TriptychError LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS */
+/**
+ * Parses a level name, ignoring case.
+ * @throws TriptychError LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS
+ */
 export function parseLevel(name: string): ConsistencyLevel {
   const upper = name.toUpperCase();
   const level = CONSISTENCY_LEVELS.find((each) => each === upper);

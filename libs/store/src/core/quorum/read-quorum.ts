@@ -1,7 +1,7 @@
 /**
- * A read asks only as many replicas as its level needs, the nearest first, and one more for each that fails. A replica that may have
- * forgotten acknowledged writes answers without a vote, because a missing item proves nothing there (row model, F9).
- * Refused: asking all replicas and taking the first answers, which costs N reads instead of R.
+ * A read queries only as many replicas as its level requires, nearest first, plus one more for each that fails. This costs R
+ * reads instead of the N needed to query all replicas. A replica that may have lost acknowledged writes responds without a vote,
+ * because the absence of an item there proves nothing (row model, F9).
  */
 import type { NodeId } from '@app/contracts';
 import { VoteCount, type QuorumOutcome } from './vote-count.js';
@@ -9,7 +9,7 @@ import { VoteCount, type QuorumOutcome } from './vote-count.js';
 export type ReadAnswer = 'value' | 'no-vote' | 'failed';
 
 export class ReadQuorum extends VoteCount {
-  /** The replicas to ask now, so that the quorum is reached if all vote. Marks them as asked. Empty once the quorum is out of reach. */
+  /** Returns the additional replicas to query to reach a quorum, and marks them pending. Empty if the quorum is unreachable. */
   toAsk(): NodeId[] {
     const asking: NodeId[] = [];
     if (this.outcome !== 'waiting') return asking;
@@ -28,7 +28,7 @@ export class ReadQuorum extends VoteCount {
     return asking;
   }
 
-  /** One more replica to ask because another is late; undefined if none is left. */
+  /** Returns one more replica to query because another is slow, or undefined if none is left. */
   hedge(): NodeId | undefined {
     const index = this.states.indexOf('unasked');
     if (index < 0) return undefined;
@@ -36,7 +36,7 @@ export class ReadQuorum extends VoteCount {
     return this.replicas[index];
   }
 
-  /** Records a reply. If the outcome is still 'waiting', ask the replicas that `toAsk` returns. */
+  /** Records a reply. If the outcome is still 'waiting', query the replicas that `toAsk` returns. */
   answer(replica: NodeId, answer: ReadAnswer): QuorumOutcome {
     return this.settle(replica, answer === 'value' ? 'voted' : 'out');
   }

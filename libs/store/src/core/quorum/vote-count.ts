@@ -1,4 +1,6 @@
-/** Counts the votes of a row's replicas, for reads and writes. Only an answer is a vote: the failure detector never replaces one. */
+/**
+ * Counts the votes of a row's replicas for a read or write. Only a response counts as a vote, never a failure detector verdict.
+ */
 import { assert, InvariantViolation, type NodeId } from '@app/contracts';
 
 /** 'unreachable' lets a coordinator fail before its deadline. */
@@ -15,8 +17,11 @@ export class VoteCount {
   #alive = 0;
 
   /**
-   * @param replicas each once   @param required >= 1   @param down not asked, and not counted as alive
-   * @param sets each needs `required` votes. During a membership change two, the old and the new replicas, which may overlap (F18)
+   * @param replicas distinct nodes
+   * @param required at least 1
+   * @param down replicas that are neither contacted nor counted as alive
+   * @param sets each needs `required` votes. During a membership change these are the old and new replicas, which may overlap
+   *   (F18).
    */
   constructor(
     readonly replicas: readonly NodeId[],
@@ -34,12 +39,14 @@ export class VoteCount {
     return this.#alive >= this.required ? 'waiting' : 'unreachable';
   }
 
-  /** Votes in the set that has the fewest. */
+  /** The number of votes, taking the minimum over the sets. */
   get votes(): number {
     return this.#votes;
   }
 
-  /** Replicas that voted or still may, in the set that has the fewest. Reported with `required` when a quorum is unreachable. */
+  /**
+   * The number of replicas that have voted or still may, taking the minimum over the sets. Reported when a quorum is unreachable.
+   */
   get alive(): number {
     return this.#alive;
   }
@@ -48,7 +55,7 @@ export class VoteCount {
     return this.replicas.filter((_, i) => this.states[i] === 'voted');
   }
 
-  /** A vote stands, whatever follows. A late vote after a failure counts too. */
+  /** Records a replica's result. A vote is final, and counts even if it arrives after that replica was marked as failed. */
   protected settle(replica: NodeId, state: 'voted' | 'out'): QuorumOutcome {
     const index = this.replicas.indexOf(replica);
     if (index < 0) throw new InvariantViolation(`${replica} is no replica of the row`);

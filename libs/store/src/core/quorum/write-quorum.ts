@@ -1,21 +1,24 @@
 /**
- * A write goes to every replica at once, and is acknowledged when as many as its level needs have it on disk. The level decides when to
- * answer, never how many copies to write. Replicas that have not stored it in the end get a hint.
+ * A write is sent to all replicas in parallel, and is acknowledged once it is durable on as many as its level requires. The level
+ * determines when to respond, never how many copies to write. A hint is kept for each replica that ultimately fails to store it.
  *
- * A replica without a vote in reads may acknowledge writes, since it does have what it stores from now on (row model, F9). Hints count
- * towards no level (F17), except in a sloppy quorum: there a node that keeps the write for a replica counts in its place.
+ * A replica that cannot vote in reads can still acknowledge writes, because it does retain new data (row model, F9). Hints never
+ * count towards a level (F17), except in a sloppy quorum, where a stand-in that holds the write counts in place of the replica.
  */
 import type { NodeId } from '@app/contracts';
 import { VoteCount, type QuorumOutcome } from './vote-count.js';
 
-/** 'failed' if the replica refused or did not answer, too. */
+/** 'failed' includes a replica that rejected the write or did not respond. */
 export type WriteAnswer = 'stored' | 'failed';
 
 export class WriteQuorum extends VoteCount {
-  /** Null until there is a stand-in. */
+  /** The replicas for which a stand-in holds the write. Allocated on first use. */
   #stoodInFor: Set<NodeId> | null = null;
 
-  /** All replicas not known to be down. Empty if the quorum is out of reach from the start, so a refused write has no effect. */
+  /**
+   * Returns all replicas not known to be down, or none if the quorum is already unreachable, so that a rejected write has no
+   * effect.
+   */
   toSend(): NodeId[] {
     if (this.outcome === 'unreachable') return [];
     const sending: NodeId[] = [];

@@ -1,4 +1,4 @@
-/** Checks whether a layout can survive the loss that its operator requires, before a lost zone shows that it held two copies of all. */
+/** Checks in advance that a layout survives the required loss, so that an outage is not what reveals two copies in one zone. */
 import type { RingMember } from '@app/contracts';
 import { replicasRequired } from '../quorum/consistency-level.js';
 
@@ -36,7 +36,7 @@ export function checkLayout(members: readonly RingMember[], replicationFactor: n
   );
 }
 
-/** Copies are placed zone by zone, one in each zone that has a node left, until all are placed. */
+/** Placement proceeds in rounds, each putting one copy in every zone that has a node left. Returns the number of rounds. */
 function mostCopiesInAZone(members: readonly RingMember[], replicationFactor: number): number {
   const sizes = new Map<string, number>();
   for (const { zone } of members) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);

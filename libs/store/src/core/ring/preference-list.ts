@@ -1,12 +1,12 @@
 /**
- * The preference list of a key: first its N replicas, then the nodes that may stand in for them, every node once.
+ * A key's preference list contains every node once: first the N replicas, then the nodes that can stand in for them.
  *
- * It takes the first node met in each zone, then the second in each, and so on, so the copies are spread evenly over the zones. Refused:
- * the N nearest nodes whatever their zone, which can lose rows with one zone.
- * Source: DeCandia et al., Dynamo (SOSP 2007), 4.3 and 4.6; Cassandra's NetworkTopologyStrategy does so for racks.
+ * The list takes the nearest node of each zone, then the second nearest of each, and so on, which spreads the copies evenly
+ * across zones. Taking the N nearest nodes regardless of zone could lose rows when a single zone fails.
+ * Source: DeCandia et al., Dynamo (SOSP 2007), 4.3 and 4.6; Cassandra's NetworkTopologyStrategy does the same for racks.
  */
 
-/** @param nearestFirst the nodes in the order in which the key meets them */
+/** @param nearestFirst the nodes, ordered by their distance from the key */
 export function preferenceList<T>(nearestFirst: readonly T[], zoneOf: (node: T) => unknown): T[] {
   const metByZone = new Map<unknown, number>();
   const rounds: T[][] = [];
@@ -16,6 +16,6 @@ export function preferenceList<T>(nearestFirst: readonly T[], zoneOf: (node: T) 
     metByZone.set(zone, round + 1);
     (rounds[round] ??= []).push(node);
   }
-  // Not `flat`, which is slower: every process does this 4,096 times when it starts.
+  // `concat` is faster than `flat`, and every process runs this 4,096 times at startup.
   return new Array<T>().concat(...rounds);
 }

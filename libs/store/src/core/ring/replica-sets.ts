@@ -1,4 +1,6 @@
-/** Groups the slots of a ring by their replicas. Any node of a set can answer for the whole set, so counts per set add up to the ring. */
+/**
+ * Groups a ring's slots by their replicas. Any node of a set can report for the whole set, and per-set counts sum to the total.
+ */
 import type { NodeId } from '@app/contracts';
 import { sipHash128 } from '../codec/sip-hash.js';
 import { firstTokenOfSlot, SLOT_COUNT } from './token-allocator.js';
@@ -11,10 +13,10 @@ export interface ReplicaSet {
 }
 
 export interface ReplicaSets {
-  /** Identifies this division of the ring, 32 hex digits: equal exactly for those who divide it in the same way. */
+  /** Identifies this partitioning of the ring, as 32 hex digits. Two names are equal if and only if the partitionings are. */
   readonly name: string;
   readonly sets: readonly ReplicaSet[];
-  /** For each slot the index of its set. */
+  /** Maps each slot to an index into `sets`. */
   readonly setOfSlot: Uint16Array;
 }
 

@@ -1,16 +1,17 @@
 /**
- * Assigns the ring's 4,096 equal slots to nodes, in proportion to their weights. The assignment depends on the members alone, not on the
- * order in which they joined, so every node and client computes the same one and nothing is stored or agreed on.
+ * Assigns the ring's 4,096 equal slots to nodes in proportion to their weights. The assignment depends only on the members, not
+ * on the order in which they joined, so every node and client computes the same result without storing or negotiating it.
  *
- * There are two steps. **Rendezvous hashing**: each slot draws a distance to every node, exponential with the node's weight as rate,
- * and takes the nodes in that order. **Balancing**: random draws leave nodes a few per cent off their share, so within each zone, nodes
- * with too many slots hand some to nodes with too few, until each is within a slot or two of its weight. Only this step moves more than
- * necessary.
+ * 1. **Rendezvous hashing.** Each slot draws an exponentially distributed distance to every node, with the node's weight as the
+ *   rate, and ranks the nodes by distance.
+ * 2. **Balancing.** Random draws leave nodes a few percent off their share. Within each zone, nodes with too many slots pass some
+ *   to nodes with too few, until each is within a slot or two of its share. Only this step moves more data than necessary.
  *
- * Refused: random tokens, with which loads vary by 6% even at 256 tokens per node; Cassandra's greedy allocator, which depends on the
- * order of joining; and dealing out slots in turn, which moves nearly everything at a join. Zones are not balanced against each other,
- * because that moved up to 8% more of all copies at a join than the joining node takes. Sources: Thaler and Ravishankar, Rendezvous
- * hashing (1998); DeCandia et al., Dynamo (SOSP 2007), 6.2, whose third strategy is the equal slots.
+ * Rejected alternatives: with random tokens, load varies by 6% even at 256 tokens per node; Cassandra's greedy allocator depends
+ * on join order; round-robin assignment moves nearly everything when a node joins. Zones are not balanced against each other,
+ * because on a join that moved up to 8% of all copies in addition to those that the new node takes.
+ * Sources: Thaler and Ravishankar, Rendezvous hashing (1998); DeCandia et al., Dynamo (SOSP 2007), 6.2, strategy 3, for equal
+ * slots.
  */
 import type { RingMember } from '@app/contracts';
 import { preferenceList } from './preference-list.js';
@@ -22,10 +23,14 @@ export const SLOT_COUNT = 1 << SLOT_BITS;
 
 export const slotOf = (token: Token): number => Number(token >> BigInt(64 - SLOT_BITS));
 
-/** For SLOT_COUNT, the end of the ring, 2^64. */
+/** Returns the first token of a slot. For SLOT_COUNT, returns the end of the ring, 2^64. */
 export const firstTokenOfSlot = (slot: number): Token => (BigInt(slot) << BigInt(64 - SLOT_BITS)) as Token;
 
-/** The preference lists of all slots: indexes into `members`, whose order must not depend on joining. @param copies 1 to members.length */
+/**
+ * Returns the preference lists of all slots, concatenated, as indexes into `members`.
+ * @param members in an order that does not depend on when they joined
+ * @param copies 1 to members.length
+ */
 export function allocateSlots(members: readonly RingMember[], copies: number): Uint16Array {
   const count = members.length;
   const lists = new Uint16Array(SLOT_COUNT * count);
@@ -51,7 +56,7 @@ export function allocateSlots(members: readonly RingMember[], copies: number): U
   return lists;
 }
 
-/** By member index. */
+/** Returns the number of slots that each member replicates, by member index. */
 export function slotsHeld(lists: Uint16Array, memberCount: number, copies: number): number[] {
   const held = new Array<number>(memberCount).fill(0);
   for (let start = 0; start < lists.length; start += memberCount) {
@@ -60,7 +65,7 @@ export function slotsHeld(lists: Uint16Array, memberCount: number, copies: numbe
   return held;
 }
 
-/** Gives each node of one zone its quota of the zone's slots. The zones in every list stay the same. @param zone member indexes */
+/** Brings each node of `zone` (member indexes) to its quota of slots, without changing the sequence of zones in any list. */
 function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: readonly number[], copies: number): void {
   const count = members.length;
   const isInZone = members.map((_, i) => zone.includes(i));
@@ -82,7 +87,7 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
     held[giver]!--;
     held[taker]!++;
   };
-  // From the furthest replica that may give to the nearest stand-in that may take.
+  // Moves each slot from its furthest replica that can give one up to its nearest stand-in that can take one.
   const balance = (mayGive: (i: number) => boolean, mayTake: (i: number) => boolean): void => {
     const isOver = (): boolean => !zone.some(mayGive) || !zone.some(mayTake);
     if (isOver()) return;
@@ -98,7 +103,7 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
       }
     }
   };
-  // Nodes so heavy that they hold a copy of every slot go first, because they leave no choice.
+  // Nodes heavy enough to replicate every slot go first, because their assignment is forced.
   balance(
     (i) => quota.get(i)! < SLOT_COUNT,
     (i) => quota.get(i) === SLOT_COUNT,
@@ -107,7 +112,7 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
     (i) => above(i) > 0,
     (i) => above(i) < 0,
   );
-  // If no node above its quota has a slot that a node below it lacks, pass one on through a third node.
+  // If no node above its quota has a slot that a node below its quota lacks, transfer one through a third node.
   balance(
     (i) => above(i) >= 0,
     (i) => above(i) < 0,
@@ -118,7 +123,7 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
   );
 }
 
-/** Divides `total` slots by weight, rounded down. A node gets at most SLOT_COUNT, one copy of each; the others share the excess. */
+/** Divides `total` slots by weight, rounding down. A node gets at most SLOT_COUNT, and the other nodes share its excess. */
 function quotas(total: number, weights: readonly number[]): number[] {
   const slots = new Array<number>(weights.length).fill(SLOT_COUNT);
   let open = weights.map((_, i) => i);
@@ -142,8 +147,8 @@ function mix(slot: number, seed: number): number {
 }
 
 /**
- * An exponential draw with mean 1 from 32 uniform bits: -ln((bits + 1/2) / 2^32), accurate to a few millionths. Math.log is not used,
- * because its last digit may differ between engines and all nodes must compute the same ring.
+ * Maps 32 uniform bits to an exponential variate with mean 1: -ln((bits + 1/2) / 2^32), accurate to a few millionths. Math.log is
+ * avoided because its last digit may differ between engines, and all nodes must compute the same ring.
  */
 function exponential(bits: number): number {
   const zeros = Math.clz32(bits);

@@ -5,11 +5,11 @@ import type { Token } from './token.js';
 
 export interface Ownership {
   readonly member: RingMember;
-  /** Its fraction of all copies, 0 to 1. */
+  /** The member's fraction of all copies, 0 to 1. */
   readonly share: number;
-  /** Its fraction of the total weight, 0 to 1. */
+  /** The member's fraction of the total weight, 0 to 1. */
   readonly weightShare: number;
-  /** share / weightShare - 1: 0.1 means a tenth more than its weight calls for. */
+  /** share / weightShare - 1. For example, 0.1 means that the member holds 10% more than its weight calls for. */
   readonly deviation: number;
 }
 
@@ -26,7 +26,7 @@ export class TokenRing {
   readonly #replicasBySlot: (readonly RingMember[] | undefined)[] = [];
   #slotsByNode: Map<NodeId, Uint8Array> | null = null;
 
-  /** @throws InvariantViolation if the ring is empty, a node is named twice, or a weight is not above 0 */
+  /** @throws InvariantViolation if the ring is empty, a node is listed twice, or a weight is not positive */
   constructor(
     members: readonly RingMember[],
     readonly replicationFactor: number,
@@ -45,7 +45,7 @@ export class TokenRing {
     return this.#membersByNode.get(node);
   }
 
-  /** The nodes that hold a key, then those that may stand in for them: every member once. */
+  /** Returns every member once: first the key's replicas, then the nodes that can stand in for them. */
   preferenceList(token: Token): readonly RingMember[] {
     const slot = slotOf(token);
     const { length } = this.members;
@@ -57,7 +57,7 @@ export class TokenRing {
     return (this.#replicasBySlot[slot] ??= this.preferenceList(token).slice(0, this.#copies));
   }
 
-  /** For each slot, 1 if the node holds a copy, else 0. Do not modify. */
+  /** Returns a shared, read-only array with a 1 for each slot that the node replicates and a 0 for the others. */
   slotsOf(node: NodeId): Uint8Array {
     this.#slotsByNode ??= this.#findSlots();
     return this.#slotsByNode.get(node) ?? NO_SLOTS;
@@ -76,7 +76,7 @@ export class TokenRing {
     return new Map(this.members.map(({ node }, i) => [node, slots[i]!]));
   }
 
-  /** Rows are many and small, so the data is distributed like the slots. */
+  /** Returns each member's share of the slots. Rows are numerous and small, so this is also its share of the data. */
   ownership(): Ownership[] {
     const held = slotsHeld(this.#lists, this.members.length, this.#copies);
     const copies = held.reduce((sum, slots) => sum + slots, 0);
@@ -88,7 +88,10 @@ export class TokenRing {
     });
   }
 
-  /** Caused by the zone rule: a zone with few nodes holds as many copies as one with many, and a node at most one copy of a row. */
+  /**
+   * Returns the members whose share is more than 5% off their weight. This happens because a small zone holds as many copies as a
+   * large one, and a node holds at most one copy of a row.
+   */
   imbalances(): Ownership[] {
     return this.ownership().filter(({ deviation }) => Math.abs(deviation) > TOLERATED_DEVIATION);
   }

@@ -1,6 +1,7 @@
 /**
- * A token is a row's position on the ring. Every node and client must compute the same one for ever, so the hash function, its key and
- * its input are part of the format. The hash key is public, so clients who choose row names can aim them at one range.
+ * A token is a row's position on the ring. Every node and client of every release must compute the same token, so the hash
+ * function, its key and its input are part of the data format. The key is public, so a client that chooses row names can target
+ * one range.
  * Source: Karger et al., Consistent hashing (1997); DeCandia et al., Dynamo (SOSP 2007), 4.2.
  */
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -12,7 +13,10 @@ export type Token = bigint & { readonly __brand: 'Token' };
 const RING_KEY = Buffer.from('triptych ring v1', 'latin1');
 const writer = new ByteWriter(256);
 
-/** SipHash-2-4-128 over table and row, each after its byte count; the first 64 bits. @throws TriptychError REQUEST_INVALID */
+/**
+ * Returns the first 64 bits of SipHash-2-4-128 over the length-prefixed table and row names.
+ * @throws TriptychError REQUEST_INVALID if a name is not well-formed Unicode
+ */
 export function tokenOf(table: string, row: string): Token {
   if (row === last.row && table === last.table) return last.token;
   writer.clear();
@@ -23,7 +27,7 @@ export function tokenOf(table: string, row: string): Token {
   return token;
 }
 
-/** The last result: a request needs its row's token several times. */
+/** Caches the last result, because a request needs its row's token several times. */
 let last: { readonly table: string | null; readonly row: string; readonly token: Token } = {
   table: null,
   row: '',

@@ -1,13 +1,13 @@
 /**
- * Attributes are what a list can be filtered by: a value is the byte 1 followed by a JSON object, whose string members they are. Refused:
- * a separate map of attributes, which would double the size of a favorite, and an index per attribute, which every write would pay for
- * although lists have only some hundred items.
+ * Attributes are the fields by which a list can be filtered. A value with attributes is the byte 1 followed by a JSON object,
+ * whose string members are the attributes. A separate attribute map would double the size of a favorite. An index per attribute
+ * would slow down every write, and lists have only a few hundred items.
  */
 const FORM = 1;
 
 export type Attributes = Readonly<Record<string, unknown>>;
 
-/** A value in any other form has no attributes: the item matches no filter but is still in the list. */
+/** Returns no attributes for a value in any other format. Such an item matches no filter, but remains in the list. */
 export function attributesOf(value: Uint8Array): Attributes {
   if (value[0] !== FORM) return NONE;
   try {

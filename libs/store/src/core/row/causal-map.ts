@@ -1,9 +1,10 @@
 /**
- * The row as a causal map: an add-wins, observed-remove map without tombstones. Its causal context does their work: if another replica
- * has a version that I lack, and its dot is in my context, I have seen it and dropped it; if not, it is new to me. Dots that an applied
- * operation superseded before they arrived are `voided`: they never take effect, but do not count as applied (row model, F2).
- * Sources: Bieniusa et al., An optimized conflict-free replicated set (2012); Almeida et al., Delta state replicated data types (2016);
- * Brown et al., Big(ger) sets (2016), for storing the row in parts.
+ * A row is a causal map: an add-wins, observed-remove map whose causal context replaces tombstones. Suppose another replica has a
+ * version that this one lacks. If the version's dot is in the local context, it was seen and removed here; otherwise it is new. A
+ * dot that was superseded before it arrived is `voided`: its version never becomes live, but it does not count as applied (row
+ * model, F2).
+ * Sources: Bieniusa et al., An optimized conflict-free replicated set (2012); Almeida et al., Delta state replicated data types
+ * (2016); Brown et al., Big(ger) sets (2016), for storing the row in parts.
  */
 import type { Item } from '@app/contracts';
 import { CausalContext } from '../causality/causal-context.js';
@@ -22,11 +23,13 @@ export const hasSeen = (row: RowKnowledge, dot: Dot): boolean => row.context.has
 
 export interface DeltaEffect {
   readonly knowledge: RowKnowledge;
-  /** Of the delta's item. */
+  /** The resulting live versions of the delta's item. */
   readonly versions: readonly LiveDelta[];
 }
 
-/** Idempotent, commutative and associative. @param versions live versions of the item   @returns null if the delta was applied before */
+/**
+ * Applies a delta to its item's live `versions`. Idempotent, commutative and associative. Returns null if it was already applied.
+ */
 export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], delta: Delta): DeltaEffect | null {
   if (row.context.has(delta.dot)) return null;
   let voided = row.voided;
@@ -37,8 +40,9 @@ export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], de
 }
 
 /**
- * The part of a row that a receiver lacks. `live` names all live versions of the sender; `versions` contains those that are not in
- * `base`, the knowledge that the receiver reported. A receiver that no longer covers `base` must refuse the snapshot (F6).
+ * The part of a row that a receiver lacks. `live` holds the dots of all the sender's live versions. `versions` holds only the
+ * versions that are not in `base`, the knowledge that the receiver reported. A receiver that no longer covers `base` must reject
+ * the snapshot (F6).
  */
 export interface RowSnapshot extends RowKnowledge {
   readonly base: RowKnowledge;
@@ -46,20 +50,26 @@ export interface RowSnapshot extends RowKnowledge {
   readonly versions: readonly LiveDelta[];
 }
 
-/** Whether `mine` has applied all that `other` has. Merely voided dots do not count: what they superseded may still be live here (F2). */
+/**
+ * Returns whether `mine` has applied everything that `other` has applied, and seen what it has voided. A voided dot does not
+ * count as applied, because the versions that it superseded may still be live (F2).
+ */
 export const coversKnowledge = (mine: RowKnowledge, other: RowKnowledge): boolean =>
   mine.context.covers(other.context) && other.voided.minus(mine.context).minus(mine.voided).isEmpty;
 
 export const sameKnowledge = (a: RowKnowledge, b: RowKnowledge): boolean =>
   a === b || (a.context.equals(b.context) && a.voided.equals(b.voided));
 
-/** Knowledge after merging a whole-row snapshot. Part of the cells must not extend the context: it proves nothing about the others (F6). */
+/**
+ * Merges the knowledge of a whole-row snapshot. A partial row must not extend the context: it says nothing about other items
+ * (F6).
+ */
 export function mergeKnowledge(mine: RowKnowledge, theirs: RowKnowledge): RowKnowledge {
   const context = mine.context.union(theirs.context);
   return { context, voided: mine.voided.union(theirs.voided).minus(context) };
 }
 
-/** Leaves out the versions of an item that the other side has seen and dropped. @param arriving the snapshot's versions of the item */
+/** Merges an item's `held` versions with those `arriving` in a snapshot, omitting any that either side has seen and removed. */
 export function mergeVersions(
   mine: RowKnowledge,
   held: readonly LiveDelta[],
@@ -71,14 +81,14 @@ export function mergeVersions(
   return kept.length === held.length && news.length === 0 ? held : [...kept, ...news];
 }
 
-/** What a row may still claim to know after some of its records were found damaged (F8). */
+/** Returns the knowledge that a damaged row can still claim, based on its intact versions (F8). */
 export function knowledgeOfIntact(intact: readonly LiveDelta[]): RowKnowledge {
   const context = CausalContext.of(intact.map((version) => version.dot));
   const superseded = CausalContext.of(intact.flatMap((version) => version.supersedes));
   return { context, voided: superseded.minus(context) };
 }
 
-/** Which of several concurrent values of an item is shown; see TableSchema. */
+/** Selects which of an item's concurrent values is shown. See TableSchema. */
 export type SiblingRule = 'earliest' | 'latest';
 
 export interface ShownItem {
@@ -86,7 +96,7 @@ export interface ShownItem {
   readonly position: string;
 }
 
-/** What readers see of an item: a cell, and the position of the latest move that is based on a live cell, or else the cell's own. */
+/** Returns the item as readers see it: the winning cell, at the position of the latest move based on a live cell, if any. */
 export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule): ShownItem | null {
   let cell: CellDelta | null = null;
   for (const version of versions) {

@@ -1,9 +1,10 @@
 /**
- * A delta is one operation on one item of a row, complete and immutable. Applying deltas in any order, any number of times, leaves all
- * replicas in the same state. A live version is stored as its whole delta: without the list of what it superseded, an older version
- * could reappear beside it (row model, F7).
+ * A delta is a complete, immutable description of one operation on one item of a row. Replicas converge no matter in what order
+ * or how often they apply deltas. A live version is stored as its whole delta, because without the list of superseded dots an
+ * older version could reappear beside it (row model, F7).
  *
- * An item has two facets. Its **cell** alone decides whether the item is in the row. Its **place** is its position in the list (F13).
+ * An item has two facets. Its **cell** alone determines whether the item is in the row. Its **place** is its position in the list
+ * (F13).
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -12,7 +13,7 @@ import type { ActorId, Dot } from '../causality/dot.js';
 export interface Delta {
   readonly item: string;
   readonly dot: Dot;
-  /** Date by the hybrid logical clock. Decides between concurrent values, never whether an item is in the row. */
+  /** Hybrid logical clock timestamp. It resolves concurrent values, but never determines whether an item is in the row. */
   readonly hlc: number;
   /** Dots of the same item, of either facet. */
   readonly supersedes: readonly Dot[];
@@ -32,7 +33,7 @@ export interface CellVersion {
 export interface PlaceVersion {
   readonly facet: 'place';
   readonly position: string;
-  /** The cell versions that the mover saw. */
+  /** The cell versions that the move observed. */
   readonly bases: readonly Dot[];
 }
 
@@ -48,7 +49,7 @@ const REMOVAL = 0;
 const CELL = 1;
 const PLACE = 2;
 
-/** Remembers the bytes that it was decoded from: each delta has only one encoding. They are views, so copy a delta that is kept for long. */
+/** Keeps its source bytes to avoid re-encoding, since the encoding is canonical. They are a view, so copy a long-lived delta. */
 class DecodedDelta implements Delta {
   readonly #bytes: Uint8Array;
 

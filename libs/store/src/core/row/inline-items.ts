@@ -1,13 +1,13 @@
 /**
- * A small row is one record: its items are stored inside the record of its header. So a list is read with one lookup, and a favorite
- * takes about a quarter of the disk space that separate records need.
+ * A small row stores its items inside its header record. Reading the list then takes one lookup, and a favorite needs about a
+ * quarter of the disk space of separate records.
  *
- *     byte length of the items; for each item: name, length of the rest, count and indexes of its values, its live versions without values
- *         (item-record.ts)
- *     for each value: its length plus one, its bytes; or 0 for a free index, which the next new value takes
+ *     total byte length of the items
+ *     for each item: name, length of the rest, number of values, value indexes, live versions without values (item-record.ts)
+ *     for each value: length + 1, then its bytes; or 0 for a free index, which the next new value reuses
  *
- * Each change copies the whole record, so a row that outgrows INLINE_ROW_BYTES gets a record per item. It keeps that layout even if it
- * shrinks: a row at the limit would otherwise be rewritten again and again. Digests do not depend on the layout.
+ * Every change copies the whole record, so a row that outgrows INLINE_ROW_BYTES switches to one record per item. It never
+ * switches back, because a row near the limit would be rewritten repeatedly. Digests do not depend on the layout.
  */
 import { Buffer } from 'node:buffer';
 import { type Item, TriptychError } from '@app/contracts';
@@ -18,7 +18,7 @@ import { isCell, type LiveDelta } from './delta.js';
 import { decodeVersions, encodeVersions } from './item-record.js';
 import { sameBytes } from './row-header.js';
 
-/** About 35 favorites. LMDB fits two records of this size, with their keys, in a page; a larger one takes whole pages. */
+/** Room for about 35 favorites. LMDB fits two records of this size and their keys in a page; larger records take whole pages. */
 export const INLINE_ROW_BYTES = 1_900;
 
 export type RowItems = ReadonlyMap<string, readonly LiveDelta[]>;
@@ -30,10 +30,10 @@ interface Entry {
 
 type Values = (Uint8Array | null)[];
 
-/** For a new item and its value, which usually fit. */
+/** Spare capacity, usually enough for one new item and its value. */
 const ROOM_BYTES = 256;
 
-/** Immutable. */
+/** An immutable view of a row's inline items. Every method throws TriptychError STORE_RECORD_CORRUPT on a malformed record. */
 export class InlineItems {
   static readonly NONE = new InlineItems(Uint8Array.of(0));
   readonly #record: Buffer;
@@ -42,7 +42,7 @@ export class InlineItems {
   readonly #itemsEnd: number;
   readonly #end: number;
 
-  /** @param record of which bytes[start, end) are the items. Kept, not copied   @throws STORE_RECORD_CORRUPT, like every method here */
+  /** @param record holds the items at [start, end); referenced, not copied */
   constructor(record: Uint8Array, start = 0, end = record.length) {
     this.#record = record instanceof Buffer ? record : Buffer.from(record.buffer, record.byteOffset, record.byteLength);
     const reader = new ByteReader(this.#record, start, end);
@@ -54,14 +54,14 @@ export class InlineItems {
     this.#end = end;
   }
 
-  /** A view. */
+  /** The encoded items, as a view of the record. */
   get bytes(): Uint8Array {
     return this.#record.subarray(this.#start, this.#end);
   }
 
   /**
-   * Checks the length of every item, once for each record. After that, a search for an item that the row lacks can trust the record, and
-   * takes one native search instead of a step for each item.   @throws TriptychError STORE_RECORD_CORRUPT
+   * Validates the length of every item. Call it once per record: a lookup of an absent item can then trust the record, and needs
+   * only one native search instead of stepping through the items.
    */
   check(): void {
     const reader = this.#readItems();
@@ -89,7 +89,7 @@ export class InlineItems {
     return all;
   }
 
-  /** The items as readers see them, in the order of the record. */
+  /** Returns the items as readers see them, in record order. */
   shown(siblings: SiblingRule): Item[] {
     const values = this.#readValues();
     const reader = this.#readItems();
@@ -101,7 +101,7 @@ export class InlineItems {
     return items;
   }
 
-  /** A copy with new versions for some items; an item without versions is removed. Null if the result exceeds `maxBytes`. */
+  /** Returns a copy with `changes` applied, or null if it would exceed `maxBytes`. An item without versions is removed. */
   with(changes: RowItems, maxBytes: number): InlineItems | null {
     const values = this.#readValues();
     const writer = new ByteWriter(this.#end - this.#itemsStart + ROOM_BYTES);
@@ -120,7 +120,7 @@ export class InlineItems {
     return writer.length > maxBytes ? null : new InlineItems(writer.finish());
   }
 
-  /** Copies the items that are not among `changes`. @returns whether any of them was here */
+  /** Copies the items that are not in `changes`. Returns true if any existing item was skipped. */
   #writeOthers(changes: RowItems, writer: ByteWriter): boolean {
     const gone: Entry[] = [];
     for (const item of changes.keys()) {
@@ -153,7 +153,7 @@ export class InlineItems {
     return null;
   }
 
-  /** Copies each value: pages are cached for long, and a view would keep the whole record in memory. */
+  /** Copies each value, because cached pages are long-lived and a view would keep the whole record in memory. */
   #readValues(): Values {
     const reader = new ByteReader(this.#record, this.#itemsEnd, this.#end);
     const values: Values = [];
@@ -175,7 +175,7 @@ function encodeEntry(item: string, versions: readonly LiveDelta[], values: Value
   writer.endBytes(entry);
 }
 
-/** The values of a small row follow its items. */
+/** Used as `writeValue`, because an inline row stores its values separately, after the items. */
 function writeNothing(): void {}
 
 function decodeEntry(item: string, reader: ByteReader, values: Values): readonly LiveDelta[] {
@@ -192,7 +192,7 @@ function decodeEntry(item: string, reader: ByteReader, values: Values): readonly
   return versions;
 }
 
-/** A new value is added at a free index, or at the end. */
+/** Returns the index of a value. A new value is inserted at a free index, or appended. */
 function numberOf(value: Uint8Array, values: Values): number {
   let number = values.findIndex((known) => known !== null && sameBytes(known, value));
   if (number < 0) number = values.indexOf(null);

@@ -1,8 +1,9 @@
 /**
- * The record of an item (its live versions), and its entry in the order index.
+ * The encoding of an item's record (its live versions) and of its entry in the order index.
  *
- * A record leaves out what can be derived: the item's name is in the key, and most versions have the position that their own hlc and
- * dot give an item put last. Records of format 1, which hold whole deltas, are still read; each is rewritten when its item next changes.
+ * A record omits what can be derived. The item's name is in the key, and most versions were appended to the list, so their
+ * position follows from their hlc and dot. Format 1 records, which hold whole deltas, are still readable, and are upgraded when
+ * their item next changes.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -24,7 +25,7 @@ export function encodeItem(versions: readonly LiveDelta[]): Uint8Array {
   return writer.finish();
 }
 
-/** Leaves out the item's name. @param writeValue writes the value of a cell */
+/** Encodes versions without the item's name. `writeValue` writes the value of each cell. */
 export function encodeVersions(
   versions: readonly LiveDelta[],
   writer: ByteWriter,
@@ -45,7 +46,10 @@ export function encodeVersions(
   }
 }
 
-/** @param item the name in the record's key   @throws TriptychError STORE_RECORD_CORRUPT */
+/**
+ * Decodes an item's record. `item` is the name from the record's key.
+ * @throws TriptychError STORE_RECORD_CORRUPT
+ */
 export function decodeItem(bytes: Uint8Array, item: string): readonly LiveDelta[] {
   return ByteReader.decode(bytes, (reader) => {
     const format = reader.format('item record', ITEM_FORMAT, WHOLE_DELTAS);
@@ -53,7 +57,10 @@ export function decodeItem(bytes: Uint8Array, item: string): readonly LiveDelta[
   });
 }
 
-/** @param readValue reads the value of a cell, as a view   @throws TriptychError STORE_RECORD_CORRUPT */
+/**
+ * The inverse of `encodeVersions`. `readValue` returns the value of each cell, as a view.
+ * @throws TriptychError STORE_RECORD_CORRUPT
+ */
 export function decodeVersions(reader: ByteReader, item: string, readValue: () => Uint8Array): readonly LiveDelta[] {
   return reader.list(() => decodeVersion(reader, item, readValue));
 }
@@ -77,10 +84,10 @@ function decodeVersion(reader: ByteReader, item: string, readValue: () => Uint8A
 }
 
 const ENTRY_FORMAT = 1;
-/** Values up to this size are repeated in the order index, so a page is one scan without lookups. */
+/** Values up to this size are duplicated in the order index, so that reading a page is one scan without lookups. */
 const INLINE_VALUE_BYTES = 256;
 
-/** What a page shows of an item. `value` is null if it is too large for the index: then it is read from the item's record. */
+/** The item data needed for a page. `value` is null if it is too large for the index and must be read from the item's record. */
 export interface OrderEntry {
   readonly hlc: number;
   readonly value: Uint8Array | null;

@@ -1,12 +1,13 @@
 /**
- * Finds what changed between two states of a row, for subscribers. It compares what readers would see in both states, not the
- * operations between them.
+ * Computes the changes between two states of a row, for subscribers. It compares what readers would see in each state, rather
+ * than reporting the operations in between.
  *
- * The earlier state is given by its context alone. The versions of an item that were live then are those still live now that had been
- * seen, plus those superseded since. If such a version is no longer known, the item is reported as changed, which does no harm.
+ * The earlier state is described only by its context. An item's live versions in that state are the versions in the context that
+ * are either still live or were superseded since. If one of them is no longer known, the item is reported as changed, which is
+ * harmless.
  *
- * Refused: keeping each subscriber's view, which costs memory for every subscriber, and a log of changes at each replica, whose order
- * means nothing to a subscriber that comes from another replica.
+ * Rejected alternatives: storing each subscriber's view costs memory per subscriber, and the order of a per-replica change log is
+ * meaningless to a subscriber that reconnects from another replica.
  */
 import type { ItemChange } from '@app/contracts';
 import type { CausalContext } from '../causality/causal-context.js';
@@ -14,14 +15,17 @@ import { dotText, type Dot } from '../causality/dot.js';
 import { asItem, showItem, type ShownItem, type SiblingRule } from './causal-map.js';
 import type { Delta, LiveDelta } from './delta.js';
 
-/** Of the later state. */
+/** What the replica knows in the later state. */
 export interface KnownOperations {
-  /** Operations on one item that are still remembered individually. */
+  /** Returns the operations on an item that are still remembered individually. */
   deltasOf(item: string): readonly Delta[];
   versionsOf(item: string): readonly LiveDelta[];
 }
 
-/** @param seen context of the earlier state   @param missing all operations of the later state that are not in `seen` */
+/**
+ * @param seen the context of the earlier state
+ * @param missing all operations of the later state that are not in `seen`
+ */
 export function rowChanges(
   seen: CausalContext,
   missing: readonly Delta[],
@@ -46,7 +50,9 @@ export function rowChanges(
   return changes;
 }
 
-/** The item as the earlier state showed it; 'unknown' if a version that it may have shown is no longer known. */
+/**
+ * Returns the item as it appeared in the earlier state, or 'unknown' if a version that may have been visible is no longer known.
+ */
 function visibleBefore(
   seen: CausalContext,
   missing: readonly Delta[],

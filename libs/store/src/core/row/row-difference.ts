@@ -1,4 +1,4 @@
-/** What one replica has and another lacks: single operations if they are still remembered, otherwise a snapshot to merge. */
+/** The data that one replica has and another lacks: individual deltas if they are still remembered, otherwise a snapshot. */
 import { CausalContext } from '../causality/causal-context.js';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -9,7 +9,7 @@ export type RowDifference =
   | {
       readonly kind: 'deltas';
       readonly deltas: readonly Delta[];
-      /** Whether more remains than fits in one message: compare again after applying these. */
+      /** True if not all deltas fit in one message. Apply these, then compare again. */
       readonly isPartial: boolean;
     }
   | { readonly kind: 'snapshot'; readonly snapshot: RowSnapshot };

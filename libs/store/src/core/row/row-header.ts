@@ -1,9 +1,9 @@
 /**
- * The header of a row, and the digest by which replicas check that they hold the same row.
+ * A row's header, and the digest that replicas compare to check that their copies are identical.
  *
- * The digest covers the context, the voided dots and all live versions (row model, F3). Live versions enter as the XOR of one keyed hash
- * each, so a write updates it in constant time. Hashes include table and row; otherwise two users with equal lists would cancel out in
- * the Merkle tree (C9).
+ * The digest covers the context, the voided dots and all live versions (row model, F3). The live versions contribute the XOR of
+ * their keyed hashes, so a write updates the digest in constant time. Hashes include the table and row, because otherwise two
+ * users with identical lists would cancel out in the Merkle tree (C9).
  */
 import { CausalContext } from '../causality/causal-context.js';
 import { ByteReader } from '../codec/byte-reader.js';
@@ -16,11 +16,13 @@ import { encodeDelta, type LiveDelta } from './delta.js';
 export interface RowHeader extends RowKnowledge {
   /** XOR of the hashes of all live versions, 16 bytes. */
   readonly versionsHash: Uint8Array;
-  /** Those with at least one live cell version. */
+  /** Number of items with at least one live cell version. */
   readonly itemCount: number;
-  /** Part of the row was lost here. Until it has been rebuilt, it accepts writes but has no vote and is no source for repair (F8, F9). */
+  /**
+   * Whether this replica lost part of the row. Until rebuilt, it accepts writes but cannot vote or be a repair source (F8, F9).
+   */
   readonly isDamaged: boolean;
-  /** Whether the items are inside the header's record (inline-items.ts). Otherwise each has a record and an order entry of its own. */
+  /** Whether the items are stored in the header record (inline-items.ts). Otherwise each has its own record and order entry. */
   readonly isInline: boolean;
 }
 
@@ -34,7 +36,7 @@ export const EMPTY_HEADER: RowHeader = {
   isInline: true,
 };
 
-/** Hashes the rows of one cluster. All its nodes must have the same 16-byte key. */
+/** Hashes rows. All nodes of a cluster must use the same 16-byte key. */
 export class RowHasher {
   readonly #digests = new WeakMap<RowHeader, Uint8Array>();
   readonly #writer = new ByteWriter(512);
@@ -49,7 +51,7 @@ export class RowHasher {
     return sipHash128(this.key, encodeDelta(version, writer));
   }
 
-  /** The hash of one record, for sums over many records. */
+  /** Returns the hash of one record, to be combined with the hashes of other records. */
   hashRecord(key: Uint8Array, value: Uint8Array): Uint8Array {
     const writer = new ByteWriter();
     writer.bytes(key);
@@ -57,7 +59,7 @@ export class RowHasher {
     return sipHash128(this.key, writer.finish());
   }
 
-  /** 16 bytes. */
+  /** Returns the row's 16-byte digest. */
   digest(header: RowHeader): Uint8Array {
     const known = this.#digests.get(header);
     if (known !== undefined) return known;
@@ -71,14 +73,14 @@ export class RowHasher {
   }
 }
 
-/** The key of a cluster's hashes: from its name, so that equal rows of two clusters have different hashes. */
+/** Derives the hash key from the cluster's name, so that identical rows in different clusters have different hashes. */
 export const digestKeyOf = (clusterId: string): Uint8Array => sipHash128(new Uint8Array(HASH_BYTES), Buffer.from(clusterId));
 
 export function xorInto(target: Uint8Array, hash: Uint8Array): void {
   for (let i = 0; i < HASH_BYTES; i++) target[i]! ^= hash[i]!;
 }
 
-/** Most are digests and short values, for which a loop is faster than a native call. */
+/** Most inputs are digests or short values, for which a loop is faster than a native call. */
 export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
   if (a.length !== b.length) return false;
   if (a.length > 64) return Buffer.compare(a, b) === 0;
@@ -89,7 +91,7 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
 const HEADER_FORMAT = 1;
 const WITH_ITEMS = 2;
 
-/** @param items the encoded items (inline-items.ts) if the row is inline, else null */
+/** @param items the encoded items (inline-items.ts) if the row is inline, otherwise null */
 export function encodeHeader(header: RowHeader, items: Uint8Array | null = null): Uint8Array {
   assert(header.isInline === (items !== null), 'a header goes with its inline items');
   const writer = new ByteWriter(128 + (items?.length ?? 0));
@@ -116,7 +118,7 @@ export function decodeHeader(bytes: Uint8Array): RowHeader {
   return { context, voided, versionsHash, itemCount, isDamaged, isInline };
 }
 
-/** Moves the reader of a header's record to its inline items. @returns their length; null if the items have records of their own */
+/** Advances a header record's reader to the inline items. Returns their byte length, or null if the row is not inline. */
 export const seekItems = (reader: ByteReader): number | null =>
   reader.format('row header', WITH_ITEMS, HEADER_FORMAT) === WITH_ITEMS ? reader.varint() : null;
 

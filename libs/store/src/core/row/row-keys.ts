@@ -1,11 +1,11 @@
 /**
- * The keys under which a node stores rows. All records of a row are adjacent: the header, the items by name, and the order index by
- * (position, item), so reading a page of a list is one scan. Names never contain the byte 0, which separates them.
+ * The storage keys of rows. A row's records are contiguous: the header, the items by name, and the order index by (position,
+ * item), so reading a page of a list is one scan. The byte 0 is the separator, and never occurs in a name.
  *
- *     table 0 row 0 'h'                      the header; a small row has its items in it, and no other record
+ *     table 0 row 0 'h'                      the header; for a small row, the only record, which includes the items
  *     table 0 row 0 'i' item                 the live versions of one item, both facets
- *     table 0 row 0 'o' position 0 item      the order index: what a page shows of the item
- *     0 name                                 the node's own records: hints, the rows by token (token-index.ts) and others
+ *     table 0 row 0 'o' position 0 item      the order index, with the item data needed for a page
+ *     0 name                                 the node's internal records, such as hints and the token index (token-index.ts)
  */
 import { assert, type RowKey } from '@app/contracts';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -19,16 +19,16 @@ const KINDS: ReadonlyMap<number, 'header' | 'item' | 'order'> = new Map([
   [ITEM, 'item'],
   [ORDER, 'order'],
 ]);
-/** The node's own records come before it. */
+/** Lower bound of all row keys. The node's internal records sort before it. */
 export const ROWS_START = Uint8Array.of(1);
 
 const ROW_NAME = /^[^\0\u0100-\uffff]+$/;
 
-/** Keys have one byte for each character. Any other name would share the records of another row. */
+/** Keys use one byte per character, so a name containing NUL or a wider character would collide with another row's records. */
 export const isRowName = (row: unknown): boolean => typeof row === 'string' && ROW_NAME.test(row);
 
 export class RowKeys {
-  /** The other keys begin like this one, up to its last byte. */
+  /** The header key. Without its last byte, it is the prefix of all the row's keys. */
   readonly #header: Uint8Array;
   readonly #kindAt: number;
 
@@ -40,7 +40,7 @@ export class RowKeys {
     writer.u8(0);
     this.#kindAt = writer.length;
     writer.u8(HEADER);
-    this.#header = new Uint8Array(writer.finish()); // a copy, since it is cached
+    this.#header = new Uint8Array(writer.finish()); // copied, because it is cached
   }
 
   header(): Uint8Array {
@@ -67,13 +67,13 @@ export class RowKeys {
     return KINDS.get(key[this.#kindAt]!) ?? null;
   }
 
-  /** The order index from its start, or from just after a place. */
+  /** Returns the range of the order index that follows `after`, or the whole index. */
   orderAfter(after?: { position: string; item: string }): { start: Uint8Array; end: Uint8Array } {
     const start = after === undefined ? this.#key(ORDER, '') : this.#key(ORDER, `${after.position}\0${after.item}\0`);
     return { start, end: this.#key(ORDER + 1, '') };
   }
 
-  /** Exclusive. */
+  /** Returns the range of the order index up to, but excluding, `before`. */
   orderBefore(before: { position: string; item: string }): { start: Uint8Array; end: Uint8Array } {
     return { start: this.#key(ORDER, ''), end: this.order(before.position, before.item) };
   }
@@ -102,13 +102,13 @@ export class RowKeys {
   }
 }
 
-/** The row that a record belongs to; null for the node's own records and for malformed keys. */
+/** Returns the row that a record belongs to, or null for an internal record or a malformed key. */
 export function rowOfRecordKey(key: Uint8Array): RowKey | null {
   const [table, row, rest] = latin1(key).split('\0', 3);
   return table && row && rest !== undefined ? { table, row } : null;
 }
 
-/** Prefixes of the names of the node's own records. A record with any other name has a corrupted key. */
+/** Name prefixes of the node's internal records. Any other name indicates a corrupted key. */
 const OWN_RECORDS = ['epoch-', 'hint', 'membership', 'n\0', 'scrub', 't\0'];
 
 export function nodeKey(name: string): Uint8Array {
@@ -120,13 +120,13 @@ export function nodeKey(name: string): Uint8Array {
 export const isNodeKey = (key: Uint8Array): boolean =>
   key[0] === 0 && OWN_RECORDS.some((name) => latin1(key.subarray(1, 1 + name.length)) === name);
 
-/** The ranges of the few records that a node cannot start without: all of its own but the hints and the rows by token. */
+/** Key ranges of the few records that a node needs at startup: all internal records except hints and the token index. */
 export const START_RECORDS = [
   { start: Uint8Array.of(0), end: nodeKey('hint\0') },
   { start: nodeKey('hint\x01'), end: nodeKey('t\0') },
 ] as const;
 
-/** Empty if the key is too short, as a damaged one may be. */
+/** Returns an empty string if the key is too short, which can happen if it is damaged. */
 function latin1(bytes: Uint8Array, start = 0): string {
   return latin1Of(bytes, Math.min(start, bytes.length));
 }

@@ -1,23 +1,23 @@
 /**
- * Everything that follows from a row's table and name: its place on the ring, its keys on disk, and its id in caches. A request needs
- * these some twenty times, in several turns of the event loop, so those of recent rows are kept. Scans of all rows bypass this cache:
- * its entries survive into V8's old generation, so a scan would fill the heap of an idle node with garbage.
+ * Caches the values derived from a row's table and name: its ring position, storage keys and cache id. A request needs them about
+ * twenty times, across several event loop turns. Full scans bypass this cache, because its entries survive into V8's old
+ * generation, and a scan would fill an idle node's heap with garbage.
  *
- * Refused: sending the token with each request. A replica would have to check it, since a wrong one files the row under another leaf of
- * the Merkle tree, and checking costs as much as hashing.
+ * Sending the token with each request would not help. A wrong token would file the row under the wrong Merkle leaf, so the
+ * replica would have to verify it, which costs as much as computing it.
  */
 import type { RowKey } from '@app/contracts';
 import { leafOf, slotOfLeaf } from '../merkle/merkle-tree.js';
 import { tokenOf, type Token } from '../ring/token.js';
 import { RowKeys } from './row-keys.js';
 
-/** Far more than are in flight at once. About 300 bytes each. */
+/** Far more than the number of rows in flight at once. Each entry takes about 300 bytes. */
 const KEPT_MAX = 2_048;
 
-/** It is a RowKey itself: pass it on in place of the request, and no lookup is needed. */
+/** Also a RowKey: passing it on instead of the request saves further cache lookups. */
 export class RowNames implements RowKey {
   readonly row: string;
-  /** Unique among the rows of all tables. The same string object each time, so a Map hashes it once. */
+  /** Unique across all tables. It is always the same string object, so a Map hashes it only once. */
   readonly id: string;
   #token: Token | null = null;
   #leaf = -1;
@@ -28,7 +28,7 @@ export class RowNames implements RowKey {
     row: string,
   ) {
     this.id = `${table}\0${row}`;
-    // The given name may be part of a long URL, which it would keep in memory.
+    // The argument may be a slice of a long URL, which it would keep in memory.
     this.row = this.id.slice(table.length + 1);
   }
 
@@ -50,7 +50,7 @@ export class RowNames implements RowKey {
   }
 }
 
-/** By a hash of our own. V8 enters each new string that a Map is asked for into its table of all strings, which costs a microsecond. */
+/** Keyed by a numeric hash, because V8 internalizes each new string used in a Map lookup, which costs a microsecond. */
 let kept = new Map<number, RowNames>();
 
 export function namesOf(key: RowKey): RowNames {
@@ -65,7 +65,7 @@ export function namesOf(key: RowKey): RowNames {
   return names;
 }
 
-/** FNV-1a, cut to a small integer. Rows with the same hash only take each other's place. */
+/** FNV-1a, truncated to a small integer. A collision merely evicts the other row from the cache. */
 function hashOf(text: string, seed: number): number {
   let hash = seed ^ 0x811c9dc5;
   for (let i = 0, { length } = text; i < length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);

@@ -1,6 +1,6 @@
 /**
- * Hashes of table schemas: processes that disagree about a table must not speak to each other. Each table has its own, so that a newer
- * process may have more of them. Processes of release db38a0a know only the one over all tables.
+ * Hashes table schemas, so that processes that disagree about a table can reject each other. Each table has its own hash, which
+ * allows a newer process to have additional tables. Release db38a0a knows only the combined hash of all tables.
  */
 import { ByteWriter } from '../codec/byte-writer.js';
 import { sipHash128 } from '../codec/sip-hash.js';
@@ -9,7 +9,7 @@ import type { TableSchema } from './table-schema.js';
 /** Not secret. */
 const KEY = Buffer.from('triptych/schemas');
 
-/** Over the tables that were not added later: 32 hex digits. The order of the tables does not matter. */
+/** Returns the combined hash of the tables without `addedLater`, as 32 hex digits. The order of the tables does not matter. */
 export function schemaHash(tables: readonly TableSchema[]): string {
   const writer = new ByteWriter();
   for (const table of tables.filter(({ addedLater }) => addedLater !== true).sort((a, b) => (a.name < b.name ? -1 : 1))) {
@@ -25,8 +25,8 @@ export function schemaHash(tables: readonly TableSchema[]): string {
 }
 
 /**
- * By the name of each table, 8 hex digits over what its replicas must agree on: how concurrent versions are merged, and whether values
- * have attributes. Limits, levels and counts may differ while a cluster is being upgraded.
+ * Maps each table name to a hash (8 hex digits) of the settings that its replicas must agree on: how concurrent versions are
+ * merged, and whether values have attributes. Limits, levels and counting may differ during a rolling upgrade.
  */
 export function tableHashes(tables: readonly TableSchema[]): Record<string, string> {
   const entries = tables.map((table) => {

@@ -1,10 +1,10 @@
 /**
  * Decides which dots a new delta supersedes.
  *
- * Superseding a delta that has not arrived yet cancels its version, but not its effect on older versions: when it arrives, it still
- * drops them. An add that found one of those versions, and therefore wrote nothing, would be lost. So a delta that names a dot also
- * names everything that this dot supersedes, unless a quorum already knows about it (row model, F7 and F14). A move cannot do that,
- * because it writes no cell, so it never names a dot that may belong to a cell (F13).
+ * Superseding a delta that has not arrived yet cancels its version, but not its effect: on arrival, it still removes the older
+ * versions that it supersedes. An add that found one of those versions, and therefore wrote nothing, would be lost. So a delta
+ * that supersedes a dot also lists everything that the dot supersedes, unless a quorum has already seen it (row model, F7 and
+ * F14). A move writes no cell and cannot do this, so it never supersedes a dot that may belong to a cell (F13).
  */
 import { sameDot, type Dot } from '../causality/dot.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
@@ -12,9 +12,11 @@ import { isCell, isPlace, type Delta, type LiveDelta } from './delta.js';
 
 /** A session's earlier writes to one item whose outcome is unknown. */
 export interface PendingWrites {
-  /** From the session token, which also lists what these writes supersede (seen-row.ts), and from the retry token. */
+  /**
+   * Taken from the retry token and from the session token, which also lists the dots that these writes supersede (seen-row.ts).
+   */
   readonly dots: readonly Dot[];
-  /** From the retry token; null without one. */
+  /** The delta in the retry token, or null if there is no retry token. */
   readonly delta: Delta | null;
 }
 
@@ -24,26 +26,32 @@ export interface ItemKnowledge {
   /** The item's latest versions at the coordinator, including those that are not durable yet. */
   readonly held: readonly LiveDelta[];
   readonly pending: PendingWrites;
-  /** The state that the write's read agreed on; NOTHING_KNOWN for a write without a read. */
+  /** The state returned by the read that preceded the write, or NOTHING_KNOWN if there was no read. */
   readonly read: RowKnowledge;
 }
 
-/** For an add that writes the item's cell. */
+/** Returns the dots superseded by an add that writes the item's cell. */
 export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] {
   return dotsOf(held, [...pending.dots, ...(pending.delta?.supersedes ?? [])], read);
 }
 
-/** @param shown the live dots that the read found. The coordinator may have dropped some of them, but not durably yet (F4). */
+/**
+ * Returns the dots superseded by a removal.
+ * @param shown the live dots that the read found. The coordinator may have dropped some of them, but not yet durably (F4).
+ */
 export function supersededByRemove(item: ItemKnowledge, shown: readonly Dot[]): Dot[] {
   return withAll(supersededByCell(item), [...shown, ...item.pending.dots]);
 }
 
-/** For a move, and for an add that only repositions an item. A pending move that is not named here loses by its earlier date. */
+/**
+ * Returns the dots superseded by a move, or by an add that only repositions an item. A pending move that is not listed still
+ * loses, because its timestamp is earlier.
+ */
 export function supersededByPlace({ held, pending: { delta }, read }: ItemKnowledge): Dot[] {
   return dotsOf(held.filter(isPlace), delta?.version?.facet === 'place' ? [delta.dot] : [], read);
 }
 
-/** The cells that a new position applies to. Pending writes are included, so that a late add does not undo the move. */
+/** Returns the cells that a new position applies to. Pending writes are included, so that a late add does not undo the move. */
 export function basesOfPlace({ held, pending, read }: ItemKnowledge): Dot[] {
   return withAll(
     held.filter(isCell).map(({ dot }) => dot),

@@ -1,4 +1,4 @@
-/** What a node needs to know of a table. The nodes that have it must agree; the handshake between them compares a hash (schema-hash.ts). */
+/** The definition of a table. All nodes that have the table must agree on it; the handshake compares a hash (schema-hash.ts). */
 import type { ConsistencyLevel } from '@app/contracts';
 import type { SiblingRule } from './causal-map.js';
 
@@ -6,30 +6,39 @@ export interface TableSchema {
   /** 1 to 32 characters of a-z and -. */
   readonly name: string;
   /**
-   * `earliest`: an item keeps the value, date and place of its first add, even when two zones add it at once. `latest`: an add sets the
-   * value, and the item keeps its place. So that the last add wins whatever the clocks say, it first reads the item at its level and is
-   * dated after it (F20).
+   * How repeated adds of an item are resolved. With `earliest`, the item keeps the value, timestamp and position of its first
+   * add, even if two zones add it concurrently. With `latest`, each add replaces the value and the item keeps its position. Such
+   * an add first reads the item at the request's level and takes a later timestamp, so the last add wins regardless of clock skew
+   * (F20).
    */
   readonly siblings: SiblingRule;
-  /** Checked where a write is prepared; replication never refuses a delta for it. */
+  /** Enforced when a write is prepared. Replication never rejects a delta for exceeding it. */
   readonly maxItemsPerRow: number;
-  /** Whether values have the form of attributes.ts, by which a list can be filtered. */
+  /** Whether values use the format of attributes.ts, which allows lists to be filtered. */
   readonly attributes?: boolean;
-  /** Whether nodes count in how many rows each item is (item-counts.ts). */
+  /** Whether nodes count the rows that contain each item (item-counts.ts). */
   readonly counted?: boolean;
-  /** A write is stored when it is on disk (`commit`, the default), or when the system has it, to be synced within 10 s (`periodic`). */
+  /**
+   * When a write counts as stored: once synced (`commit`, the default), or once handed to the OS (`periodic`, synced within 10
+   * s).
+   */
   readonly durability?: 'commit' | 'periodic';
-  /** The level of requests that name none. Default: QUORUM. */
+  /** The level for requests that do not specify one. Defaults to QUORUM. */
   readonly level?: Exclude<ConsistencyLevel, 'ANY'>;
-  /** Whether other nodes may stand in for replicas (a sloppy quorum), without the levels' promises. Not at SESSION, ALL, LINEARIZABLE. */
+  /**
+   * Allows sloppy quorums: other nodes may stand in for replicas, which voids the level's guarantees. Does not apply at SESSION,
+   * ALL or LINEARIZABLE.
+   */
   readonly sloppy?: boolean;
   /**
-   * Set it on a table that a running cluster gets: the table is used once every member has it (features.ts), and requests for it are
-   * refused until then. Without it, each node that has the table uses it at once. Keep the mark: processes of release db38a0a compare one
-   * hash over all tables that lack it, and would refuse this process without it.
+   * Set this when adding a table to a running cluster. Requests for the table are then rejected until every member has it
+   * (features.ts). Without the flag, each node that has the table uses it immediately. Never remove the flag: release db38a0a
+   * compares one hash over all unflagged tables, and would reject this process.
    */
   readonly addedLater?: boolean;
 }
 
-/** Leaves room in an item's record for more than a hundred concurrent versions: replicas that refused different ones could never agree. */
+/**
+ * Lets an item's record hold over 100 concurrent versions. Replicas that had to reject different versions would never converge.
+ */
 export const VALUE_MAX_BYTES = 8 * 1024;

@@ -1,10 +1,10 @@
 /**
- * An index of rows by token: a record with an empty value under
+ * An index of rows by token, which finds the rows of a Merkle leaf or slot without a full scan. Each row has one entry with an
+ * empty value, written together with the row's first record:
  *
  *     0 't' 0 token table 0 row
  *
- * written once, with the first record of a row. Without it, finding the rows of one Merkle leaf or slot would mean scanning everything.
- * Refused: an index in memory, at a hundred bytes per row, and the digest as its value, a second record to write on every change.
+ * An in-memory index would cost a hundred bytes per row, and storing the digest as the value would add a write to every change.
  */
 import type { RowKey } from '@app/contracts';
 import { tokenOf, type Token } from '../ring/token.js';
@@ -18,13 +18,13 @@ export function tokenIndexKey({ table, row }: RowKey, token: Token = tokenOf(tab
   return Buffer.concat([tokenStart(token), Buffer.from(`${table}\0${row}`, 'latin1')]);
 }
 
-/** @param start 0 to 2^64, or the row whose entry comes just before   @param end 0 to 2^64, exclusive */
+/** Returns a key range of the index. `start` is a token (0 to 2^64) or a row to resume after. `end` (0 to 2^64) is exclusive. */
 export function tokenRange(start: bigint | RowKey, end: bigint): { start: Uint8Array; end: Uint8Array } {
   const from = typeof start === 'bigint' ? tokenStart(start) : Buffer.concat([tokenIndexKey(start), Buffer.of(0)]);
   return { start: from, end: tokenStart(end) };
 }
 
-/** Null if the key is malformed. */
+/** Returns null if the key is malformed. */
 export function rowOfTokenIndexKey(key: Uint8Array): RowKey | null {
   const [table, row] = Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1', NAMES_START).split('\0');
   return table && row ? { table, row } : null;

@@ -1,15 +1,15 @@
 /**
- * Estimates how long a replica takes to answer: a moving average to rank replicas by, and quantiles to tell when an answer is late.
+ * Estimates a replica's response time: a moving average for ranking replicas, and quantiles for deciding when a response is late.
  *
- * The average weighs samples by time, not by count. So for a replica that is only probed now and then, each answer counts almost fully,
- * and its recovery is noticed at once. An unanswered request counts as a sample of at least its age, but only in the average: in the
- * quantiles it would raise the very delay after which requests are given up (scylladb#3746).
+ * The average weights samples by time, not by count. For a replica that is only probed occasionally, each response therefore
+ * counts almost fully, and a recovery is noticed immediately. An outstanding request counts as a sample of its current age, but
+ * only in the average. In the quantiles, it would raise the very delay after which requests are abandoned (scylladb#3746).
  *
- * Quantiles come from counts in buckets, each an eighth wider than the one before, over two windows of which the older is dropped.
+ * Quantiles come from a histogram whose buckets each grow by an eighth, kept over two rotating windows.
  */
 const AVERAGED_OVER_MS = 500;
 const WINDOW_MS = 5_000;
-/** With fewer samples a quantile would be a guess. */
+/** Minimum number of samples for a meaningful quantile. */
 const SAMPLES_MIN = 40;
 const SHORTEST_MS = 0.05;
 const BUCKET_RATIO = 1.125;
@@ -32,12 +32,14 @@ export class LatencyEstimate {
     this.#current[bucketOf(latencyMs)]!++;
   }
 
-  /** Records that a request has waited this long without an answer, in ms. Ignored if it is below the average. */
+  /** Records that a request has been outstanding for `waitedMs`. Ignored if that is below the average. */
   unanswered(waitedMs: number, nowMs: number): void {
     if (this.#averageMs === null || waitedMs > this.#averageMs) this.#average(waitedMs, nowMs);
   }
 
-  /** The latency that a `fraction` (0 to 1) of the answers of the last 5 to 10 s did not exceed, in ms; null with too few answers. */
+  /**
+   * Returns the `fraction` quantile (0 to 1) of the latencies of the last 5 to 10 s, in ms, or null if there are too few samples.
+   */
   quantileMs(fraction: number, nowMs: number): number | null {
     this.#turn(nowMs);
     let total = 0;
@@ -65,6 +67,6 @@ export class LatencyEstimate {
   }
 }
 
-/** The bucket for latencies up to SHORTEST_MS * BUCKET_RATIO^bucket. */
+/** Returns the first bucket whose upper bound, SHORTEST_MS * BUCKET_RATIO^bucket, covers the latency. */
 const bucketOf = (latencyMs: number): number =>
   Math.min(BUCKET_COUNT - 1, Math.max(0, Math.ceil(Math.log(latencyMs / SHORTEST_MS) / Math.log(BUCKET_RATIO))));

@@ -1,26 +1,26 @@
 /**
- * Corrects the order by distance (snitch.ts) with measured latency: a replica that is much slower than another comes after it. The next
- * replica is always the nearest of those that are not much slower than the fastest one left. So replicas of similar speed keep their
- * order, however their figures fluctuate, and even among slow ones the nearest comes first.
+ * Adjusts the distance order (snitch.ts) using measured latency, so that a much slower replica is ranked after faster ones. Each
+ * step picks the nearest remaining replica that is not much slower than the fastest remaining one. Replicas of similar speed
+ * therefore keep their order despite fluctuating measurements, and even among slow replicas the nearest comes first.
  *
- * Each latency is read once, because it may change during sorting (CASSANDRA-9317). A replica without samples keeps its place and is not
- * compared with. No replica is left out: the quorum may need it.
+ * Each latency is read once, because it may change during sorting (CASSANDRA-9317). A replica without samples keeps its place and
+ * is excluded from comparisons. No replica is dropped, because the quorum may need it.
  *
- * Source: Cassandra's DynamicEndpointSnitch, with two changes. An unanswered request counts by its age, not only after its timeout.
- * Scores are never reset, which made Cassandra return to slow replicas every ten minutes (CASSANDRA-14459); instead, replicas that were
- * passed over are probed in the background (dynamic-snitch.ts). Refused: ranking by reported queue lengths (C3, NSDI 2015), which suits
- * equal replicas; here the own zone is preferred.
+ * Source: Cassandra's DynamicEndpointSnitch, with two changes. An outstanding request counts by its age, even before it times
+ * out. Scores are never reset, since resets made Cassandra return to slow replicas every ten minutes (CASSANDRA-14459); demoted
+ * replicas are probed in the background instead (dynamic-snitch.ts). Ranking by reported queue length (C3, NSDI 2015) suits
+ * interchangeable replicas, whereas this store prefers the local zone.
  */
 import type { NodeId } from '@app/contracts';
 
-/** A replica is passed over if it takes more than this many times as long as the fastest one ... */
+/** A replica is demoted if its latency exceeds the fastest replica's latency times this factor, plus BADNESS_MARGIN_MS. */
 const BADNESS_FACTOR = 2;
-/** ... plus this margin, in ms: a smaller difference is no reason to leave the own zone. */
+/** A smaller latency difference does not justify leaving the local zone. */
 const BADNESS_MARGIN_MS = 1.5;
 
 /**
- * @param latencyOf in ms; Infinity if the replica does not answer, null if unknown
- * @returns `nearestFirst` itself if no replica is passed over
+ * @param latencyOf returns the latency in ms, Infinity if the replica is unresponsive, or null if unknown
+ * @returns `nearestFirst` itself if no replica is demoted
  */
 export function rankByLatency(nearestFirst: readonly NodeId[], latencyOf: (replica: NodeId) => number | null): readonly NodeId[] {
   const latencies = nearestFirst.map((replica) => latencyOf(replica));
@@ -35,7 +35,7 @@ export function rankByLatency(nearestFirst: readonly NodeId[], latencyOf: (repli
   return order ?? nearestFirst;
 }
 
-/** Of the replicas from `start` on, the index of the one to ask first. */
+/** Returns the index of the best replica at or after `start`. */
 function nextFrom(latencies: readonly (number | null)[], start: number): number {
   let fastestMs = Infinity;
   for (let i = start; i < latencies.length; i++) fastestMs = Math.min(fastestMs, latencies[i] ?? Infinity);

@@ -1,23 +1,23 @@
 /**
- * Tells whether a peer has fallen silent: a request is open, and nothing at all has arrived from the peer for longer than usual. A slow
- * peer is not silent, since it still answers probes, which touch no disk. So silence requires an open probe too; a request alone may
- * have been cancelled or lost.
+ * Detects that a peer has gone silent: a request is outstanding, and nothing has arrived from the peer for longer than usual. A
+ * merely slow peer still responds to probes, which do not touch the disk. Silence therefore also requires an outstanding probe; a
+ * request alone may have been cancelled or lost.
  *
- * The usual wait is the longest one of the last 5 to 10 s that ended with an answer. The timeout is one and a half times that, so lossy
- * links and busy machines get more time. Waits beyond the longest timeout were outages and do not count. Refused: a fixed timeout,
- * which is either too slow to report a zone that is cut off, or takes every pause of a busy machine for a partition.
+ * The usual wait is the longest wait in the last 5 to 10 s that ended with a response, ignoring waits above the maximum timeout,
+ * which were outages. The timeout is 1.5 times the usual wait, so lossy links and busy machines get more time. A fixed timeout
+ * would either be slow to detect an isolated zone, or mistake every pause of a busy machine for a partition.
  *
- * Time during which the asking process itself was stalled does not count as waiting. It also lengthens the timeout, since the same may
- * be happening to its peers. All times are of one monotonic clock.
+ * Time during which the local process was stalled does not count as waiting. A stall also extends the timeout, since peers may be
+ * stalling too. All times come from one monotonic clock.
  */
 
 const SILENT_MIN_MS = 120;
 const SILENT_MAX_MS = 750;
 const TIMES_USUAL = 1.5;
 const TIMES_OWN_STALL = 2;
-/** Several times a round trip between zones. */
+/** Several times the round-trip time between zones. */
 const PROBE_PATIENCE_MS = 50;
-/** No probe is needed this soon after the last message or the last probe. */
+/** Minimum intervals before a probe: since the last message received, and since the last probe. */
 const HEARD_LATELY_MS = 30;
 const PROBE_GAP_MS = 100;
 const WINDOW_MS = 5_000;
@@ -28,12 +28,12 @@ export class Silence {
   #probedSinceMs: number | null = null;
   #probedAtMs = -Infinity;
   #stoodStillUntilMs = -Infinity;
-  /** The longest waits that ended, in this window and in the previous one. */
+  /** The longest completed waits in the current and the previous window. */
   #longestMs = 0;
   #longestBeforeMs: number;
   #windowStartMs: number | null = null;
 
-  /** @param presumedMs usual wait to assume for the first 5 s */
+  /** @param presumedMs the usual wait to assume for the first 5 s */
   constructor(presumedMs = 0) {
     this.#longestBeforeMs = presumedMs;
   }
@@ -50,7 +50,7 @@ export class Silence {
     this.#openSinceMs ??= nowMs;
   }
 
-  /** Records a probe: a request that every live peer answers at once. */
+  /** Records that a probe was sent. Every live peer responds to a probe immediately. */
   probed(nowMs: number): void {
     this.asked(nowMs);
     this.#probedSinceMs ??= nowMs;
@@ -67,7 +67,9 @@ export class Silence {
     this.#probedSinceMs = null;
   }
 
-  /** Records that this process was stalled for `forMs`, until now. May be called for every late timer: overlapping stalls count once. */
+  /**
+   * Records that this process was stalled for the last `forMs`. Safe to call for every late timer: overlapping stalls count once.
+   */
   stoodStill(forMs: number, nowMs: number): void {
     this.#turn(nowMs);
     this.#usual(TIMES_OWN_STALL * forMs);
@@ -88,7 +90,7 @@ export class Silence {
     return nowMs - this.#heardAtMs >= HEARD_LATELY_MS && nowMs - this.#probedAtMs >= PROBE_GAP_MS;
   }
 
-  /** The time from which the peer counts as silent if nothing arrives before; Infinity if nothing suggests silence. */
+  /** Returns the time at which the peer will count as silent unless a message arrives, or Infinity if no probe is outstanding. */
   fromMs(nowMs: number): number {
     if (this.#openSinceMs === null || this.#probedSinceMs === null) return Infinity;
     this.#turn(nowMs);

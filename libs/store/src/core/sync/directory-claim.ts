@@ -1,8 +1,8 @@
 /**
- * Identifies a node's data directory and how far its log has come, for the node itself and for its witnesses.
+ * Identifies a node's data directory and log position, as recorded by the node itself and by its witnesses.
  *
- * A node that lost its disk, or was given an old one, continues with a new directory id of a higher generation. So what peers witnessed
- * of the previous directory is held against it only once, and a still older disk is recognised too.
+ * A node whose disk was lost or replaced by an old copy continues with a new directory id and a higher generation. The witnessed
+ * position of the previous directory therefore triggers a rebuild only once, and an even older disk is still detected.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -15,7 +15,7 @@ export interface DirectoryClaim {
   readonly lsn: number;
 }
 
-/** `unborn`: no peer may have heard of the directory yet. `opening`: a run began at `lsn`, and peers have not confirmed it. */
+/** `unborn`: peers may not know the directory yet. `opening`: a run started at `lsn`, and peers have not confirmed it yet. */
 export interface DirectoryRecord extends DirectoryClaim {
   readonly state: 'unborn' | 'opening' | 'confirmed';
 }
@@ -45,6 +45,6 @@ export function decodeDirectory(bytes: Uint8Array): DirectoryRecord {
 export const supersedes = (claim: DirectoryClaim, witnessed: DirectoryClaim): boolean =>
   claim.generation > witnessed.generation || (claim.id === witnessed.id && claim.lsn > witnessed.lsn);
 
-/** Whether the node had already come further than this claim: its disk is old or lost. */
+/** Returns true if a witness has seen the node further ahead than it claims, which means that its disk is old or was lost. */
 export const isBehind = (claim: DirectoryClaim, witnessed: DirectoryClaim): boolean =>
   witnessed.id === claim.id ? witnessed.lsn > claim.lsn : witnessed.generation >= claim.generation;

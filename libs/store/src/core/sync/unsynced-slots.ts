@@ -1,4 +1,7 @@
-/** Records in which slots of the ring this node may lack acknowledged writes: one bitmap for all tables, one for periodic tables only. */
+/**
+ * Records the ring slots in which this node may lack acknowledged writes: one bitmap for all tables, one for periodic tables
+ * only.
+ */
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -12,7 +15,7 @@ export const UNSYNCED = 2;
 const FORMAT = 1;
 const BITMAP_BYTES = SLOT_COUNT / 8;
 
-/** Why slots are unsynced, from harmless to grave. From 'cut-log' on, the node's own records may be incomplete too. */
+/** Why slots are unsynced, in increasing severity. From 'cut-log' onwards, the node's internal records may be incomplete too. */
 export const UNSYNCED_REASONS = ['joining', 'regained', 'unclean-stop', 'cut-log', 'old-disk', 'lost-disk'] as const;
 export type UnsyncedReason = (typeof UNSYNCED_REASONS)[number];
 
