@@ -1,10 +1,10 @@
 import { TriptychError } from '@app/contracts';
 
-/** Anything that is not a TriptychError is a failure of the store: STORE_FAILED, with its cause. */
+/** Returns a TriptychError unchanged, and wraps any other error as the cause of a STORE_FAILED error. */
 export const asStoreError = (error: unknown): TriptychError =>
   error instanceof TriptychError ? error : new TriptychError('STORE_FAILED', 'the store failed here', {}, { cause: error });
 
-/** The TriptychError that a task throws; undefined when it succeeds. Any other error is thrown on. */
+/** Runs a task and returns the TriptychError that it throws, or undefined on success. Rethrows any other error. */
 export function failureOf(task: () => void): TriptychError | undefined {
   try {
     task();

@@ -1,6 +1,6 @@
 /**
- * One store node: what it answers to clients, peers and administrators. node-parts.ts has the parts that do the work. startNode
- * (libs/store/src/nest) runs one over TCP and LMDB.
+ * The API that a store node offers to clients, peers and administrators. The components that do the work are in node-parts.ts.
+ * startNode (server/start-node.ts) runs a node over TCP and LMDB.
  */
 import { Observable } from 'rxjs';
 import { TriptychError } from '@app/contracts';
@@ -78,13 +78,14 @@ export class StoreNode {
     this.#coordinate((call) => this.#parts.coordinator.commit(request, context, call), true);
 
   /**
-   * Streams changes to this replica's copy of a row (row-watch.ts). Never completes. Errors: WATCH_LIMIT, REQUEST_INVALID; and if another
-   * replica may serve the stream: STORE_NOT_REPLICA, STORE_QUORUM_UNAVAILABLE, STORE_DRAINING, and the errors of a read.
+   * Streams changes to this replica's copy of a row (row-watch.ts), and never completes. Fails with WATCH_LIMIT or
+   * REQUEST_INVALID, or with an error after which another replica may serve the stream: STORE_NOT_REPLICA,
+   * STORE_QUORUM_UNAVAILABLE, STORE_DRAINING or a read error.
    */
   watch = (request: WatchRequest, _context: CallContext, demand: Demand = UNLIMITED_DEMAND): Observable<WatchEvent> =>
     this.#whenKnown(() => this.#parts.watches.watch(request, demand));
 
-  /** Before a clean stop: subscribers continue at other replicas. */
+  /** Ends all watch streams before a clean stop, so that subscribers resume on other replicas. */
   endWatches(): void {
     this.#parts.watches.end(new TriptychError('STORE_DRAINING', `${this.id} is about to stop`, { node: this.id }));
   }
@@ -98,7 +99,7 @@ export class StoreNode {
 
   count = (request: CountRequest): CountReply => this.#parts.counts.answer(request);
 
-  /** Errors: STORE_NOT_SYNCED while rows may be missing here; see scanRows. */
+  /** Lists local rows (see scanRows). Throws STORE_NOT_SYNCED if any requested slot may be missing rows. */
   scan = (request: ScanRequest): ScanReply => {
     const slots = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
     if (!this.#parts.slotSync.hasVoteForAll(slots))
@@ -106,12 +107,12 @@ export class StoreNode {
     return scanRows(this.#parts.rows, request);
   };
 
-  /** A row as this replica has it on disk, for an administrator. Of a long row only the first items. */
+  /** Returns this replica's durable copy of a row, for diagnostics. A long row is truncated to its first items. */
   heldRow(key: RowKey): HeldRow {
     return heldRow(this.#parts.rows, key, this.#parts.slotSync.hasVote(key));
   }
 
-  /** Accepts what the other replicas still hold of a damaged row as complete (RowRebuild). Settles with an error if it is not damaged. */
+  /** Rebuilds a damaged row from what the reachable replicas still hold (RowRebuild.accept). Fails if the row is not damaged. */
   acceptRow(key: RowKey, settle: (error?: Error) => void): void {
     if (this.#parts.rows.header(key).isDamaged) this.#parts.rebuild.accept(key, settle);
     else settle(new TriptychError('REQUEST_INVALID', `row ${key.row} of ${key.table} is not damaged on this node`));
@@ -122,7 +123,7 @@ export class StoreNode {
     this.#parts.slotSync.possibleLoss.dismiss(settled);
   }
 
-  /** Slots of this node that wait for their sync. */
+  /** Number of this node's slots that are not synced yet. */
   get waitingSlots(): number {
     return this.#parts.slotSync.waitingSlots;
   }
@@ -135,19 +136,20 @@ export class StoreNode {
     return this.#parts.slotSync.hasVoteForAll(slots);
   }
 
-  /** Whether this node's disk is the one that its peers remember. Unknown just after a start. */
+  /** Whether this node's disk is the one that its peers remember. `unknown` right after startup. */
   get standing(): Standing {
     return this.#parts.witness.standing;
   }
 
-  /** Before a clean stop: tells peers how far this node's log is. */
+  /** Reports this node's log position to its peers before a clean stop. */
   farewell(): void {
     this.#parts.witness.announceStop();
   }
 
   /**
-   * Withholds this node's vote for some slots of the ring until they are synced from other replicas. For slots that the node gains, or
-   * regains with old rows still on disk. It must not serve them before `settled`, when this is durable.
+   * Withholds this node's vote for the given slots until they are synced from other replicas. Use this for slots that the node
+   * gains, or regains with old rows still on disk. The node must not serve the slots until `settled` reports that the change is
+   * durable.
    */
   syncSlots(
     slots: Iterable<number>,
@@ -178,7 +180,7 @@ export class StoreNode {
     );
   }
 
-  /** Just after a start, requests wait until the peers have said whether they know this node's disk. */
+  /** Holds requests after startup until the peers have reported whether they recognise this node's disk. */
   #whenKnown<T>(begin: () => Observable<T>): Observable<T> {
     if (!this.#parts.witness.isHoldingRequests) return begin();
     return new Observable((subscriber) => {

@@ -1,10 +1,10 @@
 /**
- * The operations applied here recently, so that a replica that lacks only those is sent only those. A missing version can also be found in
- * the row, but a removal leaves nothing there: without this cache, each missing removal would cost a comparison of whole rows (row model,
- * C6). It may forget at any time.
+ * Caches recently applied deltas, so that a replica that lacks only recent operations is sent just those. A missing version can
+ * also be found in the row, but a removal leaves no record there. Without this cache, every missed removal would require
+ * comparing whole rows (row model, C6). Entries may be dropped at any time.
  *
- * Every write adds to it and few are ever read, so they are kept encoded, outside of the heap. As objects, the garbage collector would
- * copy each of them twice. When one generation is full, the one before it is dropped.
+ * Every write adds an entry and few are ever read, so deltas are stored encoded, off the heap. As objects, each would be copied
+ * twice by the garbage collector. When the current generation is full, the previous one is dropped.
  */
 import { sameDot, type Dot } from '../../core/causality/dot.js';
 import { ByteReader } from '../../core/codec/byte-reader.js';
@@ -17,9 +17,9 @@ const GENERATION_BYTES = 2_000_000;
 const NO_EARLIER = 0;
 
 class Generation {
-  /** For each delta: where the row's previous one begins, and its bytes. No delta begins at 0. */
+  /** Each entry holds the offset of the row's previous entry, followed by the encoded delta. Offset 0 is reserved for "none". */
   readonly log = new ByteWriter();
-  /** Where each row's last delta begins. */
+  /** The offset of each row's newest entry. */
   readonly lastOf = new Map<string, number>();
 
   constructor() {
@@ -31,7 +31,7 @@ export class RecentDeltas {
   #young = new Generation();
   #old = new Generation();
 
-  /** @param deltas those that changed the row; none may be here already */
+  /** @param deltas the deltas that changed the row; they must not be cached already */
   add(rowId: string, deltas: readonly Delta[]): void {
     for (const delta of deltas) {
       if (this.#young.log.length >= GENERATION_BYTES) [this.#old, this.#young] = [this.#young, new Generation()];
@@ -43,12 +43,12 @@ export class RecentDeltas {
     }
   }
 
-  /** The last 64 at most, oldest first. */
+  /** Returns up to the last 64 deltas of the row, oldest first. */
   of(rowId: string): readonly Delta[] {
     return [...this.#newestFirst(rowId)].reverse();
   }
 
-  /** Those with these dots, in the order of the dots; null if one of them is not among the last 64. */
+  /** Returns the deltas for the given dots, in the same order, or null if any is not among the last 64. */
   find(rowId: string, dots: readonly Dot[]): Delta[] | null {
     const found = new Array<Delta>(dots.length);
     let left = dots.length;
@@ -66,7 +66,7 @@ export class RecentDeltas {
     this.#old.lastOf.delete(rowId);
   }
 
-  /** Their values are views of the log, which is only ever appended to. */
+  /** The yielded values are views into the log. This is safe because the log is append-only. */
   *#newestFirst(rowId: string): Generator<Delta> {
     let count = 0;
     for (const { log, lastOf } of [this.#young, this.#old]) {

@@ -1,10 +1,10 @@
 /**
- * Builds the one batch that a change of a row writes. A small row is a single record (inline-items.ts). Of a larger row the batch
- * holds the changed items, their entries in the order index, and the header. They must be written together: a header on disk
- * without its cell would be a loss that no checksum detects (C8).
+ * Builds the single batch that a row change writes. A small row is one record (inline-items.ts). For a larger row, the batch
+ * holds the changed items, their order index entries and the header. These must be written atomically, because a header without
+ * its cell would be data loss that no checksum detects (C8).
  *
- * A row that has outgrown a single record never goes back to one, however short it becomes. Otherwise a row near the limit would be
- * rewritten as a whole again and again, in alternating forms.
+ * Once a row has been split into several records, it stays split even if it shrinks. Otherwise a row near the size limit would be
+ * rewritten in full every time it crossed the limit.
  */
 import type { RowKey } from '@app/contracts';
 import { showItem, type RowKnowledge, type ShownItem, type SiblingRule } from '../../core/row/causal-map.js';
@@ -29,16 +29,19 @@ interface ItemRecords {
 
 export class RowBatch {
   readonly gains = new Map<string, number>();
-  /** New versions of the changed items; of all items when the row outgrows a single record. */
+  /** New versions of the changed items, or of all items if this batch splits the row. */
   readonly items = new Map<string, readonly LiveDelta[]>();
   readonly #records = new Map<string, ItemRecords>();
   readonly #versionsHash: Uint8Array;
   readonly #siblings: SiblingRule;
-  /** Null once the items have records of their own. */
+  /** Null once the row has been split into one record per item. */
   inline: InlineItems | null;
   #itemCount: number;
 
-  /** @param before EMPTY_HEADER to write the row from scratch   @param mutations in order; the batch starts with those given */
+  /**
+   * @param before the row's current state; use EMPTY_HEADER to write the row from scratch
+   * @param mutations the initial mutations, to which the batch appends its own
+   */
   constructor(
     private readonly key: RowKey,
     private readonly ports: RowBatchPorts,

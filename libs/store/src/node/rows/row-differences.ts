@@ -1,6 +1,6 @@
 /**
- * Finds what this row has that someone else lacks: a replica is sent operations or a snapshot, a listener is told the visible changes. Both
- * come from the durable records and from the recent operations, because a removal leaves nothing in the row.
+ * Computes what a peer lacks of a row: deltas or a snapshot for a replica, and visible changes for a listener. Both use the
+ * recent deltas as well as the durable records, because a removal leaves no record in the row.
  */
 import { TriptychError, type ItemChange, type RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';
@@ -13,7 +13,7 @@ import type { RowHeader } from '../../core/row/row-header.js';
 import type { RecentDeltas } from './recent-deltas.js';
 import { rowId, type RowRecords } from './row-records.js';
 
-/** Limit for the versions in one message, well below the size of a frame. More go in several rounds. */
+/** Maximum size of the versions in one message, well below the frame limit. Larger differences take several rounds. */
 const DIFFERENCE_BYTES = 1024 * 1024;
 /** Up to this many missing operations are looked up individually; a replica that lacks more gets a snapshot. */
 const DELTAS_MAX_COUNT = 64;
@@ -26,8 +26,9 @@ export class RowDifferences {
   ) {}
 
   /**
-   * For a replica that knows `peer`: deltas if all missing operations are still known, else a snapshot, which costs as much as the row is
-   * long. @throws STORE_RECORD_CORRUPT
+   * Computes the difference for a replica whose knowledge is `peer`. Returns deltas if all missing operations are still cached,
+   * and otherwise a snapshot, whose cost grows with the row.
+   * @throws STORE_RECORD_CORRUPT
    */
   forReplica(key: RowKey, header: RowHeader, peer: RowKnowledge): RowDifference {
     const missing = header.context.minus(peer.context);
@@ -36,8 +37,9 @@ export class RowDifferences {
   }
 
   /**
-   * For a listener that has seen the row with the context `seen`. Null if some operations since then are no longer known. @throws
-   * STORE_RECORD_CORRUPT
+   * Computes the changes for a listener that last saw the context `seen`. Returns null if some operations are no longer
+   * available.
+   * @throws STORE_RECORD_CORRUPT
    */
   forListener(key: RowKey, context: CausalContext, seen: CausalContext): ItemChange[] | null {
     const missing = context.minus(seen);
@@ -45,7 +47,7 @@ export class RowDifferences {
     const recent = this.recent.of(rowId(key));
     const known = new Map(recent.map((delta) => [dotText(delta.dot), delta]));
     const dots = [...missing.dots()].map(dotText);
-    // A version is its own delta, but the dot does not say which item has it, so all are searched.
+    // A live version doubles as its delta. A dot does not identify its item, so search all items.
     if (!dots.every((dot) => known.has(dot)))
       for (const versions of this.records.items(key).values())
         for (const version of versions) known.set(dotText(version.dot), version);
@@ -76,12 +78,12 @@ export class RowDifferences {
         live.push(version.dot);
         if (hasSeen(peer, version.dot)) continue;
         bytes += encodeDelta(version).length;
-        // Each version is a complete operation, so these can go ahead. The context goes last, with the rest.
+        // Each version is a complete operation, so these can be sent ahead. The context is sent only with the final part.
         if (bytes > DIFFERENCE_BYTES && versions.length > 0) return { kind: 'deltas', deltas: versions, isPartial: true };
         versions.push(version);
       }
     }
-    // If an item's record had vanished without a trace, the receiver would take the item for removed.
+    // If an item's record has vanished, the receiver would treat the item as removed.
     if (items !== itemCount)
       throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, its header counts ${itemCount}`);
     const base = { context: peer.context, voided: peer.voided };

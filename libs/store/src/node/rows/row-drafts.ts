@@ -1,6 +1,6 @@
 /**
- * Rows on their way to disk. A draft is a row as its last write will leave it, so the next operation on the row need not wait for
- * that write. It exists while a write of its row is in flight.
+ * Tracks rows with writes in flight. A draft is the state that a row will have after its latest write, so the next operation on
+ * the row does not have to wait for the disk. A draft exists only while its row has a write in flight.
  */
 import { TriptychError, type RowKey } from '@app/contracts';
 import { InFlightMap } from '@app/time';
@@ -10,7 +10,7 @@ import type { RowHeader } from '../../core/row/row-header.js';
 import type { Durability, Mutation, StorageEngine } from '../../ports/storage-engine.js';
 import { rowDamaged, rowId } from './row-records.js';
 
-/** Called once, when the write is durable or has failed; synchronously if there was nothing to write. */
+/** Called once, when the write is durable or has failed. Called synchronously if there was nothing to write. */
 export type Settle = (error?: Error) => void;
 
 export interface Draft {
@@ -18,16 +18,16 @@ export interface Draft {
   inline: InlineItems | null;
   readonly items: Map<string, readonly LiveDelta[]>;
   writesInFlight: number;
-  /** Callers waiting for the latest write: a duplicate is acknowledged once its first copy is durable. */
+  /** Callers waiting for the latest write, because a duplicate is acknowledged only once the original is durable. */
   waiting: Settle[];
-  /** Incremented when the row is found damaged. Writes that began before are not acknowledged. */
+  /** Incremented when the row is found damaged. Writes that began earlier are then not acknowledged. */
   damageCount: number;
 }
 
 export interface DraftChange {
   readonly items: RowItems;
   readonly inline: InlineItems | null;
-  /** 1 for each item that the row gains, -1 for each that it loses. */
+  /** 1 for each added item, -1 for each removed item. */
   readonly gains: ReadonlyMap<string, number>;
   readonly onDurable?: () => void;
 }
@@ -52,15 +52,15 @@ export class RowDrafts {
     return draft;
   }
 
-  /** For a caller that took a draft and then writes nothing. */
+  /** Releases a draft if it has no write in flight. Must be called after taking a draft without writing. */
   release(key: RowKey, draft: Draft): void {
     if (draft.writesInFlight === 0) this.#drafts.delete(rowId(key));
   }
 
   /**
-   * Writes a batch after which the row has this header. If storage refuses the batch (the concurrent versions of one item can
-   * together exceed the size of a record), the draft stays as it was: a context that moved on without its version would be a loss
-   * that no checksum detects.
+   * Writes a batch that gives the row this header. Storage rejects the batch if an item's concurrent versions exceed the record
+   * size. The draft then stays unchanged, because advancing the context without the version would be data loss that no checksum
+   * detects.
    */
   write(key: RowKey, draft: Draft, header: RowHeader, batch: Mutation[], change: DraftChange, settle: Settle): void {
     const { items, inline, gains, onDurable } = change;
@@ -83,8 +83,8 @@ export class RowDrafts {
       for (const waiter of waiting) waiter(error);
     };
     try {
-      // The headers of all rows in the group must match the records before any caller continues. A repair that saw an operation in
-      // one but not in the other would answer with it and not send it to the other replicas (F21).
+      // Update the cached headers of all rows in the group before any caller continues. A repair that saw an operation in the
+      // records but not in the header would return it without sending it to the other replicas (F21).
       this.engine.write(batch, settled, this.durabilityOf(key.table), () => written());
     } catch (thrown) {
       if (!(thrown instanceof TriptychError)) throw thrown;

@@ -1,6 +1,6 @@
 /**
- * Reads durable rows from the storage engine: a small row is one record, any other has a header and separate records. All methods
- * throw STORE_RECORD_CORRUPT when a record fails its checksum; row-store.ts decides what that means for the row.
+ * Reads durable rows from the storage engine. A small row is one record; a larger row has a header and separate item records. All
+ * methods throw STORE_RECORD_CORRUPT if a record fails its checksum, and row-store.ts handles the consequences.
  */
 import { TriptychError, type Item, type RowKey } from '@app/contracts';
 import { ByteReader } from '../../core/codec/byte-reader.js';
@@ -22,10 +22,10 @@ export interface Place {
 
 export interface Page {
   readonly items: readonly Item[];
-  /** Whether items follow: after the last one of the page, or in a filtered page after the last one examined. */
+  /** Whether more items follow the last item of the page or, in a filtered page, the last item examined. */
   readonly more: boolean;
   readonly lookedTo?: Place;
-  /** The page has the last items, in reverse order. */
+  /** Set if the page holds the row's last items, in reverse order. */
   readonly fromEnd?: true;
 }
 
@@ -35,11 +35,11 @@ export interface Salvage {
   isInline: boolean;
 }
 
-/** Where rows are read from: the engine of a node, or its table as a backup has it. */
+/** The source of records: a node's storage engine, or a table rebuilt from a backup. */
 export type RecordReader = Pick<StorageEngine, 'get' | 'scan'>;
 
 export class RowRecords {
-  /** Headers of small rows whose items are known to be well-formed: written or checked since the start. */
+  /** Headers of small rows whose items are known to be well-formed, because they were written or checked since startup. */
   readonly #checked = new WeakSet<RowHeader>();
 
   constructor(
@@ -55,7 +55,7 @@ export class RowRecords {
     this.engine.scan(keys.all(), () => {
       throw new TriptychError('STORE_RECORD_CORRUPT', 'the row has records but no header');
     });
-    // This entry is written with the row's first record. A small row has no other trace besides that record.
+    // The token index entry is written with the row's first record, and is the only trace of a lost single-record row.
     if (this.engine.get(tokenIndexKey(key)) !== undefined)
       throw new TriptychError('STORE_RECORD_CORRUPT', 'an indexed row has no records');
     return EMPTY_HEADER;
@@ -92,7 +92,7 @@ export class RowRecords {
     return { items: rest.slice(0, limit), more: rest.length > limit };
   }
 
-  /** The last items, the last one first. */
+  /** Returns the row's last items, in reverse order. */
   lastPage(key: RowKey, limit: number): Page {
     const inline = this.#shownInlineItems(key);
     if (inline === null)
@@ -124,7 +124,7 @@ export class RowRecords {
     return { items, more };
   }
 
-  /** One page of the items whose value matches `wanted`. Examines EXAMINED_MAX items at most. */
+  /** Returns one page of the items whose value matches `wanted`, examining at most EXAMINED_MAX items. */
   filteredPage(key: RowKey, limit: number, after: Place | undefined, wanted: (value: Uint8Array) => boolean): Page {
     const items: Item[] = [];
     let lookedTo = after;
@@ -142,7 +142,7 @@ export class RowRecords {
     }
   }
 
-  /** In order, even those of damaged records. Reads the whole row. */
+  /** Returns all item names in order, including those whose records are damaged. Reads the whole row. */
   itemNames(key: RowKey): string[] {
     const inline = this.#shownInlineItems(key);
     if (inline !== null) return inline.map(({ item }) => item);
@@ -184,19 +184,19 @@ export class RowRecords {
         if (kind === 'item') salvage.items.set(item, decodeItem(new Uint8Array(bytes), item));
         else for (const [inline, versions] of inlineOf(new Uint8Array(bytes))?.all() ?? []) salvage.items.set(inline, versions);
       } catch (error) {
-        // The checksum is right, but this is no item record: lost like a damaged one.
+        // The checksum is valid but the record cannot be decoded, so treat it as lost.
         if (!isCorruption(error)) throw error;
       }
     });
     return salvage;
   }
 
-  /** The row was written with this header. */
+  /** Records that this header was just written, so its inline items need no check. */
   written(header: RowHeader): void {
     if (header.isInline) this.#checked.add(header);
   }
 
-  /** Null if each item has its own record, or if there is no such row. */
+  /** Returns the items of a single-record row, or null if the row is split or does not exist. */
   inlineItems(key: RowKey): InlineItems | null {
     const known = this.cachedHeader(key);
     if (known?.isInline === false) return null;
@@ -213,7 +213,7 @@ export class RowRecords {
     return null;
   }
 
-  /** As readers see them, in order; null if the row is not small. */
+  /** Returns the visible items of a single-record row in order, or null if the row is split or does not exist. */
   #shownInlineItems(key: RowKey): Item[] | null {
     return this.inlineItems(key)?.shown(this.siblingRuleOf(key.table)).sort(comparePlaces) ?? null;
   }
@@ -228,7 +228,7 @@ export function inlineOf(bytes: Uint8Array): InlineItems | null {
   return new InlineItems(bytes, start, reader.offset);
 }
 
-/** The same order as that of the keys in the order index. */
+/** Matches the key order of the order index. */
 function comparePlaces(a: Place, b: Place): number {
   if (a.position !== b.position) return a.position < b.position ? -1 : 1;
   return a.item === b.item ? 0 : a.item < b.item ? -1 : 1;
@@ -243,7 +243,7 @@ export const keysOf = (key: RowKey): RowKeys => namesOf(key).keys;
 
 export const isCorruption = (error: unknown): boolean => error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT';
 
-/** What `read` returns, or `otherwise` if it meets a damaged record. */
+/** Returns the result of `read`, or `otherwise` if it hits a corrupt record. */
 export function unlessCorrupt<T>(read: () => T, otherwise: T): T {
   try {
     return read();

@@ -1,13 +1,13 @@
 /**
- * The rows of this node. A small row is one record; any other is split into ordered records, so that an operation costs as much as
- * its item and not as its list.
+ * Stores this node's rows. A small row is one record. A larger row is split into ordered records, so that the cost of an
+ * operation depends on the item and not on the length of the list.
  *
- * A row has two views, which are never mixed. Readers see the **durable** one: the storage engine shows a batch only once it is on
- * disk, and an answer that rested on less could be taken back by a power cut (row model, F12). Writers see the
- * **latest** one, which includes writes in flight (row-drafts.ts).
+ * Each row has two views, which are never mixed. Readers use the **durable** view, which shows a batch only once it is on disk,
+ * so that a power failure cannot undo a response (row model, F12). Writers use the **latest** view, which includes writes in
+ * flight (row-drafts.ts).
  *
- * Each change of a row is one batch (row-batch.ts). A record that fails its checksum makes its row damaged: the row's context
- * shrinks to what its intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts).
+ * Each change to a row is one batch (row-batch.ts). If a record fails its checksum, its row is marked damaged: the context is
+ * reduced to what the intact versions prove, and the row has no vote until it is rebuilt (F8, row-rebuild.ts).
  */
 import { TriptychError, type Item, type ItemChange, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
@@ -43,7 +43,7 @@ import { FirstPageCache } from './first-page-cache.js';
 import { isCorruption, keysOf, rowDamaged, rowId, RowRecords, unlessCorrupt, type Page, type Place } from './row-records.js';
 
 const CACHED_HEADERS = 10_000;
-/** More are refused: a disk that hangs must not fill the memory. */
+/** Maximum number of writes in flight. Further writes are rejected, so that a hung disk cannot exhaust memory. */
 const WRITES_MAX = 8_192;
 
 interface RowChange extends Pick<DraftChange, 'items' | 'onDurable'> {
@@ -56,7 +56,7 @@ export class RowStore {
   readonly #records: RowRecords;
   readonly #drafts: RowDrafts;
   readonly #headers = new Map<string, RowHeader>();
-  /** Continues where the last eviction stopped. A new iterator would first skip all that was evicted before. */
+  /** Resumes where the last eviction stopped. A new iterator would first have to skip all previously deleted entries. */
   #oldestHeaders: Iterator<string> | null = null;
   readonly #recent = new RecentDeltas();
   readonly #pages = new FirstPageCache();
@@ -64,9 +64,9 @@ export class RowStore {
   readonly #batchPorts: RowBatchPorts;
 
   /**
-   * @param onDamage called for each damaged row before anything else of it is served; `isNew` is false if it had been marked earlier
-   * @param onChange called once a change is durable; `gains` has 1 for each item that the row gained, -1 for each that it lost
-   * @param inlineRowBytes a row up to this size is a single record; 0 to always split rows
+   * @param onDamage called for each damaged row before any of it is served; `isNew` is false if the row was marked earlier
+   * @param onChange called once a change is durable; `gains` has 1 for each added item and -1 for each removed item
+   * @param inlineRowBytes maximum size of a single-record row; 0 to always split rows
    */
   constructor(
     private readonly engine: StorageEngine,
@@ -85,17 +85,17 @@ export class RowStore {
     });
     this.#records = new RowRecords(engine, siblingRuleOf, (key) => {
       const header = this.#headers.get(rowId(key));
-      // The header of a row just found damaged counts before it is on disk.
+      // A newly damaged row's header is cached before it is on disk, so it may not match the records yet.
       return header?.isDamaged === true && this.#drafts.get(key) !== undefined ? undefined : header;
     });
     this.#differences = new RowDifferences(this.#records, this.#recent, siblingRuleOf);
   }
 
-  // ---- the durable view, for readers
+  // ---- Durable view, for readers
 
   /**
-   * The durable header. If it cannot be read, the row is marked damaged first.
-   * @param isCached false for callers that read every row once, so that they evict no header or name in use
+   * Returns the durable header. If the header is unreadable, marks the row damaged first.
+   * @param isCached false for full scans, so that they do not evict hot headers and names from the caches
    */
   header(key: RowKey, isCached = true): RowHeader {
     const names = isCached ? namesOf(key) : new RowNames(key.table, key.row);
@@ -118,8 +118,10 @@ export class RowStore {
   }
 
   /**
-   * Visits rows in the order of their tokens, until `visit` returns false. `visit` must not call the store.
-   * @param start the first token, or the row to continue after   @param end exclusive, at most 2^64   @throws STORE_RECORD_CORRUPT
+   * Visits rows in token order until `visit` returns false. `visit` must not call the store.
+   * @param start the first token, or the row to resume after
+   * @param end exclusive, at most 2^64
+   * @throws STORE_RECORD_CORRUPT
    */
   rowsByToken(start: bigint | RowKey, end: bigint, visit: (key: RowKey) => boolean): void {
     this.engine.scan(tokenRange(start, end), (entry) => {
@@ -136,7 +138,10 @@ export class RowStore {
     return this.#readIntact(key, () => this.#records.versions(key, item));
   }
 
-  /** The rows of whole leaves of the Merkle tree, about `count`, and the first leaf after them. @throws STORE_RECORD_CORRUPT */
+  /**
+   * Returns about `count` rows, in whole Merkle leaves starting at `from`, and the index of the next leaf.
+   * @throws STORE_RECORD_CORRUPT
+   */
   rowsOfLeaves(from: number, count: number): { rows: { leaf: number; key: RowKey }[]; upTo: number } {
     const rows: { leaf: number; key: RowKey }[] = [];
     let leafReached = from;
@@ -151,7 +156,11 @@ export class RowStore {
     return { rows, upTo: isAtEnd ? LEAF_COUNT : leafReached };
   }
 
-  /** In order, after a place. @param wanted see RowRecords.filteredPage   @throws STORE_ROW_DAMAGED */
+  /**
+   * Returns one page of items in list order, starting after `after`.
+   * @param wanted see RowRecords.filteredPage
+   * @throws STORE_ROW_DAMAGED
+   */
   page(key: RowKey, limit: number, after?: Place, wanted?: (value: Uint8Array) => boolean): Page {
     return this.#readIntact(key, () => {
       if (wanted !== undefined) return this.#records.filteredPage(key, limit, after, wanted);
@@ -160,12 +169,18 @@ export class RowStore {
     });
   }
 
-  /** The last items, the last one first. @throws STORE_ROW_DAMAGED */
+  /**
+   * Returns the row's last items, in reverse order.
+   * @throws STORE_ROW_DAMAGED
+   */
   lastPage(key: RowKey, limit: number): Page {
     return this.#readIntact(key, () => this.#records.lastPage(key, limit));
   }
 
-  /** The names of all items in order; of a damaged row, those that are left. @throws STORE_RECORD_CORRUPT if the table cannot be read */
+  /**
+   * Returns all item names in order. For a damaged row, returns only the surviving items.
+   * @throws STORE_RECORD_CORRUPT if the table cannot be read
+   */
   itemNames(key: RowKey): string[] {
     try {
       return this.#records.itemNames(key);
@@ -180,26 +195,32 @@ export class RowStore {
     return this.#readIntact(key, () => this.#records.neighbour(key, at, direction));
   }
 
-  /** What a peer with the knowledge `peer` lacks; null if nothing. @throws STORE_ROW_DAMAGED: a damaged row is no source */
+  /**
+   * Returns what a peer with the given knowledge lacks, or null if it lacks nothing.
+   * @throws STORE_ROW_DAMAGED, because a damaged row cannot be a repair source
+   */
   difference(key: RowKey, peer: RowKnowledge): RowDifference | null {
     const header = this.header(key);
     if (coversKnowledge(peer, header)) return null;
     return this.#readIntact(key, () => this.#differences.forReplica(key, header, peer));
   }
 
-  /** The visible changes since the row had the context `seen`; null if they are no longer known. @throws STORE_ROW_DAMAGED */
+  /**
+   * Returns the visible changes since the context `seen`, or null if they are no longer available.
+   * @throws STORE_ROW_DAMAGED
+   */
   changesSince(key: RowKey, seen: CausalContext): ItemChange[] | null {
     const { context } = this.header(key);
     return this.#readIntact(key, () => this.#differences.forListener(key, context, seen));
   }
 
-  // ---- the latest view, for writers
+  // ---- Latest view, for writers
 
   latestHeader(key: RowKey): RowHeader {
     return this.#drafts.get(key)?.header ?? this.header(key);
   }
 
-  /** The latest live versions of an item. If they turn out damaged, marks the row and returns those still intact. */
+  /** Returns an item's latest live versions. If the read finds damage, marks the row and returns the intact versions. */
   latestVersions(key: RowKey, item: string): readonly LiveDelta[] {
     const draft = this.#drafts.get(key);
     const drafted = draft?.items.get(item);
@@ -224,7 +245,7 @@ export class RowStore {
     const draft = this.#draft(key);
     const latest = new Map<string, readonly LiveDelta[]>();
     for (const { item } of deltas) if (!latest.has(item)) latest.set(item, this.latestVersions(key, item));
-    // Take the header after the versions: reading them may have found the row damaged.
+    // Read the header after the versions, because reading them may mark the row damaged.
     const { header } = draft;
     let knowledge: RowKnowledge = header;
     const items = new Map<string, readonly LiveDelta[]>();
@@ -270,13 +291,13 @@ export class RowStore {
     else this.merge(key, difference.snapshot, settle);
   }
 
-  /** The row has been rebuilt from enough other replicas. It has a vote again once this is durable. */
+  /** Clears the damage mark after a rebuild. The row regains its vote once this is durable. */
   clearDamage(key: RowKey, settle: Settle): void {
     const draft = this.#draft(key);
     this.#writeChange(key, draft, { knowledge: draft.header, held: NO_ITEMS, items: NO_ITEMS, isDamaged: false }, settle);
   }
 
-  /** Removes all records of a row that now belongs to others. Fails while the row is being written to. */
+  /** Deletes all records of a row that has moved to other nodes. Fails if the row has a write in flight. */
   drop(key: RowKey, settle: Settle): void {
     const draft = this.#draft(key);
     const latest = this.#latestItems(key, draft); // may find damage, which starts a write
@@ -292,14 +313,13 @@ export class RowStore {
     this.#drafts.write(key, draft, EMPTY_HEADER, batch, { items, inline: InlineItems.NONE, gains }, settle);
   }
 
-  /** Marks a row damaged because acknowledged data is missing from it or cannot be trusted, though no read has failed yet. */
+  /** Marks a row damaged when acknowledged data is missing or unreliable, even though no read has failed yet. */
   markDamaged(key: RowKey): void {
     this.#handleCorruption(key, new TriptychError('STORE_RECORD_CORRUPT', 'the records of the row disagree'));
   }
 
   /**
-   * Repairs the order index and the row's entry in the token index. It goes by the latest items, because this batch follows writes in
-   * flight.
+   * Repairs the row's order index and token index entry. Uses the latest view, because this batch follows any writes in flight.
    */
   rewriteIndexes(key: RowKey, settle: Settle): void {
     const draft = this.#draft(key);
@@ -326,7 +346,7 @@ export class RowStore {
     });
   }
 
-  /** Removes an entry of the token index that leads to no row, unless that row is on its way to disk. */
+  /** Deletes a dangling token index entry, unless its row has a write in flight. */
   dropTokenEntry(entryKey: Uint8Array, key: RowKey | null, settle: Settle): void {
     const isOnItsWay = key !== null && this.#drafts.get(key) !== undefined && Buffer.compare(entryKey, tokenIndexKey(key)) === 0;
     if (isOnItsWay) return settle();
@@ -355,7 +375,7 @@ export class RowStore {
     try {
       header = batch.finish(change.knowledge, change.isDamaged);
     } catch (error) {
-      this.#handleCorruption(key, error); // the damage is in another item of a small row
+      this.#handleCorruption(key, error); // another item in this single-record row is damaged
       return settle(rowDamaged(key));
     }
     const { items, inline, gains, mutations } = batch;
@@ -385,7 +405,10 @@ export class RowStore {
     return items;
   }
 
-  /** Reads from a row that has a vote. If the read finds damage, the row loses its vote. @throws STORE_ROW_DAMAGED */
+  /**
+   * Runs a read on an undamaged row. If the read finds damage, the row is marked damaged and loses its vote.
+   * @throws STORE_ROW_DAMAGED
+   */
   #readIntact<T>(key: RowKey, read: () => T): T {
     if (this.header(key).isDamaged) throw rowDamaged(key);
     try {
@@ -397,7 +420,7 @@ export class RowStore {
   }
 
   #cacheHeader(id: string, header: RowHeader): void {
-    // The mark may not be on disk yet, so this header must be the last to be evicted.
+    // The damage mark may not be on disk yet, so move this header to the end of the eviction order.
     if (header.isDamaged) this.#headers.delete(id);
     this.#headers.set(id, header);
     if (this.#headers.size > CACHED_HEADERS)
@@ -405,8 +428,9 @@ export class RowStore {
   }
 
   /**
-   * Marks the row damaged: deletes all its records and writes again what is intact or on its way to disk, with the order index,
-   * since any key may be damaged. The mark counts at once; after a crash before it is durable, the damage is found again.
+   * Marks the row damaged. Any of its keys may be corrupt, so this deletes all its records and rewrites the intact and in-flight
+   * items, along with the order index. The mark takes effect immediately. If the node crashes before the mark is durable, the
+   * damage is detected again.
    */
   #handleCorruption(key: RowKey, cause: unknown): Draft {
     if (!isCorruption(cause)) throw cause;
@@ -416,7 +440,7 @@ export class RowStore {
     const draft = this.#drafts.get(key) ?? this.#drafts.begin(key, EMPTY_HEADER, InlineItems.NONE);
     for (const [item, versions] of unlessCorrupt(() => draft.inline?.all() ?? NO_ITEMS, NO_ITEMS)) items.set(item, versions);
     for (const [item, versions] of draft.items) items.set(item, versions);
-    // Split items stay split: some may be on their way to disk, and a single record would leave them behind.
+    // A split row must stay split, because converting it to one record would orphan any item records in flight.
     const inline = isInline && draft.inline !== null ? InlineItems.NONE : null;
     const batch = new RowBatch(key, this.#batchPorts, { header: EMPTY_HEADER, inline }, [
       ...gone,
@@ -426,7 +450,7 @@ export class RowStore {
     const header = batch.finish(knowledgeOfIntact([...items.values()].flat()), true);
     this.#recent.forget(id);
     this.#cacheHeader(id, header);
-    draft.header = header; // it counts at once, so its own write changes nothing
+    draft.header = header; // already in effect, so the write below reports no change
     draft.damageCount++;
     this.#drafts.write(
       key,

@@ -1,21 +1,23 @@
 /**
- * Streams the changes of a row to listeners. Each listener is fed by one replica, normally the one in its zone, and any other replica can
- * continue the stream. Only durable state is sent, or a power cut could take an event back.
+ * Streams a row's changes to listeners. Each listener is served by one replica, normally the one in its zone, and any other
+ * replica can resume the stream. Only durable state is sent, so a power failure cannot undo an event.
  *
- * The state of a row is a function of its context, so the context a listener has seen is all that is kept of it. When the listener can take
- * more, the replica computes the difference between that context and its own state (row-changes.ts): each changed item once, as it is now,
- * or the whole row if the operations in between are no longer known. So a slow listener queues nothing, and one that reconnects, even to
- * another replica, continues where it stopped.
+ * A row's state is determined by its context, so the only state kept per listener is the context it last saw. When the listener
+ * is ready for more, the replica computes the difference from that context (row-changes.ts). It sends the current state of each
+ * changed item, or the whole row if the operations in between are no longer available. Nothing is queued for a slow listener, and
+ * a listener that reconnects resumes where it stopped, even on another replica.
  *
- * A replica that lacks something its listener (or the listener's session) has seen first reads the row at a quorum, since older state would
- * undo newer events. If the quorum lacks it too, the write was never acknowledged there, and the listener gets the whole row. A replica
- * that cannot serve the row (watch-refusal.ts) ends the stream, and the client turns to another.
+ * If a listener or its session has seen something that the replica lacks, the replica first reads the row at a quorum, because
+ * sending older state would undo newer events. If the quorum lacks it too, the write was never acknowledged by a quorum, and the
+ * listener is sent the whole row. A replica that cannot serve the row (watch-refusal.ts) ends the stream, and the client fails
+ * over.
  *
- * Much to send is sent in slices, some items in each turn of the event loop, and requests are answered in between.
+ * Large updates are spread over several event loop turns, so that requests are served in between.
  *
- * Refused: a queue of events per listener, which needs a limit and has the order of one replica only; feeding a listener from two replicas,
- * which doubles all costs to save a second after a failure; sending events only once a quorum has acknowledged, which costs one more
- * message per write.
+ * Rejected alternatives:
+ * - An event queue per listener would need a limit, and its order would be valid on only one replica.
+ * - Serving a listener from two replicas would double all costs to save one second after a failure.
+ * - Sending events only after a quorum has acknowledged them would cost an extra message per write.
  */
 import { Observable, Subscription, type Subscriber } from 'rxjs';
 import { TriptychError, WATCH_BEAT_MS, type RowKey, type WatchEvent, type WatchRequest } from '@app/contracts';
@@ -28,7 +30,7 @@ import { rowId } from './row-records.js';
 import type { RowStore } from './row-store.js';
 import { WholeRow, type WholeRowLimits } from './whole-row.js';
 
-/** How much the caller of a stream can take: the wire's credit, if it comes over the wire. */
+/** Backpressure from the consumer of a stream. For a remote consumer, this is the wire protocol's credit. */
 export interface Demand {
   readonly credit: number;
   whenCredit(task: () => void): void;
@@ -62,7 +64,7 @@ export interface RowWatchStats {
   readonly full: number;
 }
 
-/** A turn ends once it has read or sent so many items, after a few ms. A listener without news counts as one. */
+/** Maximum number of items read or sent per event loop turn (a few milliseconds). A listener with no changes counts as one. */
 const ITEMS_PER_TURN = 512;
 
 interface Watch {
@@ -73,15 +75,15 @@ interface Watch {
   sessionSeen: SeenRow | null;
   wasSentSinceBeat: boolean;
   catchingUp: Subscription | null;
-  /** The row that is being sent to it, and how many parts were. */
+  /** The whole row that is being sent to this listener, and the number of parts sent so far. */
   whole: { readonly row: WholeRow; sentParts: number } | null;
 }
 
 export class RowWatches {
   readonly #rows = new Map<string, Set<Watch>>();
-  /** To be served in the next turn: during a write's callback the row may be ahead of its header. */
+  /** Watches to serve in the next turn. They are deferred because records can be ahead of the header during a write callback. */
   readonly #due = new Set<Watch>();
-  /** Computed once for all listeners that have seen the same state. */
+  /** The last computed event, shared by all listeners that have seen the same state. */
   #lastEvent: { readonly from: CausalContext; readonly to: CausalContext; readonly event: WatchEvent | null } | null = null;
   #cancelTurn: Cancel | null = null;
   #cancelBeat: Cancel | null = null;
@@ -94,7 +96,9 @@ export class RowWatches {
     private readonly limits: RowWatchLimits = ROW_WATCH_LIMITS,
   ) {}
 
-  /** Never completes. Errors: WATCH_LIMIT, REQUEST_INVALID, those of `refusal`, and those of a quorum read. */
+  /**
+   * Streams a row's changes and never completes. Fails with WATCH_LIMIT, REQUEST_INVALID, or a `refusal` or quorum read error.
+   */
   watch({ table, row, seen, atLeast }: WatchRequest, demand: Demand): Observable<WatchEvent> {
     return new Observable((subscriber) => {
       const key = { table, row };
@@ -124,7 +128,7 @@ export class RowWatches {
     for (const watches of this.#rows.values()) for (const watch of watches) this.#schedule(watch);
   }
 
-  /** Ends all streams, and all later ones, with an error that sends clients to another replica. */
+  /** Ends all current and future streams with an error that makes clients fail over to another replica. */
   end(error: TriptychError): void {
     this.#ended = error;
     for (const watches of [...this.#rows.values()]) for (const watch of [...watches]) watch.subscriber.error(error);
@@ -229,7 +233,7 @@ export class RowWatches {
     return event;
   }
 
-  /** Listeners that come while the row is read or sent, and has not changed, share what was read. */
+  /** Starts sending the whole row. Listeners that need the same state at the same time share one read. */
   #sendWholeRow(watch: Watch, context: CausalContext): number {
     const others = this.#rows.get(rowId(watch.key)) ?? [];
     const shared = [...others].find(({ whole }) => whole?.row.context === context)?.whole?.row;
@@ -252,7 +256,7 @@ export class RowWatches {
         this.#send(watch, row.context, event);
       }
     }
-    // Also after the last part, since the row may have changed meanwhile.
+    // Reschedule after the last part too, if the row has changed in the meantime.
     if (watch.whole !== null || row.context !== this.ports.rows.header(watch.key).context) this.#schedule(watch);
     return count;
   }
@@ -268,13 +272,13 @@ export class RowWatches {
       this.ports.readAtQuorum(watch.key, encodedContext(seen)).subscribe({
         error: (thrown: unknown) => {
           const error = asStoreError(thrown);
-          // A quorum has answered, and lacks it.
+          // STORE_SESSION_AHEAD means that a quorum lacks what the listener has seen, so resend the whole row.
           if (error.code !== 'STORE_SESSION_AHEAD') return watch.subscriber.error(error);
           watch.seen = null;
           resume();
         },
         complete: () => {
-          // All replicas have answered, and none has it any more.
+          // If the row is still behind, no replica has what the listener has seen, so resend the whole row.
           if (!this.ports.rows.header(watch.key).context.covers(seen)) watch.seen = null;
           resume();
         },

@@ -1,4 +1,4 @@
-/** Names the rows of a part of the ring, for whoever copies or compares whole tables. */
+/** Lists the rows in a range of the ring, for tools that copy or compare whole tables. */
 import { type RowKey, type ScanReply, type ScanRequest, TriptychError } from '@app/contracts';
 import { firstTokenOfSlot, SLOT_COUNT } from '../../core/ring/token-allocator.js';
 import type { RowStore } from './row-store.js';
@@ -6,8 +6,9 @@ import type { RowStore } from './row-store.js';
 const LIMIT_MAX = 1_000;
 
 /**
- * Those that this node has, in the order of their tokens. A page looks at `limit` rows of all tables, so it can have fewer, or none, before
- * the end. @throws TriptychError REQUEST_INVALID
+ * Returns one page of a table's local rows, in token order. Each page examines `limit` rows across all tables, so it can be short
+ * or empty before the scan is complete.
+ * @throws TriptychError REQUEST_INVALID
  */
 export function scanRows(
   rows: Pick<RowStore, 'rowsByToken' | 'digest'>,

@@ -1,6 +1,7 @@
 /**
- * Writes that this node coordinated and no quorum acknowledged. While the node is cut off, it may be the only replica that has them. Kept
- * in memory, and bounded: if an entry is forgotten, a session may see such a write as early as it would on any other replica.
+ * Tracks writes that this node coordinated and that failed to reach a quorum. During a partition, this node may hold their only
+ * copy. The set is in memory and bounded. If an entry is evicted, a session may see that write early, as it can on any other
+ * replica.
  */
 import type { RowKey } from '@app/contracts';
 import { CausalContext } from '../../core/causality/causal-context.js';

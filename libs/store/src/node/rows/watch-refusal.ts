@@ -1,4 +1,4 @@
-/** Decides whether this node can stream a row's changes. If not, the error sends its listeners to another replica. */
+/** Decides whether this node can stream a row's changes. If not, the error makes listeners fail over to another replica. */
 import { TriptychError, type NodeId, type RowKey } from '@app/contracts';
 import { replicasRequired } from '../../core/quorum/consistency-level.js';
 import { isRowName } from '../../core/row/row-keys.js';
@@ -29,14 +29,14 @@ export function watchRefusal(
   const { self } = view;
   if (placement === null)
     return new TriptychError('STORE_NOT_REPLICA', `${self} is no replica of row ${key.row}`, { node: self });
-  // Its copy stays as it is: listeners would wait for changes in vain.
+  // A read-only replica never changes, so listeners would wait forever.
   if (engine.state !== 'open')
     return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so it misses all changes`, { node: self });
   if (rows.header(key).isDamaged) return rowDamaged(key);
   if (!hasVote(key)) return notSynced(key);
   const needed = replicasRequired('QUORUM', view.replicationFactor);
   const alive = Math.min(...placement.sets.map((set) => set.filter((node) => node === self || !isDown(node)).length));
-  // Cut off from a quorum, this node would miss acknowledged writes.
+  // A node that cannot reach a quorum would miss acknowledged writes.
   if (alive >= needed) return null;
   return new TriptychError('STORE_QUORUM_UNAVAILABLE', `${self} reaches only ${alive} replicas of the row`, { needed, alive });
 }

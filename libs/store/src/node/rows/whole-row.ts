@@ -1,6 +1,6 @@
 /**
- * A row as it was at one moment, for listeners that need all of it. A long row is read in slices, one in each turn of the event loop: read
- * in one piece, 10,000 items block a node for so long that its peers think it silent.
+ * A consistent snapshot of a row, for listeners that need all of it. A long row is read one slice per event loop turn, because
+ * reading 10,000 items at once blocks the node long enough for its peers to consider it silent.
  */
 import { TriptychError, type Item, type RowKey } from '@app/contracts';
 import type { CausalContext } from '../../core/causality/causal-context.js';
@@ -8,14 +8,14 @@ import type { Place } from './row-records.js';
 import type { RowStore } from './row-store.js';
 
 export interface WholeRowLimits {
-  /** Well below a frame. */
+  /** Maximum size of one part. Must be well below the frame limit. */
   readonly partBytes: number;
   readonly partsMax: number;
 }
 
 const ITEM_OVERHEAD_BYTES = 384;
 const SLICE_ITEMS = 256;
-/** A row that changes during every attempt is read in one piece in the end. */
+/** After this many attempts to read a changing row in slices, it is read all at once. */
 const ATTEMPTS_IN_SLICES = 5;
 
 export class WholeRow {
@@ -29,12 +29,16 @@ export class WholeRow {
   constructor(
     private readonly rows: Pick<RowStore, 'header' | 'page'>,
     private readonly key: RowKey,
-    /** Of the state that it shows. */
+    /** The context of the state being read. */
     public context: CausalContext,
     private readonly limits: WholeRowLimits,
   ) {}
 
-  /** Reads on, from the beginning if the row has changed. @returns the number of items read   @throws WATCH_LIMIT, STORE_ROW_DAMAGED */
+  /**
+   * Reads the next slice, restarting from the beginning if the row has changed.
+   * @returns the number of items read
+   * @throws WATCH_LIMIT, STORE_ROW_DAMAGED
+   */
   readOn(): number {
     const { context } = this.rows.header(this.key);
     if (context !== this.context) this.#beginAgain(context);
@@ -53,7 +57,7 @@ export class WholeRow {
     this.#attempts++;
   }
 
-  /** At least one part, even for an empty row. */
+  /** Always creates at least one part, even for an empty row. */
   #addParts(items: readonly Item[]): void {
     const { partBytes, partsMax } = this.limits;
     if (this.parts.length === 0) this.#beginPart();

@@ -1,9 +1,9 @@
 /**
- * Collects the mutations of several groups in memory, and hands them to the table together. A transaction of LMDB writes every page on the
- * way to its records, and two more of its own, however few records it has. At moderate load a group is a single add.
+ * Buffers the mutations of several groups in memory, and applies them to the table in one transaction. Even the smallest LMDB
+ * transaction rewrites every page on the path to its records, plus two more, and at moderate load a group holds a single add.
  *
- * Nothing is at risk meanwhile: the log has all of it, and the table is not synced anyway. Reads see the buffer and the table as one. If the
- * table refuses, as on a full disk, the buffer stays, so what was acknowledged can still be read.
+ * Buffering risks no data, because the log holds every mutation and the table is not synced anyway. Reads see the buffer merged
+ * with the table. If the table rejects a flush, as on a full disk, the buffer is kept, so acknowledged writes remain readable.
  */
 import { ByteWriter } from '../../core/codec/byte-writer.js';
 import { crc32 } from '../../core/codec/checksum.js';
@@ -16,11 +16,11 @@ import type { KeyRange } from '../../ports/storage-engine.js';
 export interface BufferLimits {
   /** At least 1. */
   readonly mutations: number;
-  /** Of keys and values. */
+  /** Total size of keys and values. */
   readonly bytes: number;
 }
 
-/** Some forty adds. More would save little, and stop the process for over a millisecond at a time. */
+/** About 40 adds. A larger buffer would save little, and each flush would block the process for over a millisecond. */
 const LIMITS: BufferLimits = { mutations: 128, bytes: 96 * 1024 };
 
 export const bufferedTables = (tables: TableFiles, limits?: BufferLimits): TableFiles => ({
@@ -29,10 +29,10 @@ export const bufferedTables = (tables: TableFiles, limits?: BufferLimits): Table
 });
 
 export class BufferedTable implements OrderedTable {
-  /** The last mutation of each key: a hash table that is at most half full. A Map would need each key as a string. */
+  /** The latest mutation per key, in an open-addressing hash table that is at most half full. A Map would need string keys. */
   readonly #slots: (Mutation | null)[];
   #count = 0;
-  /** Their bytes. */
+  /** Holds copies of the buffered keys and values. */
   readonly #copies: ByteWriter;
 
   constructor(
@@ -97,7 +97,7 @@ export class BufferedTable implements OrderedTable {
     this.#copies.clear();
   }
 
-  /** The slot that has the key, or the free one where it belongs. */
+  /** Returns the slot that holds the key, or the free slot where it belongs. */
   #slotOf(key: Uint8Array): number {
     const slots = this.#slots;
     let slot = (crc32(key) >>> 1) % slots.length;
@@ -105,7 +105,7 @@ export class BufferedTable implements OrderedTable {
     return slot;
   }
 
-  /** In the order of the scan. */
+  /** Returns the buffered mutations in the range, in scan order. */
   #bufferedIn({ start, end, reverse }: KeyRange): Mutation[] {
     const found: Mutation[] = [];
     for (const mutation of this.#slots)
@@ -114,7 +114,7 @@ export class BufferedTable implements OrderedTable {
   }
 }
 
-/** Keys differ early, so a loop is faster than the native call of `Buffer.compare`. */
+/** Keys usually differ in their first bytes, so a loop is faster than a native call to `Buffer.compare`. */
 function compareKeys(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   for (let i = 0; i < length; i++) if (a[i] !== b[i]) return a[i]! - b[i]!;

@@ -1,15 +1,18 @@
 /**
- * One checkpoint file: all records of the table in key order, in groups like those of the log. Each group is compressed by itself,
- * with a checksum over its bytes on disk and one over its records, so that a file is written, read and checked piece by piece.
- * After the groups come their total size and an empty group as the end mark. Uncompressed files (version 1) can still be read.
+ * Writes and reads checkpoint files. A checkpoint holds all records of the table in key order, in groups like those of the log.
+ * Each group is compressed separately, with one checksum over its compressed bytes and one over its records, so a file can be
+ * written, read and verified incrementally. The groups are followed by their total size and by an empty group that serves as the
+ * end mark. Uncompressed files (version 1) can still be read.
  *
- * The table keeps changing while the file is written, so the file holds each record as of some moment during the walk. Replaying
- * the log from the start of the walk makes it consistent (a fuzzy checkpoint: Gray and Reuter, Transaction Processing, 11.3). The
- * end mark holds the LSN at the end of the walk: the log must reach at least that far.
+ * The table keeps changing while the file is written, so each record is captured at a different time. Replaying the log from the
+ * start of the scan makes the result consistent (a fuzzy checkpoint: Gray and Reuter, Transaction Processing, 11.3). The end mark
+ * holds the LSN at the end of the scan, which the log must reach.
  *
- * Refused: one compressed stream, where a flipped bit costs everything behind it; a compression dictionary, one more file to keep
- * for what a group of 64 KiB mostly finds in itself; LMDB's own copies. A compacted copy taken during writes reads well and fails
- * when it is written to (lmdb 3.5.6), and a plain copy carries free lists that nobody can check.
+ * Rejected alternatives:
+ * - With a single compressed stream, one flipped bit would destroy everything after it.
+ * - A compression dictionary would be one more file to keep, and gains little on groups of 64 KiB.
+ * - LMDB's own copies are unreliable. A compacted copy taken during writes is readable but fails when written to (lmdb 3.5.6),
+ *   and a plain copy contains free lists that cannot be verified.
  */
 import { TriptychError } from '@app/contracts';
 import {
@@ -31,11 +34,11 @@ import type { OrderedTable } from '../../ports/ordered-table.js';
 import { MAX_KEY_BYTES } from '../../ports/storage-engine.js';
 
 const READ_BYTES = 256 * 1024;
-/** Size of one step when reading back, in uncompressed bytes: 0.5 to 1 ms of work per turn of the event loop. */
+/** Uncompressed bytes read per event loop turn (0.5 to 1 ms of work). */
 export const STEP_BYTES = 128 * 1024;
-/** Larger than any group (a piece and one more record) with its frame; incompressible data hardly grows. */
+/** Upper bound on a framed group (one piece plus one record). Compression barely enlarges incompressible data. */
 const LARGEST_GROUP_BYTES = 2 * 1024 * 1024;
-/** Synced each time it has grown by this, so that the log never waits behind one large sync. */
+/** The file is synced each time it grows by this much, so that the log never waits behind one large sync. */
 const SYNC_BYTES = 4 * 1024 * 1024;
 /** Large enough for the end mark and the frame before it. */
 const END_BYTES = 64;
@@ -46,13 +49,13 @@ export interface CheckpointSource {
   readonly compressor: Compressor;
   readonly table: OrderedTable;
   readonly name: string;
-  /** Written per turn of the event loop; at most 512 KiB. */
+  /** Bytes written per event loop turn. At most 512 KiB. */
   readonly pieceBytes: number;
   readonly reserveBytes: number;
   durableLsn(): number;
-  /** Calls back once everything the table shows is durable in the log; synchronously if it already is. */
+  /** Calls back once everything visible in the table is durable in the log, synchronously if it already is. */
   whenSynced(synced: () => void): void;
-  /** Called with the keys of damaged records, between two pieces of the walk. */
+  /** Called between pieces with the keys of any damaged records. */
   readonly onDamage: (keys: readonly Uint8Array[]) => void;
   readonly wallMs: () => number;
   readonly atTurnEnd: (task: () => void) => void;
@@ -75,7 +78,7 @@ export class CheckpointWriter {
     private readonly source: CheckpointSource,
     private readonly done: CheckpointWritten,
   ) {
-    source.disk.remove(source.name); // from an earlier attempt
+    source.disk.remove(source.name); // may be left over from an earlier attempt
     this.#append(encodeFileHeader('checkpoint', source.durableLsn()), () => this.#walk());
   }
 
@@ -159,7 +162,7 @@ export class CheckpointWriter {
   }
 }
 
-/** If the system does not report free space, assume there is enough: a write that fails says so itself. */
+/** Assumes that there is room if the system cannot report free space. A full disk then shows up as a failed write. */
 export function hasRoomFor(disk: Disk, bytes: number): boolean {
   try {
     return disk.freeBytes() >= bytes;
@@ -180,8 +183,8 @@ export interface CheckpointFiles {
 }
 
 /**
- * Hands the records, still sealed, to `visit` group by group. Yields after every few groups.
- * @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged; STORE_FAILED for a newer version
+ * Passes the records to `visit` one group at a time, still sealed with their checksums. Yields every few groups.
+ * @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged; STORE_FAILED if the file has a newer version
  */
 export function* readCheckpoint(
   { disk, compressor }: CheckpointFiles,
@@ -235,7 +238,7 @@ export interface CheckpointEnd {
   readonly throughLsn: number;
 }
 
-/** Null if the file has no end mark. The groups themselves are checked when they are read. */
+/** Reads the end mark, or returns null if the file has none. Does not verify the groups. */
 export function readCheckpointEnd(disk: ReadableFiles, name: string): CheckpointEnd | null {
   const sizeBytes = disk.sizeBytes(name);
   const tail = disk.read(name, Math.max(0, sizeBytes - END_BYTES), END_BYTES);
@@ -258,7 +261,7 @@ interface Part {
   readonly byteLength: number;
 }
 
-/** A group, framed or not, or the total size. Null if there is no complete and intact part. */
+/** Decodes a framed group, an unframed group or the total size. Returns null if the part is incomplete or corrupt. */
 function partAt(bytes: Uint8Array, offset: number, compressor: Compressor): Part | null {
   const frame = decodeFrame(bytes, offset);
   if (frame === null) {

@@ -1,42 +1,44 @@
 /**
- * Checkpoints bound the length of the log and the time of a recovery. The table's own file is written without sync, so it is never trusted
- * after an unclean stop.
+ * Schedules checkpoints, which bound the size of the log and the recovery time. The table's own file is not synced, so it is
+ * never trusted after an unclean stop.
  *
- * A checkpoint is written up to its end mark, synced and read back; only then is the log trimmed. Two checkpoints are kept, and the log
- * since the older one, so that if the newest is rotten the other leads to the same state. If the disk has no room for a third, the older
- * one is removed first, after the newest was verified again: without a new checkpoint the log would fill the disk.
+ * The log is trimmed only after a checkpoint has been fully written, synced and read back. Two checkpoints are kept, along with
+ * the log since the older one, so recovery still works if the newer one is corrupt. If the disk has no room for a third, the
+ * newer one is verified again and the older one is deleted, because the log would otherwise fill the disk.
  *
- * A checkpoint is due when the log has grown by a share of what the last one holds (at least `minLogBytes`), so its cost per write does not
- * depend on the amount of data. The share is of the uncompressed size: by file size, checkpoints would come three to four times as often.
- * On a disk that is short of room, a quarter of that is enough, because only a checkpoint shortens the log. None is taken at a clean stop: the
- * live table is synced instead, which costs only what changed.
+ * A checkpoint is due when the log has grown by a fraction of the last checkpoint's size (at least `minLogBytes`), which keeps
+ * the cost per write independent of the data size. The uncompressed size is used; the file size would make checkpoints three to
+ * four times as frequent. When disk space is low, the threshold drops to a quarter, because only a checkpoint can shorten the
+ * log. A clean stop takes no checkpoint. It syncs the live table instead, which writes only what has changed.
  */
 import { type Disk, isUnreadable, type ReadableFiles } from '../../ports/disk.js';
 import { CheckpointWriter, hasRoomFor, readCheckpoint, readCheckpointEnd, type CheckpointSource } from './checkpoint-file.js';
 import type { CommitLog } from './commit-log.js';
 
 const KEPT_COUNT = 2;
-/** Share of the interval after which the next checkpoint may be taken early: after a failure, or on a disk that is short of room. */
+/** Fraction of the interval after which a checkpoint is taken early, following a failure or when disk space is low. */
 const EARLY_SHARE = 1 / 4;
 const RESERVE_MAX_BYTES = 64 * 1024 * 1024;
 
 export interface Checkpoint {
   readonly name: string;
   readonly lsn: number;
-  /** Before compression. */
+  /** Uncompressed size. */
   readonly groupBytes: number;
 }
 
 export interface CheckpointPolicy {
   readonly minLogBytes: number;
-  /** Growth of the log between two, as a share of the last one's uncompressed size, if that is more than `minLogBytes`. */
+  /**
+   * Log growth between checkpoints, as a fraction of the last checkpoint's uncompressed size. `minLogBytes` is the lower bound.
+   */
   readonly sizeShare: number;
   readonly pieceBytes: number;
 }
 
 const NAME = /^checkpoint-(\d{16})$/;
 
-/** All complete checkpoints, newest first. Includes files whose end cannot be read: recovery finds out whether they are usable. */
+/** Lists complete checkpoints, newest first. Includes files whose end is unreadable, which recovery then tries to load. */
 export function listCheckpoints(disk: ReadableFiles): Checkpoint[] {
   const checkpoints: Checkpoint[] = [];
   for (const name of disk.list()) {
@@ -48,7 +50,9 @@ export function listCheckpoints(disk: ReadableFiles): Checkpoint[] {
   return checkpoints.sort((a, b) => b.lsn - a.lsn);
 }
 
-/** Removes interrupted and refused checkpoints. Only after a successful recovery, since a failed directory is set aside as it is. */
+/**
+ * Deletes incomplete and rejected checkpoints. Call only after a successful recovery, so a failed directory is preserved as is.
+ */
 export function removeOtherCheckpoints(disk: Disk, kept: readonly Checkpoint[]): void {
   for (const name of disk.list()) if (NAME.test(name) && !kept.some((checkpoint) => checkpoint.name === name)) disk.remove(name);
 }
@@ -67,11 +71,14 @@ export class Checkpoints {
   failures = 0;
   #grownBytes: number;
   #dueAtBytes = 0;
-  /** When to look at the free space next. */
+  /** The log growth at which to check free space next. */
   #lookAtBytes = 0;
   #stopRunning: (() => void) | null = null;
 
-  /** @param kept the checkpoints for the next recovery, newest first   @param backlogBytes size of the log since the newest */
+  /**
+   * @param kept the checkpoints available for recovery, newest first
+   * @param backlogBytes size of the log since the newest checkpoint
+   */
   constructor(
     private readonly source: Omit<CheckpointSource, 'name' | 'pieceBytes' | 'reserveBytes'>,
     private readonly log: CommitLog,
@@ -91,18 +98,18 @@ export class Checkpoints {
     return this.kept.map(({ name }) => name);
   }
 
-  /** Takes a checkpoint now, unless one is running; if nothing was written since the newest, with the next batch. */
+  /** Starts a checkpoint unless one is running. If nothing has been written since the last one, waits for the next batch. */
   take(): void {
     if (this.#dueAtBytes !== Infinity) this.#dueAtBytes = 0;
     this.logGrew(0);
   }
 
-  /** Called with the size of each durable group of the log, once the table has it. Takes a checkpoint when one is due. */
+  /** Called with the size of each durable log group once it has been applied to the table. Starts a checkpoint if one is due. */
   logGrew(byteCount: number): void {
     this.#grownBytes += byteCount;
     if (this.#stopRunning !== null || !this.#isDue()) return;
     const lsn = this.source.durableLsn();
-    if (lsn !== this.newestLsn) this.#write(lsn); // or it would overwrite the newest and evict the older one
+    if (lsn !== this.newestLsn) this.#write(lsn); // the same LSN would overwrite the newest checkpoint and evict the older one
   }
 
   #isDue(): boolean {
@@ -122,8 +129,8 @@ export class Checkpoints {
       this.#dueAtBytes = this.#lookAtBytes;
       if (!hasRoom) this.#makeRoom();
     };
-    // Require room for a file as large as the newest, or the checkpoint would take the log's last space and stop this node's writes. How
-    // much larger the new one will be is unknown (the log also counts overwritten records), so the writer gives up if it is too large.
+    // Require room for a file as large as the newest checkpoint, so that checkpointing cannot use up the space that the log
+    // needs. The new file's size is unknown (log growth includes overwrites), so the writer aborts if it runs out of room.
     const reserveBytes = this.#reserveBytes;
     if (!hasRoomFor(this.source.disk, this.#newestBytes + reserveBytes)) return failed(false);
     this.log.endSegment();
@@ -147,7 +154,7 @@ export class Checkpoints {
     };
   }
 
-  /** A running checkpoint is cancelled and its file removed. */
+  /** Cancels any running checkpoint and deletes its file. */
   stop(): void {
     this.#dueAtBytes = this.#lookAtBytes = Infinity;
     this.#stopRunning?.();
@@ -164,7 +171,7 @@ export class Checkpoints {
       try {
         if (!reading.next().done) return this.source.atTurnEnd(readOn);
       } catch {
-        this.#stopRunning = null; // a recovery would need the older one
+        this.#stopRunning = null; // the newest checkpoint is damaged, so keep the older one
         return;
       }
       this.kept = [newest];

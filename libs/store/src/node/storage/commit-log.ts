@@ -1,15 +1,16 @@
 /**
- * The commit log makes writes durable. Batches are collected into a group, the group is appended to the last segment and synced, and its
- * batches are acknowledged. Meanwhile the next group fills, so the slower the disk, the more writes share a sync (group commit; Gawlick and
- * Kinkade, 1985). Only one group is in flight at a time. A power cut can therefore tear only the last group, none of which was
- * acknowledged.
+ * The commit log makes writes durable. Batches are collected into a group, which is appended to the last segment and synced
+ * before its batches are acknowledged. The next group fills in the meantime, so the slower the disk, the more writes share a sync
+ * (group commit; Gawlick and Kinkade, 1985). Only one group is in flight at a time, so a power failure can tear only the last
+ * group, which has not been acknowledged.
  *
- * Batches of a `periodic` table are acknowledged when the operating system has them. They become durable with the next sync: that of a
- * group that needs one, of a full segment, or of a timer. A power cut may then tear several groups at the end. Such groups collect batches
- * for a few milliseconds, because a group per batch costs more than the syncs it saves.
+ * Batches for a `periodic` table are acknowledged once they reach the operating system. They become durable at the next sync,
+ * which is triggered by a `commit` batch, a full segment or a timer. A power failure can therefore tear several groups at the end
+ * of the log. Periodic groups collect batches for a few milliseconds, because one group per batch would cost more than the syncs
+ * it saves.
  *
- * After a failed append or sync the log stops for good: all pending and later batches fail. What reached the disk is unknown, and a retry
- * would wrongly succeed, since the kernel marks the pages clean after an error (fsyncgate).
+ * After a failed append or sync, the log stops permanently, and all pending and later batches fail. The state of the disk is
+ * unknown, and a retry would falsely succeed, because the kernel marks the pages clean after an error (fsyncgate).
  */
 import { assert, TriptychError } from '@app/contracts';
 import {
@@ -64,7 +65,7 @@ export class CommitLog {
   #current: Segment | null = null;
   #isSegmentDone = false;
   #durableLsn: number;
-  /** LSN of the last settled batch. Above #durableLsn while some were settled without a sync. */
+  /** LSN of the last settled batch. Exceeds #durableLsn while periodic batches are waiting for a sync. */
   #settledLsn: number;
   #appendedLsn: number;
   #inFlight: PendingGroup | null = null;
@@ -109,15 +110,16 @@ export class CommitLog {
     return this.#segments.slice(0, isLastOpen ? -1 : undefined).map(({ name }) => name);
   }
 
-  /** How many segments began after a batch. */
+  /** Returns the number of segments that start after the given LSN. */
   segmentCountAfter(lsn: number): number {
     return this.#segments.length - 1 - this.#segments.findLastIndex(({ firstLsn }) => firstLsn <= lsn);
   }
 
   /**
-   * Copies the batch. `settled` runs once the batch is durable and `onDurable` has taken it, or when it has failed. A `periodic`
-   * batch is settled once the system has it, unless its group needs a sync.
-   * @param applied runs before any batch of the same group is settled; not called after a failure
+   * Appends a copy of the batch.
+   * @param settled called once the batch is durable and `onDurable` has run, or on failure. A `periodic` batch settles once it
+   *   reaches the operating system, unless its group needs a sync.
+   * @param applied called before any batch of the same group is settled; not called on failure
    */
   append(batch: WriteBatch, settled: Settled, durability: Durability = 'commit', applied?: () => void): void {
     const failure = this.#failure;
@@ -131,12 +133,15 @@ export class CommitLog {
     this.#scheduleFlush();
   }
 
-  /** Starts a new segment with the next group, so that the current ones can be trimmed without it. */
+  /** Makes the next group start a new segment, so that the existing segments can be trimmed independently of it. */
   endSegment(): void {
     this.#isSegmentDone = true;
   }
 
-  /** Calls `closed` with the last segment once everything written so far is in segments that no longer change; never if the log fails first. */
+  /**
+   * Closes the current segment once all settled batches are durable, and calls `closed` with its name. Never calls it if the log
+   * fails.
+   */
   closeSegment(closed: (name: string) => void): void {
     const close = (): void => {
       if (this.#inFlight !== null) return void this.#onSynced.push(close); // runs again once that group is settled
@@ -150,12 +155,12 @@ export class CommitLog {
     while (this.#segments.length > 1 && this.#segments[1]!.firstLsn <= lsn + 1) {
       const { name, sizeBytes } = this.#segments.shift()!;
       this.#totalBytes -= sizeBytes;
-      // If removing fails, or a power cut undoes it, a later run removes the segment.
+      // If the deletion fails or a power failure undoes it, a later run deletes the segment.
       this.options.disk.remove(name);
     }
   }
 
-  /** Calls `synced` once everything settled so far is durable; never if the log fails first. */
+  /** Calls `synced` once all batches settled so far are durable. Never calls it if the log fails first. */
   whenSynced(synced: () => void): void {
     if (this.#durableLsn === this.#settledLsn) return synced();
     this.#onSynced.push(synced);
@@ -210,7 +215,7 @@ export class CommitLog {
     this.#inFlight = group;
     const { disk, segmentBytes } = this.options;
     const bytes = group.writer.finish();
-    // A closed segment must be durable as a whole, so one with unsynced batches stays open.
+    // A closed segment must be fully durable, so a segment with unsynced batches stays open.
     if (this.#isSegmentDone && this.#durableLsn === this.#settledLsn) this.#current = null;
     this.#isSegmentDone = false;
     let appendError: Error | undefined;
@@ -242,7 +247,9 @@ export class CommitLog {
     });
   }
 
-  /** Syncs what was settled without a sync. All of it is in the current segment, because closing a segment syncs it. */
+  /**
+   * Syncs the batches that were settled without a sync. They are all in the current segment, because closing a segment syncs it.
+   */
   #syncNow(): void {
     this.#cancelSync?.();
     this.#cancelSync = null;

@@ -1,23 +1,23 @@
 /**
- * The identity file of a data directory: which node it belongs to, its format, and whether the last run stopped cleanly.
+ * Manages a data directory's identity file, which records the owning node, the format, and whether the last run stopped cleanly.
  *
- * The clean-stop marker is a field of this file. Opening the directory clears it and a clean stop sets it, each in one durable step, so a
- * crash at any moment leaves the directory marked unclean. The fingerprint tells a copy from the original: a copy of a cleanly stopped
- * directory is an old disk that claims a clean stop.
+ * Opening the directory clears the clean-stop marker and a clean stop sets it, each in one durable step, so a crash at any point
+ * leaves the directory marked unclean. The fingerprint distinguishes a copy from the original, because a copy of a cleanly
+ * stopped directory may be outdated despite its marker.
  */
 import { TriptychError } from '@app/contracts';
 import type { Disk } from '../../ports/disk.js';
 import type { Recovery } from '../../ports/storage-engine.js';
 
 /**
- * The format written, and the oldest one read; opening a directory upgrades it. Format 2: item records as in item-record.ts. Format
- * 3: small rows in one record (inline-items.ts). Programs that know only older formats would take these for damage.
+ * The format that this release writes. Older directories are upgraded when opened. Format 2 introduced the item records of
+ * item-record.ts, and format 3 single-record rows (inline-items.ts). Older releases would mistake either for corruption.
  */
 export const DIRECTORY_FORMAT = 3;
-/** Written from the moment on when the cluster uses features that older releases do not know; the membership lists them (features.ts). */
+/** The format written once the cluster has activated a feature that older releases lack (features.ts). */
 export const FORMAT_WITH_FEATURES = 4;
 const OLDEST_FORMAT = 1;
-/** A folder that is there until a restore into the directory is complete. */
+/** A subdirectory that exists until a restore into the data directory is complete. */
 export const RESTORING = 'restoring';
 export const IDENTITY_FILE = 'identity.json';
 
@@ -29,14 +29,14 @@ export interface DirectoryOwner {
 interface Identity extends DirectoryOwner {
   readonly format: number;
   readonly fingerprint: string;
-  /** LSN of the last batch at a clean stop; null while a node runs, and after an unclean stop. */
+  /** LSN of the last batch at a clean stop. Null while the node is running and after an unclean stop. */
   readonly cleanStopLsn: number | null;
-  /** Set if any table was periodic since the last clean stop: recovery depends on how the log was written. */
+  /** Set if any table has been periodic since the last clean stop, which changes how the log is recovered. */
   readonly periodic?: boolean;
 }
 
 export interface OpenedDirectory extends Pick<Recovery, 'isNew' | 'sameDirectory' | 'wasPeriodic'> {
-  /** Null if there was no clean-stop marker, or if this is a copy. */
+  /** Null if there was no clean-stop marker, or if the directory is a copy. */
   readonly cleanStopLsn: number | null;
 }
 
@@ -58,7 +58,7 @@ export function markCleanStop(disk: Disk, owner: DirectoryOwner, lsn: number): v
   writeIdentity(disk, { format, ...owner, fingerprint: disk.fingerprint(), cleanStopLsn: lsn });
 }
 
-/** Durably marks an open directory as one that releases without features must refuse. */
+/** Durably raises an open directory's format, so that releases without feature support reject it. */
 export function raiseFormat(disk: Disk): void {
   const identity = readIdentity(disk);
   if (identity !== null && identity.format < FORMAT_WITH_FEATURES)
@@ -68,7 +68,7 @@ export function raiseFormat(disk: Disk): void {
 function readIdentity(disk: Disk): Identity | null {
   const names = disk.list();
   if (!names.includes(IDENTITY_FILE)) {
-    // An empty node would take part in the restored cluster.
+    // Do not start as an empty node, which would then join the restored cluster.
     if (names.includes(RESTORING))
       throw refused('restoring', 'a backup is being restored into it, or the restore was interrupted: repeat it');
     if (names.some((name) => name.startsWith('log-') || name.startsWith('checkpoint-'))) {
@@ -76,7 +76,7 @@ function readIdentity(disk: Disk): Identity | null {
     }
     return null;
   }
-  // Outside the try: a file that cannot be opened, for lack of permission perhaps, is not a damaged one.
+  // Read outside the try block, so that an error such as a missing permission is not reported as damage.
   const text = Buffer.from(disk.read(IDENTITY_FILE)).toString();
   try {
     return JSON.parse(text) as Identity;

@@ -1,6 +1,6 @@
 /**
- * Reads the files that the next recovery would use: the checkpoints and the closed segments of the log. Rot in them harms nothing while the
- * node runs, so without this check it would be found only when they are needed.
+ * Verifies the files that the next recovery would use: the checkpoints and the closed log segments. A running node never reads
+ * them, so without this check corruption would be found only when they are needed.
  */
 import { decodeFileHeader, decodeGroup, FILE_HEADER_BYTES, type Group } from '../../core/codec/log-record.js';
 import type { ReadableFiles } from '../../ports/disk.js';
@@ -10,12 +10,12 @@ import { damaged, readCheckpoint, STEP_BYTES, type CheckpointFiles } from './che
 const PIECE_BYTES = 256 * 1024;
 
 export interface CheckedFiles extends CheckpointFiles {
-  /** Current names. A file that is no longer listed was removed in the meantime, so it cannot be damaged. */
+  /** Returns the current file names. A file that drops off the list was deleted, and is not reported as damaged. */
   readonly checkpoints: () => readonly string[];
   readonly segments: () => readonly string[];
 }
 
-/** Each step reads a piece and yields its size (uncompressed, for a checkpoint). Returns the damage found. */
+/** Yields the size of each piece that it reads (uncompressed, for a checkpoint). Returns the damage found. */
 export function* checkFiles({ disk, compressor, checkpoints, segments }: CheckedFiles): Generator<number, readonly FileDamage[]> {
   const damage: FileDamage[] = [];
   const check = function* (name: string, isNeeded: () => boolean, reading: Generator<number, unknown>): Generator<number> {
@@ -36,7 +36,10 @@ function* readThroughCheckpoint(files: CheckpointFiles, name: string): Generator
   while (!reading.next().done) yield STEP_BYTES;
 }
 
-/** Visits all groups of a closed segment. Returns its last LSN. @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged */
+/**
+ * Visits all groups of a closed segment, and returns its last LSN.
+ * @throws TriptychError STORE_RECORD_CORRUPT if any part is missing or damaged
+ */
 export function* readThroughSegment(
   disk: ReadableFiles,
   name: string,

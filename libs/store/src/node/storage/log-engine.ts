@@ -1,10 +1,10 @@
 /**
- * The storage engine: a commit log in front of an ordered table. A write is acknowledged when the log is synced, and applied to the table
- * in the same step, without a sync of the table. Reads go to the table alone. So everything read is durable, and reads need not look at
- * writes in flight.
+ * The storage engine: a commit log in front of an ordered table. Once the log is synced, a write is applied to the table (without
+ * syncing the table) and acknowledged. Reads use only the table, so they return only durable data and can ignore writes in
+ * flight.
  *
- * Refused: a table that syncs each group itself, which doubles the cost of a write (measured); and a memory table in front of sorted files,
- * which needs compaction. The price: every write goes to disk twice, and recovery loads a checkpoint and replays the log after it.
+ * The trade-off is that every write goes to disk twice, and recovery must load a checkpoint and replay the log. Syncing the table
+ * for each group instead was measured to double the cost of a write, and a memtable with sorted files would need compaction.
  */
 import type { Clock } from '@app/time';
 import { assert, TriptychError } from '@app/contracts';
@@ -35,7 +35,7 @@ export interface EngineSettings {
   readonly groupBytes: number;
   /** At most 10 s. */
   readonly periodicSyncMs: number;
-  /** Whether any table is periodic. Recovery then cuts a torn tail anywhere in the last segment, and reports it. */
+  /** Whether any table is periodic. If so, recovery may truncate the last segment at any torn group, and reports that it did. */
   readonly cutsTail: boolean;
   readonly checkpoint: Partial<CheckpointPolicy>;
 }
@@ -62,15 +62,16 @@ export interface OpenedEngine {
   readonly recovery: Recovery;
 }
 
-/** A backup closes a segment each time, however small. With this many since the last checkpoint, the next one is due. */
+/** Each backup closes a segment, however small. A checkpoint is taken once this many have accumulated since the last one. */
 const SEGMENTS_MAX = 1_000;
 /** Mutations per transaction during replay: groups may be tiny, and transactions are expensive. */
 const REPLAY_CHUNK = 4096;
 
 /**
- * Opens a data directory and recovers it after an unclean stop.
- * @throws TriptychError STORE_FAILED if the directory is not this node's; STORE_RECORD_CORRUPT if acknowledged writes may be missing: set
- * the directory aside and rebuild it from the other replicas
+ * Opens a data directory, recovering it if the last stop was unclean.
+ * @throws TriptychError STORE_FAILED if the directory does not belong to this node
+ * @throws TriptychError STORE_RECORD_CORRUPT if acknowledged writes may be missing. The caller should move the directory aside
+ *   and rebuild it from the other replicas.
  */
 export function openLogEngine(options: EngineOptions): OpenedEngine {
   const { disk, settings } = options;
@@ -106,12 +107,12 @@ function openAfterCleanStop(
     if (hasStartRecords(table)) return { table, durableLsn: lsn, replayedBatches: 0, tornBytes: 0, isCut: false, checkpoints };
     table.close(null, () => {});
   } catch {
-    // missing, foreign or unreadable
+    // The live table is missing, unreadable or not the one that was closed.
   }
   return null; // recover from checkpoint and log
 }
 
-/** Only the log can replace them. Rot in other records is repaired while the node runs. */
+/** Verifies the records needed at startup, which only the log can restore. Other records are repaired while the node runs. */
 function hasStartRecords(table: OrderedTable): boolean {
   let isIntact = true;
   for (const range of START_RECORDS) table.scan(range, (key, sealed) => (isIntact &&= unseal(key, sealed) !== null));
@@ -366,7 +367,7 @@ class LogEngine implements StorageEngine {
         try {
           markCleanStop(this.options.disk, this.options, lsn);
         } catch (cause) {
-          error = cause as Error; // without the marker, the next start recovers
+          error = cause as Error; // without the marker, the next start runs recovery
         }
       }
       this.options.disk.close(() => {
@@ -381,7 +382,9 @@ class LogEngine implements StorageEngine {
     if (!this.#isTableOpen) throw closedError();
   }
 
-  /** A table that throws cannot be read. Only a restart helps, which rebuilds it from the checkpoint and the log, so the engine fails. */
+  /**
+   * Fails the engine if a table read throws. The only remedy is a restart, which rebuilds the table from the checkpoint and log.
+   */
   #readTable<T>(read: () => T): T {
     try {
       return read();
@@ -398,7 +401,7 @@ class LogEngine implements StorageEngine {
     }
   }
 
-  /** If the table refuses what the log holds, perhaps for lack of room, the next start recovers it. */
+  /** If the table rejects a logged write, for example on a full disk, the next start recovers the write from the log. */
   #applyToTable(mutations: readonly Mutation[]): void {
     try {
       this.#table.apply(mutations);

@@ -1,19 +1,20 @@
 /**
- * Reads the log after an unclean stop, and decides how much of it to trust.
+ * Replays the log after an unclean stop, and decides how much of it to trust.
  *
- * Only one group is in flight at a time, so a power cut can tear only the end of the last segment. That tail was never
- * acknowledged, and is cut off. Anything else is damage to acknowledged writes: a bad group before a good one, a bad group in a
- * segment that others follow, or a gap between segments. Such a log is refused, or the replica would lack writes without knowing it.
+ * Only one group is in flight at a time, so a power failure can tear only the end of the last segment. That tail was never
+ * acknowledged, and is truncated. Anything else means that acknowledged writes are damaged: a bad group before a good one, a bad
+ * group in an earlier segment, or a gap between segments. Such a log is rejected, because the replica would otherwise lack writes
+ * without knowing it.
  *
- * With periodic tables a power cut may tear several groups at the end, and leave good ones after bad ones. The log is then cut at
- * the first bad group of the last segment. If that was rot, acknowledged writes are lost with it, so a node whose cut removed whole
- * groups (`isCut`) treats its data as incomplete and syncs everything.
+ * With periodic tables, a power failure can tear several groups and leave good groups after bad ones. The last segment is then
+ * truncated at its first bad group. The cause could also be corruption of acknowledged writes, so a node that discards complete
+ * groups (`isCut`) treats its data as incomplete and syncs all its slots.
  *
- * One kind of damage cannot be told from a torn tail: rot in the very last group after it was acknowledged. The node detects it by
- * asking its peers how far they saw its log (row model, F11), using `durableLsn`.
+ * Corruption of the very last acknowledged group looks exactly like a torn tail. The node detects this case by comparing
+ * `durableLsn` with the position that its peers witnessed (row model, F11).
  *
- * The last segment is then rewritten as a whole. Its tail may be only in the page cache, and after a failed sync the kernel takes
- * those pages for clean, so syncing them again would prove nothing.
+ * Finally, the last segment is rewritten in full. Its tail may exist only in the page cache, and after a failed sync the kernel
+ * marks those pages clean, so another sync would not make them durable.
  */
 import { TriptychError } from '@app/contracts';
 import {
@@ -44,8 +45,8 @@ export function reachesBackTo(lsn: number, segments: readonly Segment[]): boolea
 }
 
 /**
- * Calls `apply` with every batch after `lsn`, in order, and cuts off the torn tail.
- * @throws TriptychError STORE_RECORD_CORRUPT, with file and offset, if acknowledged writes may be missing
+ * Calls `apply` with every batch after `lsn`, in order, and truncates any torn tail.
+ * @throws TriptychError STORE_RECORD_CORRUPT, with the file and offset, if acknowledged writes may be missing
  */
 export function replayLog(
   disk: Disk,
@@ -60,7 +61,7 @@ export function replayLog(
   let isCut = false;
   for (const [index, segment] of segments.entries()) {
     const next = segments[index + 1];
-    if (next !== undefined && next.firstLsn <= lsn + 1) continue; // all of it is before `lsn`
+    if (next !== undefined && next.firstLsn <= lsn + 1) continue; // the whole segment precedes `lsn`
     const bytes = disk.read(segment.name);
     let expectedLsn = segment.firstLsn;
     const mayCut = cutsTail && next === undefined;
@@ -86,7 +87,7 @@ export function replayLog(
   return { durableLsn, replayedBatches, tornBytes, isCut };
 }
 
-/** Visits good groups in order. Returns the offset after the last one, or 0 if not even the header is intact. */
+/** Visits the intact groups in order. Returns the offset after the last one, or 0 if there is none or the header is damaged. */
 function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit: (group: Group) => void): number {
   const headerLsn = decodeFileHeader('log', bytes);
   if (headerLsn !== segment.firstLsn) {
@@ -104,7 +105,7 @@ function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit:
   }
   const later = findGroup(bytes, offset);
   if (later >= 0 && !mayCut) throw damaged(segment, offset, `incomplete group, but an intact one follows at ${later}`);
-  // An empty segment is not kept: the next one would get the same name.
+  // Discard the header of an empty segment, because the next segment reuses its name.
   return offset === FILE_HEADER_BYTES ? 0 : offset;
 }
 
