@@ -1,4 +1,4 @@
-/** How replicas reach each other. Byte arrays inside messages are opaque to the transport. */
+/** The messages between replicas, and the port that carries them. Byte arrays in messages are opaque to the transport. */
 import type { Observable } from 'rxjs';
 import type { CallContext, NodeId, RingMember, RowKey } from '@app/contracts';
 import type { Cancel } from '@app/time';
@@ -6,12 +6,12 @@ import type { EpochDigest } from '../core/membership/epoch-digest.js';
 import type { Ballot, EpochName, VoteAnswer } from '../core/membership/epoch-vote.js';
 import type { DirectoryClaim } from '../core/sync/directory-claim.js';
 
-/** Every message, in both directions, carries the sender's hybrid logical clock, which keeps the clocks close together. */
+/** Every request and reply carries a reading of the sender's hybrid logical clock, which keeps the clocks close together. */
 export interface Stamped {
   readonly hlc: number;
 }
 
-/** `epoch` is the sender's (KnownEpoch.mark). Requests about rows are answered only in the same epoch (STORE_EPOCH_OLD). */
+/** `epoch` is the sender's epoch (KnownEpoch.mark). Row requests are served only within the same epoch (STORE_EPOCH_OLD). */
 export type PeerRequest = Stamped & { readonly epoch: number } & PeerMessage;
 export type PeerMessage =
   | (RowKey & RowRequestBody)
@@ -30,26 +30,26 @@ export type PeerRequestBody =
   | PingRequestBody
   | MemberRequestBody;
 export type RowRequestBody =
-  /** Apply one operation. Answered when it is durable. */
+  /** Applies one operation. The receiver replies once it is durable. */
   | { readonly kind: 'apply'; readonly delta: Uint8Array }
-  /** Keep an operation for a replica that does not answer (sloppy-quorum.ts). Answered when it is durable. */
+  /** Stores an operation on behalf of an unresponsive replica (sloppy-quorum.ts). The receiver replies once it is durable. */
   | { readonly kind: 'keep'; readonly owner: NodeId; readonly delta: Uint8Array }
   | { readonly kind: 'digest' }
-  /** Return what the receiver has and a replica with this knowledge lacks. */
+  /** Requests the data that the receiver has and that a replica with this knowledge lacks. */
   | { readonly kind: 'pull'; readonly knowledge: Uint8Array }
-  /** Merge this difference. Answered when it is durable. */
+  /** Merges a difference into the row. The receiver replies once it is durable. */
   | { readonly kind: 'push'; readonly difference: Uint8Array };
-/** Apply operations that the receiver missed, of any rows, encoded by hint-record.ts. Answered when each is durable or has failed. */
+/** Replays missed operations of any rows, encoded by hint-record.ts. The receiver replies once each is durable or has failed. */
 export type HintsRequestBody = { readonly kind: 'hints'; readonly hints: readonly Uint8Array[] };
-/** Anti-entropy, over all rows that both the receiver and `from` hold. */
+/** Anti-entropy requests, which cover all rows that both the receiver and `from` replicate. */
 export type TreeRequestBody =
   | { readonly kind: 'tree'; readonly from: NodeId; readonly question: Uint8Array }
-  /** List the rows of some leaves (encoded by encodeLeaves) with their digests. `after` is the last row of the previous page. */
+  /** Lists the rows and digests of some leaves (encoded by `encodeLeaves`). `after` is the last row of the previous page. */
   | { readonly kind: 'leaves'; readonly from: NodeId; readonly leaves: Uint8Array; readonly after: RowKey | null };
 
 /**
- * List the rows of some slots with their digests, paged like `leaves`, for a node that must fetch all of them. `hash` is what the sender's
- * Merkle tree has for these slots. If the receiver's has the same, it lists none. Older releases ignore it.
+ * Lists the rows and digests of some slots, paged like `leaves`, for a node that must fetch all of them. `hash` is the sender's
+ * Merkle hash of these slots. If it matches the receiver's, no rows are listed. Older releases ignore `hash`.
  */
 export type SlotsRequestBody = {
   readonly kind: 'slots';
@@ -57,7 +57,7 @@ export type SlotsRequestBody = {
   readonly after: RowKey | null;
   readonly hash?: Uint8Array;
 };
-/** The sender's data directory and how far its log has come (witness.ts). Answered when the receiver has it on disk. */
+/** Reports the sender's data directory and log position (witness.ts). The receiver replies once it has stored them durably. */
 export type WitnessRequestBody = {
   readonly kind: 'witness';
   readonly from: NodeId;
@@ -65,27 +65,27 @@ export type WitnessRequestBody = {
   readonly claim: DirectoryClaim;
 };
 
-/** Ask for a sign of life. The reply shows that messages get through both ways. */
+/** A liveness probe. The reply proves that messages get through in both directions. */
 export type PingRequestBody = { readonly kind: 'ping'; readonly from: NodeId };
 
-/** Membership messages, answered in any epoch. `follows` names the epoch whose successor is voted on. */
+/** Membership messages, which are accepted in any epoch. `follows` identifies the epoch whose successor is being decided. */
 export type MemberRequestBody =
   | { readonly kind: 'gossip'; readonly digest: EpochDigest }
-  /** Adopt a decided epoch. Answered when the receiver is durably in it, or in a later one. */
+  /** Announces a decided epoch. The receiver replies once it has durably adopted that epoch or a later one. */
   | { readonly kind: 'learn'; readonly membership: Uint8Array }
   | { readonly kind: 'promise'; readonly follows: EpochName; readonly ballot: Ballot }
   | { readonly kind: 'accept'; readonly follows: EpochName; readonly ballot: Ballot; readonly value: Uint8Array }
-  /** Ask whether the receiver has all rows that it gains in this joint epoch. */
+  /** Asks whether the receiver has all the rows that it gains in this joint epoch. */
   | { readonly kind: 'progress' };
 
 export type PeerReply = Stamped & PeerReplyBody;
 export type PeerReplyBody =
   | { readonly kind: 'applied' }
   | { readonly kind: 'kept' }
-  /** All hints are durable except those at these indexes of the request. */
+  /** All hints are durable except those whose indexes in the request are listed in `refused`. */
   | { readonly kind: 'taken'; readonly refused: readonly number[] }
   | { readonly kind: 'pong' }
-  /** `vote` is false if the row may lack acknowledged writes: then the reply does not count. */
+  /** `vote` is false if the row may lack acknowledged writes. The reply then does not count towards a quorum. */
   | { readonly kind: 'digest'; readonly vote: boolean; readonly digest: Uint8Array }
   /** `isKept` is false if the row is damaged, comes from a lost or old disk, or is still being transferred to this node. */
   | {
@@ -96,9 +96,9 @@ export type PeerReplyBody =
       readonly difference: Uint8Array | null;
     }
   | { readonly kind: 'pushed'; readonly vote: boolean; readonly knowledge: Uint8Array }
-  /** The answer of merkle-diff.ts; null while the tree is being built after a start. */
+  /** The response defined in merkle-diff.ts, or null while the tree is still being built after startup. */
   | { readonly kind: 'tree'; readonly answer: Uint8Array | null }
-  /** Encoded by leaf-rows.ts, sorted by token. `more` if the page was full. */
+  /** `rows` is encoded by leaf-rows.ts and sorted by token. `more` is true if the page is full. */
   | { readonly kind: 'leaves'; readonly rows: Uint8Array; readonly more: boolean }
   /**
    * Like `leaves`. `vote` is false if rows in one of the slots may lack acknowledged writes. In that case, `isKept` is true if
@@ -111,12 +111,12 @@ export type PeerReplyBody =
       readonly rows: Uint8Array;
       readonly more: boolean;
     }
-  /** What was known of the sender before. `isAmnesic` if the receiver may have forgotten some of it. */
+  /** `claim` is the receiver's previous record of the sender. `isAmnesic` is true if the receiver may have lost such records. */
   | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean }
   | MemberReply;
 
 export type MemberReply =
-  /** `membership` is the receiver's if its epoch is higher, else null. */
+  /** `membership` is the responding node's membership if its epoch is higher, otherwise null. */
   | { readonly kind: 'gossip'; readonly digest: EpochDigest; readonly membership: Uint8Array | null }
   | { readonly kind: 'learnt'; readonly epoch: number }
   | { readonly kind: 'vote'; readonly epoch: number; readonly vote: VoteAnswer; readonly membership: Uint8Array | null }
@@ -125,21 +125,21 @@ export type MemberReply =
 
 export interface SyncProgress {
   readonly slotsLeft: number;
-  /** Since the node started. Older releases omit it. */
+  /** Total since the node started. Older releases omit it. */
   readonly rowsPulled?: number;
 }
 
 export interface PeerTransport {
   /**
-   * Sends one request and emits one reply. Cold: the request is sent on subscription. Completes after the reply, or fails with a
-   * TriptychError, at the latest at the context's deadline. Unsubscribing earlier tells the peer to stop, but a write may have happened
-   * already. Nothing is emitted within the call to `subscribe`.
+   * Sends one request on subscription, then emits the reply and completes. Otherwise it fails with a TriptychError, no later than
+   * the context's deadline. Unsubscribing tells the peer to stop, but a write may already have been applied. Never emits
+   * synchronously.
    */
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply>;
-  /** Whether the connection's state suggests that the node is down. Use it to choose whom to ask, never as a verdict. */
-  isDown(node: NodeId): boolean;
   /**
-   * Makes a non-member node callable until the returned function is called. A transport that can call any node omits this method.
+   * Returns whether the connection state suggests that the node is down. This is only a hint for choosing which nodes to query.
    */
+  isDown(node: NodeId): boolean;
+  /** Makes a non-member callable until the returned function is called. Omitted by transports that can call any node. */
   connectTo?(member: RingMember): Cancel;
 }

@@ -1,7 +1,7 @@
 /**
- * What a store node answers over the wire. Each handler returns the node's Observable, so a caller that leaves stops the node's work for it.
- * Handlers are registered with the server itself, since Nest's dispatch costs 15 to 25 us a message: no pipe, guard or interceptor sees
- * them, and the node checks what they carry.
+ * A store node's wire message handlers. Each returns the node's Observable, so the work stops when the caller cancels. Handlers
+ * are registered directly with the server, because Nest's dispatch costs 15 to 25 microseconds per message. No pipe, guard or
+ * interceptor sees these messages; the node validates them itself.
  */
 import { of, type Observable } from 'rxjs';
 import {
@@ -25,7 +25,7 @@ import type { PeerReply } from '../ports/transport.js';
 import type { PeerMessageCounts } from './peer-message-counts.js';
 import { ofKnownTable } from './requested-table.js';
 
-/** The hot messages, in codecs of their own. */
+/** Registers the hot-path messages, which have their own binary codecs. */
 export function handlePackedMessages(
   server: Pick<WireServer, 'handle'>,
   node: Pick<StoreNode, 'list' | 'prepare' | 'commit' | 'peer' | 'hasTable'>,
@@ -47,7 +47,7 @@ export function handlePackedMessages(
     COMMIT.encodeReply,
   );
   const answerPeer = (payload: unknown, context: CallContext, peer: Peer): Observable<PeerReply> => {
-    // With TLS its certificate says so too.
+    // With TLS, the role is verified against the peer's certificate.
     if (peer.role !== 'store')
       throw new TriptychError('ACCESS_DENIED', 'Only store nodes may send this message.', { role: peer.role });
     const request = decodePeerRequest(payload);
@@ -57,17 +57,17 @@ export function handlePackedMessages(
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
 }
 
-/** Backups on other machines. */
+/** Registers the handler for remote backups. */
 export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups: Pick<ServedBackups, 'answer'>): void {
   server.handle(PATTERNS.backup, (payload, _context, peer) => {
-    // With TLS its certificate says so too.
+    // With TLS, the role is verified against the peer's certificate.
     if (peer.role !== BACKUP_ROLE)
       throw new TriptychError('ACCESS_DENIED', 'Only processes that make backups may send this message.', { role: peer.role });
     return backups.answer(payload);
   });
 }
 
-/** Registers handlers of messages that a process which only makes backups may not send. It may ask for the ring. */
+/** Wraps a server so that the handlers registered through it reject backup processes, except for ring requests. */
 export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
   const closed: Pick<WireServer, 'handle'> = {
     handle(pattern, handler, encode) {
@@ -85,7 +85,7 @@ export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireSe
 
 type PlainNode = Pick<StoreNode, 'get' | 'prepareAll' | 'commitAll' | 'count' | 'scan' | 'watch' | 'ring' | 'hasTable'>;
 
-/** The others, in msgpack. */
+/** Registers the remaining client messages, which use msgpack. */
 export function handlePlainMessages(server: { handle(pattern: string, handler: WireHandler): unknown }, node: PlainNode): void {
   server.handle(PATTERNS.get, (request, context) => node.get(ofKnownTable(node, request as GetRequest), context));
   server.handle(PATTERNS.prepareAll, (request, context) =>

@@ -1,4 +1,6 @@
-/** Requests received from each peer since the node started, by kind: shows who repairs whom, and whether a write arrived. */
+/**
+ * Counts the requests received since startup, by peer and kind. Shows which nodes repair this one, and whether a write arrived.
+ */
 import type { PeerRequest } from '../ports/transport.js';
 
 export class PeerMessageCounts {

@@ -2,8 +2,9 @@ import type { StoreNode } from '../node/store-node.js';
 import { tableUnknown } from '../node/rows/row-records.js';
 
 /**
- * Checks a client's request and returns it. A client of a newer release may know a table that this node lacks and another has. Callers in
- * this process know the same tables as the node, so there an unknown one is a mistake, which the node answers with REQUEST_INVALID.
+ * Returns a remote client's request if this node has its table. A client of a newer release may use a table that only some nodes
+ * have, so this case has its own error code. In-process callers share the node's tables, so the node treats their unknown table
+ * as a mistake (REQUEST_INVALID).
  * @throws TriptychError STORE_TABLE_UNKNOWN
  */
 export function ofKnownTable<Request>(node: Pick<StoreNode, 'hasTable'>, request: Request): Request {

@@ -6,11 +6,11 @@
  *     ...
  *     await running.stop();
  *
- * `running.node` reads and writes, for the rows of which it holds a copy (examples/store-node.ts). From other processes, or with
- * more nodes than copies, use `connectListStore` of @app/store-client, with `running.address` among its seeds and the same
- * tables: it finds a replica of each row, and retries.
+ * Use `running.node` to read and write the rows that this node replicates (examples/store-node.ts). From another process, or if
+ * there are more nodes than copies, use `connectListStore` from @app/store-client with the same tables and `running.address` as a
+ * seed. That client routes each request to a replica, and retries.
  *
- * This is a cluster of one node. For one over three zones, start a node in each with the same `members`:
+ * The example above is a single-node cluster. To span three zones, start a node in each zone with the same `members`:
  *
  *     const members = ['zone-a', 'zone-b', 'zone-c'].map((zone, i) => ({ zone, host: `10.0.0.${i + 1}`, port: 4000 }));
  *     await startNode({ zone: 'zone-a', directory: 'data', tables, members });
@@ -61,47 +61,52 @@ export interface ClusterMember {
   readonly zone: string;
   readonly host: string;
   readonly port: number;
-  /** Unique in the cluster. Default: the zone's name. */
+  /** The node's name, unique in the cluster. Defaults to the zone's name. */
   readonly node?: string;
-  /** Default: 'local'. */
+  /** Defaults to 'local'. */
   readonly region?: string;
-  /** Share of the rows relative to other members, above 0. Default: 1. */
+  /** The node's share of the rows relative to other members. Must be positive. Defaults to 1. */
   readonly weight?: number;
 }
 
 export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly zone: string;
-  /** Holds the node's data. Created if it does not exist. */
+  /** The node's data directory. Created if it does not exist. */
   readonly directory: string;
-  /** The same on every node and client of the cluster, except for tables that are `addedLater`. */
+  /** Must be the same on every node and client of the cluster, except for tables marked `addedLater`. */
   readonly tables: readonly TableSchema[];
   /**
-   * The nodes that found the cluster, the same list on each. Default: this node alone. A node that is not in the list waits until
-   * an administrator lets it join (`node.members.change` at a member).
+   * The cluster's initial members, identical on every node. Defaults to this node alone. A node that is not in the list waits
+   * until an administrator adds it, by calling `node.members.change` on a member.
    */
   readonly members?: readonly ClusterMember[];
-  /** Where to listen. Default: as in this node's entry in `members`, or else 127.0.0.1 and any free port, which only suits a single node. */
+  /**
+   * The address to listen on. Defaults to this node's entry in `members`, or else to 127.0.0.1 and any free port, which is only
+   * suitable for a single node.
+   */
   readonly host?: string;
   readonly port?: number;
-  /** Keeps clusters apart: nodes and clients of another are refused. Default: 'store'. */
+  /** The cluster's name. Nodes and clients with a different name are rejected. Defaults to 'store'. */
   readonly clusterId?: string;
-  /** The build that this process runs. Peers and clients see it. */
+  /** The build that this process runs, as reported to peers and clients. */
   readonly release?: string;
-  /** Copies of each row, fixed when the cluster is founded. Default: 3, or as many as there are members. */
+  /** Number of copies of each row, fixed at bootstrap. Defaults to 3, or to the number of members if that is lower. */
   readonly replicationFactor?: number;
-  /** What the cluster must survive without losing a quorum: the start and later membership changes are checked. Default: 'nothing'. */
+  /**
+   * The loss that the cluster must survive with a quorum. Checked at startup and on membership changes. Defaults to 'nothing'.
+   */
   readonly survive?: Survival;
-  /** The data directory, where the caller has opened it: with other settings, say, or by openOrSetAside. `stop` closes it. */
+  /** An engine that the caller has already opened, for example with custom settings or by `openOrSetAside`. `stop` closes it. */
   readonly opened?: { readonly engine: StorageEngine; readonly recovery: Recovery };
   readonly clock?: Clock;
-  /** Default: TCP without encryption. `tlsNetwork` adds TLS. */
+  /** Defaults to unencrypted TCP. Use `tlsNetwork` for TLS. */
   readonly network?: WireNetwork;
   readonly faults?: LinkFaults;
   /** Records the calls of traced requests. */
   readonly tracing?: Tracing;
   /**
-   * Called for refused peers, lost connections and failed handlers. The default ignores all but an InvariantViolation, which it throws
-   * as an uncaught exception, because a node with a broken invariant must not go on.
+   * Called for rejected peers, lost connections and failed handlers. By default, an InvariantViolation is rethrown as an uncaught
+   * exception, because the node must not continue after one, and everything else is ignored.
    */
   readonly report?: (report: WireReport) => void;
   /** Called when a connection to a peer opens, fails or is closed. */
@@ -112,26 +117,27 @@ export interface RunningNode {
   readonly node: StoreNode;
   readonly address: WireAddress;
   readonly clusterId: string;
-  /** The backup and the time from which the data directory was restored; null if it was not. */
+  /** The backup and point in time from which the data directory was restored, or null if it was not restored. */
   readonly restorePoint: string | null;
   readonly engine: StorageEngine;
   readonly recovery: Recovery;
   readonly server: WireServer;
-  /** For a call that this process makes itself. @param timeoutMs how long it waits for the reply, default 5,000 */
+  /** Creates the context for an in-process call. `timeoutMs` defaults to 5,000. */
   readonly context: (timeoutMs?: number) => CallContext;
   /** Requests received from peers, by peer and kind: `{ b1: { apply: 3 } }`. */
   readonly peerMessages: () => Record<string, Record<string, number>>;
   readonly peerCalls: () => CallAccount;
-  /** Sends clients to other nodes and lets calls in flight end, for at most `graceMs`. */
+  /** Tells clients to use other nodes, and waits up to `graceMs` for in-flight calls to finish. */
   readonly drain: (graceMs?: number) => Promise<void>;
-  /** Drains, then closes everything. Settles when the data is closed. */
+  /** Drains the node, then closes everything. Resolves once the storage engine is closed. */
   readonly stop: (graceMs?: number) => Promise<void>;
 }
 
 /**
- * Settles once the node listens.
- * @throws TriptychError REQUEST_INVALID when a name is malformed, the members cannot hold the data or `replicationFactor` has changed; what openLmdbEngine throws;
- * STORE_FAILED when the data uses tables that `tables` lacks; the system's error when the node cannot listen. The data is closed again.
+ * Resolves once the node is listening. If the node cannot be created or cannot listen, the storage engine is closed again.
+ * @throws TriptychError REQUEST_INVALID if a name is malformed, the layout is invalid, or `replicationFactor` has changed
+ * @throws TriptychError STORE_FAILED if the data uses a table that is missing from `tables`
+ * @throws the errors of `openLmdbEngine`, or a system error if the node cannot listen
  */
 export async function startNode(options: StartNodeOptions): Promise<RunningNode> {
   const {
@@ -161,7 +167,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
   const host = options.host ?? own?.host ?? self.host;
   const port = options.port ?? own?.port ?? self.port;
   const server = new WireServer({ ...shared, report, ...(options.tracing && { tracing: options.tracing }) });
-  // The node is made before it listens, and only then is a free port known.
+  // The port is updated below, because an automatically chosen port is not known until the server listens.
   const address = { node: self.node, host, port };
   const transport = new WirePeerTransport({
     ...shared,
@@ -173,7 +179,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
     view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [address] : members),
     founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
     seeds: members.map((member) => member.node),
-    // A configured address takes precedence over the one that a node had when it joined.
+    // A configured address overrides the one that a node had when it joined.
     onMembers: (all) => transport.reach([...all, ...members]),
     engine,
     transport,
@@ -199,7 +205,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
 
   const drain = once(async (graceMs = DRAIN_GRACE_MS) => {
     const drained = lastValueFrom(server.drain(graceMs), { defaultValue: undefined });
-    // Clients have been told by now to call other nodes.
+    // By now, clients have been told to use other nodes.
     node.endWatches();
     await drained;
   });
@@ -207,7 +213,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
     await drain(graceMs);
     backups.close();
     node.farewell();
-    // Its messages are sent at the end of this turn.
+    // The farewell messages are flushed at the end of this event loop turn.
     await new Promise<void>((sent) => network.defer(sent));
     node.stop();
     transport.close();
@@ -260,7 +266,7 @@ function checkMembers(members: readonly RingMember[], replicationFactor: number,
 
 const invalid = (message: string): TriptychError => new TriptychError('REQUEST_INVALID', message);
 
-/** Later calls wait for the first. */
+/** Wraps `run` so that it runs only once. Later calls return the first call's promise. */
 function once(run: (graceMs?: number) => Promise<void>): (graceMs?: number) => Promise<void> {
   let settled: Promise<void> | null = null;
   return (graceMs) => (settled ??= run(graceMs));

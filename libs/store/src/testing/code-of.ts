@@ -1,4 +1,4 @@
-/** The code of the error that `run` throws, or 'none'. */
+/** Returns the code of the error that `run` throws, or 'none'. */
 export function codeOf(run: () => unknown): string {
   try {
     run();

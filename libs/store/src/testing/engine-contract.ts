@@ -1,6 +1,6 @@
 /**
- * The contract of every storage engine: the memory engine on a simulated disk and LMDB on a real one both pass it. This file covers
- * reads and writes, engine-recovery-contract.ts what survives a stop. [S..] refers to SPEC.md.
+ * The contract tests for storage engines, run against both the memory engine on a simulated disk and LMDB on a real one. This
+ * file covers reads and writes; engine-recovery-contract.ts covers restarts. [S..] ids refer to SPEC.md.
  */
 import fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

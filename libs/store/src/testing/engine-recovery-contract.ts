@@ -1,6 +1,6 @@
 /**
- * What survives when a storage engine stops: clean and unclean stops, torn and damaged logs, checkpoints, refused directories. [S..]
- * refers to SPEC.md.
+ * The contract tests for a storage engine's recovery: clean and unclean stops, torn and damaged logs, checkpoints, and rejected
+ * directories. [S..] ids refer to SPEC.md.
  */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { EngineSettings } from '../node/storage/log-engine.js';
@@ -198,7 +198,7 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       const recovery = use.reopen(SMALL);
       expect(recovery.replayedBatches).toBeGreaterThan(recovery.durableLsn - checkpointLsn);
       expect(use.scan()).toEqual(expected);
-      // The damaged one must not count as one of the two that are kept.
+      // The damaged checkpoint must not count as one of the two that are retained.
       await use.untilCheckpoints(1);
       use.bench.kill();
       use.reopen(SMALL);

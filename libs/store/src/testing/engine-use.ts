@@ -1,28 +1,28 @@
-/** What the storage engine's contract suite is written with: an engine on a directory that can be stopped, damaged and reopened. */
+/** The fixture of the storage engine contract tests: an engine on a directory that can be stopped, damaged and reopened. */
 import { expect } from 'vitest';
 import type { EngineSettings, OpenedEngine } from '../node/storage/log-engine.js';
 import type { Mutation, StorageEngine } from '../ports/storage-engine.js';
 
-/** One data directory and its machine. */
+/** Controls one data directory and the machine that it is on. */
 export interface EngineBench {
-  /** Opens the directory in a new process, after the last one was closed or killed. */
+  /** Opens the directory as a new process. The previous process must have been closed or killed. */
   open(settings?: Partial<EngineSettings>, owner?: { clusterId?: string; nodeId?: string }): OpenedEngine;
-  /** Waits until the condition holds, and fails if that takes too long. */
+  /** Waits until the condition holds, or fails after a timeout. */
   until(condition: () => boolean): Promise<void>;
-  /** Kills the process that has the directory open. What it wrote stays readable. */
+  /** Kills the process that has the directory open. Its writes remain readable. */
   kill(): void;
-  /** Replaces the closed directory by a copy of itself. */
+  /** Replaces the closed directory with a copy of itself. */
   copy(): void;
-  /** No disk operation completes until `release`. */
+  /** Blocks all disk operations until `release`. */
   hold(): void;
   release(): void;
   failSyncs(): void;
   /** Flips a bit of a record's stored value while the engine is open. */
   rot(key: Uint8Array, value: Uint8Array): void;
-  /** The directory's files, for tests to inspect and damage while it is closed. */
+  /** Lists the directory's files, so that tests can inspect and damage them while the engine is closed. */
   list(): string[];
   read(name: string): Uint8Array;
-  /** Null deletes the file. */
+  /** Replaces a file's content, or deletes the file if `bytes` is null. */
   overwrite(name: string, bytes: Uint8Array | null): void;
   dispose(): Promise<void>;
 }
@@ -41,7 +41,7 @@ interface Write {
 }
 
 export class EngineUse {
-  /** The last one opened. */
+  /** The most recently opened engine. */
   engine: StorageEngine;
 
   constructor(readonly bench: EngineBench) {

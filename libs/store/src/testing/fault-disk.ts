@@ -1,4 +1,4 @@
-/** Wraps a disk, to delay its operations or fail its syncs. */
+/** Wraps a disk so that tests can delay its operations or fail its syncs. */
 import type { Disk, Settled } from '../ports/disk.js';
 
 export class FaultDisk implements Disk {
@@ -7,7 +7,7 @@ export class FaultDisk implements Disk {
 
   constructor(private readonly inner: Disk) {}
 
-  /** New operations wait for `release`. */
+  /** Queues subsequent operations until `release`. */
   hold(): void {
     this.#held ??= [];
   }
@@ -18,7 +18,7 @@ export class FaultDisk implements Disk {
     for (const begin of held) begin();
   }
 
-  /** New syncs fail with this error. */
+  /** Makes subsequent syncs fail with `error`. */
   failSyncs(error: Error): void {
     this.#syncError = error;
   }

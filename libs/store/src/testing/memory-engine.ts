@@ -1,4 +1,4 @@
-/** The production storage engine in virtual time, over a memory table and a simulated disk. */
+/** Runs the production storage engine in virtual time, on an in-memory table and a simulated disk. */
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { openLogEngine, type EngineSettings, type OpenedEngine } from '../node/storage/log-engine.js';
 import type { DirectoryOwner } from '../node/storage/data-directory.js';
@@ -11,11 +11,11 @@ export interface MemoryEngineOptions extends DirectoryOwner {
 }
 
 export interface OpenedMemoryEngine extends OpenedEngine {
-  /** For tests that damage records. */
+  /** Exposed so that tests can damage records. */
   readonly tables: MemoryTables;
 }
 
-/** Opens the engine in a new process on the disk's machine. After a crash of that process its callbacks never run. */
+/** Opens the engine as a new process on the disk's machine. If that process crashes, its pending callbacks never run. */
 export function openMemoryEngine({ disk, clusterId, nodeId, settings }: MemoryEngineOptions): OpenedMemoryEngine {
   const mount = disk.mount();
   const tables = new MemoryTables(mount);

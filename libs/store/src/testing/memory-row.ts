@@ -1,4 +1,4 @@
-/** A row in memory on top of causal-map.ts, for tests of its rules without storage. */
+/** An in-memory row built on causal-map.ts, for testing the merge rules without storage. */
 import { CausalContext } from '../core/causality/causal-context.js';
 import { dotText, type ActorId, type Dot } from '../core/causality/dot.js';
 import {
@@ -53,7 +53,7 @@ export class MemoryRow {
     this.knowledge = mergeKnowledge(this.knowledge, snapshot);
   }
 
-  /** An add as a coordinator makes it: supersedes the versions held here. */
+  /** Adds an item as a coordinator would, superseding the local versions. */
   add(item: string, position = item): Delta {
     return this.#done({
       item,

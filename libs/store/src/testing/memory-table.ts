@@ -1,8 +1,10 @@
 /**
- * The ordered table in memory, with its file on a simulated disk: same promises as the LMDB table, but deterministic and in virtual
- * time. Keys are strings with one character per byte, which compare like unsigned bytes, in sorted blocks of a few hundred.
+ * An in-memory OrderedTable whose file is on a simulated disk. It gives the same guarantees as the LMDB table, but is
+ * deterministic and runs in virtual time. Keys are stored in sorted blocks of a few hundred, as Latin-1 strings, which compare
+ * like unsigned bytes.
  *
- * Like LMDB, it returns views of a reused buffer. It overwrites them soon, so that tests catch callers that keep one.
+ * Like LMDB, it returns views of a reused buffer. It overwrites that buffer eagerly, so that tests catch callers that retain a
+ * view.
  */
 import { ByteReader } from '../core/codec/byte-reader.js';
 import { ByteWriter } from '../core/codec/byte-writer.js';
@@ -19,7 +21,7 @@ export class MemoryTables implements TableFiles {
 
   constructor(private readonly disk: Disk) {}
 
-  /** The last table opened, for tests that damage records. */
+  /** The most recently opened table, exposed so that tests can damage records. */
   get live(): MemoryTable | null {
     return this.#live;
   }
@@ -95,10 +97,10 @@ export class MemoryTable implements OrderedTable {
 
   close(lsn: number | null, settled: Settled): void {
     if (lsn === null) {
-      this.disk.remove('', () => settled()); // removes nothing, but settles after this call and not within it
+      this.disk.remove('', () => settled()); // a no-op that makes `settled` run asynchronously
       return;
     }
-    // The old image goes first, so that the file is never a mixture of both.
+    // Remove the old image first, so that the file never mixes the two.
     let appendError: Error | undefined;
     this.disk.remove(LIVE_FILE);
     this.disk.append(LIVE_FILE, this.#image(lsn), (error) => (appendError = error));
@@ -121,7 +123,7 @@ export class MemoryTable implements OrderedTable {
     if (block.length === 0 && this.#blocks.length > 1) this.#blocks.splice(index, 1);
   }
 
-  /** The last block that begins at or before `name`, or the first block. */
+  /** Returns the index of the last block that starts at or before `name`, or 0 if there is none. */
   #blockOf(name: string): number {
     let [low, high] = [0, this.#blocks.length - 1];
     while (low < high) {
@@ -158,7 +160,7 @@ function nameOf(key: Uint8Array): string {
   return Buffer.from(key.buffer, key.byteOffset, key.byteLength).toString('latin1');
 }
 
-/** Index of the first name that is not below `name`. */
+/** Returns the index of the first entry that is not less than `name`. */
 function lowerBound(block: readonly string[], name: string): number {
   let [low, high] = [0, block.length];
   while (low < high) {

@@ -1,4 +1,4 @@
-/** Gives every binary message an optional field that only tests know, as a later release may. */
+/** A test-only optional field for every binary message, which simulates a future release. */
 import { LATER_FIELDS as PEER_FIELDS } from '../adapters/peer-messages.js';
 import { LATER_FIELDS as CLIENT_FIELDS } from '../core/codec/client-messages.js';
 import { OptionalFields } from '../core/codec/optional-fields.js';
@@ -7,7 +7,7 @@ export interface Noted {
   readonly note?: string;
 }
 
-/** Changes the codecs of this process. Returns a function that restores them: other specs may run in the same process. */
+/** Adds the field to this process's codecs. Call the returned function to undo this, since other specs may share the process. */
 export function addNotes(): () => void {
   const restores = [CLIENT_FIELDS, PEER_FIELDS].map((fields) => {
     const usual = { ...fields };

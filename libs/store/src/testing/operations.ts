@@ -1,4 +1,4 @@
-/** Operations on a simulated cluster: one in flight, how a node answers it, and shorthands that many tests need. */
+/** Support for operations on a simulated cluster: tracking a call, dispatching it to a node, and building common requests. */
 import { defer, of, type Observable, type Subscription } from 'rxjs';
 import {
   assert,
@@ -25,7 +25,7 @@ import type { PeerRequest } from '../ports/transport.js';
 /** An operation in flight. */
 export interface Pending<T> {
   readonly state: 'waiting' | 'done' | 'failed';
-  /** @throws the operation's error; InvariantViolation while it is waiting */
+  /** Throws the operation's error if it failed, or InvariantViolation if it is still waiting. */
   readonly result: T;
   readonly error: TriptychError | null;
   cancel(): void;
@@ -59,7 +59,7 @@ export class Begun<T> implements Pending<T> {
   }
 }
 
-/** Passes a call to the node, as the Nest handlers do in production. */
+/** Dispatches a call to the node, as the wire handlers do in production. */
 export function answerOf(node: StoreNode, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
   switch (pattern) {
     case PATTERNS.peer:

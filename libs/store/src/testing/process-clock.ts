@@ -1,6 +1,6 @@
 /**
- * The clock of one simulated process. The process can be stopped, as by SIGSTOP or a long garbage collection: time passes, and timers
- * that became due run at once when it continues. The timers of a dead process never run.
+ * The clock of one simulated process. The process can be paused, as by SIGSTOP or a long garbage collection: time keeps passing,
+ * and overdue timers fire as soon as the process resumes. The timers of a killed process never fire.
  */
 import type { Cancel, Clock } from '@app/time';
 

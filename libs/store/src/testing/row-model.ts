@@ -1,6 +1,6 @@
 /**
- * The naive version of a row: it keeps every operation, and derives the live versions from all of them. It has no context, void set or
- * merge rule to get wrong. The causal map must equal it at any moment, whatever the order of operations.
+ * A naive reference model of a row, which keeps every operation and derives the live versions from the full history. It has no
+ * context, void set or merge rule that could be wrong. The causal map must always match it, for any order of operations.
  */
 import { dotText } from '../core/causality/dot.js';
 import type { Delta } from '../core/row/delta.js';
@@ -16,12 +16,12 @@ export class RowModel {
     for (const delta of other.#applied.values()) this.apply(delta);
   }
 
-  /** Dots of all applied operations, sorted. */
+  /** Returns the sorted dots of all applied operations. */
   context(): string[] {
     return [...this.#applied.keys()].sort();
   }
 
-  /** Dots of the versions that no applied operation supersedes, sorted. */
+  /** Returns the sorted dots of the versions that no applied operation supersedes. */
   live(): string[] {
     const superseded = this.#superseded();
     return [...this.#applied.values()]
@@ -30,7 +30,7 @@ export class RowModel {
       .sort();
   }
 
-  /** Dots that were superseded but never applied, sorted. */
+  /** Returns the sorted dots that were superseded but never applied. */
   voided(): string[] {
     return [...this.#superseded()].filter((dot) => !this.#applied.has(dot)).sort();
   }

@@ -1,11 +1,11 @@
 /**
- * A disk in virtual time that keeps exactly the promises of the Disk port and breaks all others. It belongs to a machine:
- * processes come and go on it, each with a mount of its own that dies with it.
+ * A simulated disk in virtual time that provides the guarantees of the Disk port and nothing more. The disk belongs to a machine;
+ * each process gets its own mount, which ends with the process.
  *
- * After `powerLoss` what was not synced is gone, kept, cut at any byte, or has sectors missing in the middle, and files
- * whose name was never synced may be missing altogether: chosen by the seed. `crash` ends the process alone and
- * keeps the page cache. After a failed sync the bytes it was about are never durable, however many later syncs succeed,
- * as on Linux. Same seed, same calls, same bytes.
+ * After `powerLoss`, the seed decides whether unsynced data is lost, kept, truncated at any byte, or missing sectors in the
+ * middle. A file whose directory entry was never synced may disappear. `crash` ends only the process and preserves the page
+ * cache. As on Linux, the bytes covered by a failed sync never become durable, even if later syncs succeed. The same seed and
+ * calls produce the same bytes.
  */
 import { assert } from '@app/contracts';
 import type { Cancel, Clock, SeededRandom } from '@app/time';
@@ -14,24 +14,24 @@ import type { Disk, Settled } from '../ports/disk.js';
 const SECTOR_BYTES = 512;
 
 export interface SimDiskTimings {
-  /** An append, ms, apart from its bytes. */
+  /** Fixed cost of an append in ms, excluding the transfer time. */
   readonly appendMs: number;
   readonly bytesPerMs: number;
-  /** A sync takes between one and two times this. */
+  /** Minimum duration of a sync in ms. A sync takes up to twice as long. */
   readonly syncMs: number;
 }
 
 const DEFAULT_TIMINGS: SimDiskTimings = { appendMs: 0.02, bytesPerMs: 500_000, syncMs: 0.3 };
 
 interface SimFile {
-  /** The content as processes see it; only the first `length` bytes are the file's. */
+  /** The content as processes see it. Only the first `length` bytes are in use. */
   bytes: Uint8Array;
   length: number;
-  /** Bytes known to be on the medium. */
+  /** Number of bytes known to be durable. */
   durableLength: number;
-  /** The name is on the medium. */
+  /** Whether the file's directory entry is durable. */
   isNameDurable: boolean;
-  /** Ranges that a failed sync was about: on the medium or not, and no later sync changes that. */
+  /** Ranges covered by a failed sync. They may or may not be durable, and later syncs do not change that. */
   doubtful: [start: number, end: number][];
 }
 
@@ -40,14 +40,14 @@ export type SimDiskSnapshot = { readonly files: ReadonlyMap<string, SimFile>; re
 interface Operation {
   readonly durationMs: number;
   run(): Error | undefined;
-  /** What is left of it when the machine or the process stops in the middle. */
+  /** Applies the partial effect of an operation that a crash or power loss interrupts. */
   interrupt?(): void;
   readonly settled: Settled;
 }
 
 export class SimDisk {
   #files = new Map<string, SimFile>();
-  /** Removed, but the directory not synced since. */
+  /** Files that were removed since the directory was last synced. */
   #removed = new Map<string, SimFile>();
   #fingerprint: string;
   #mount: SimMount | null = null;
@@ -67,22 +67,22 @@ export class SimDisk {
     this.#fingerprint = this.#newFingerprint();
   }
 
-  /** The disk as one process sees it, until it closes it, crashes, or the power goes. */
+  /** Returns one process's view of the disk, valid until the process closes it, crashes or loses power. */
   mount(): Disk {
     assert(this.#mount === null, 'another process holds this directory');
     this.#mount = new SimMount(this);
     return this.#mount;
   }
 
-  // ---- faults
+  // ---- fault injection
 
-  /** The process ends: its calls under way are cut off, what it has appended stays readable. */
+  /** Kills the process. Operations in progress are interrupted, and appended data remains readable. */
   crash(): void {
     this.#mount?.stop();
     this.#mount = null;
   }
 
-  /** The machine stops: what was not synced is at the mercy of the seed. */
+  /** Cuts the power. The seed decides how much unsynced data survives. */
   powerLoss(): void {
     this.crash();
     for (const [name, file] of this.#removed) {
@@ -95,49 +95,49 @@ export class SimDisk {
     }
   }
 
-  /** Flips one bit of a file, as rot does; nobody is told. */
+  /** Silently flips one bit of a file, to simulate bit rot. */
   flipBit(name: string, offset: number, bit = 0): void {
     const file = this.file(name);
     assert(offset < file.length, `${name} has no byte ${offset}`);
     file.bytes[offset]! ^= 1 << bit;
   }
 
-  /** A file is gone, for good. */
+  /** Deletes a file permanently. */
   erase(name: string): void {
     this.#files.delete(name);
   }
 
-  /** Every sync fails with this from now on; null mends it, though not what was to be synced meanwhile. */
+  /** Makes every sync fail with `error`. Passing null ends the fault, but data covered by a failed sync remains in doubt. */
   failSyncs(error: Error | null): void {
     this.#syncError = error;
   }
 
-  /** Syncs succeed from now on and do nothing, as on a drive that lies about its cache. */
+  /** Makes syncs succeed without effect, like a drive that does not really flush its cache. */
   lieAboutSyncs(): void {
     this.#isLying = true;
   }
 
-  /** Appends beyond this many bytes in all files fail with ENOSPC. */
+  /** Limits the total size of all files. Appends beyond the limit fail with ENOSPC. */
   limitTo(capacityBytes: number): void {
     this.#capacityBytes = capacityBytes;
   }
 
-  /** No room is left for a byte more, until `limitTo`. */
+  /** Leaves no free space until the next `limitTo`. */
   fill(): void {
     this.#capacityBytes = this.#usedBytes();
   }
 
-  /** Reading this file fails as an unreadable sector does. */
+  /** Makes reads of a file fail with EIO, as on an unreadable sector. */
   rot(name: string): void {
     this.#rotten.add(name);
   }
 
-  /** Every operation takes `factor` times as long. */
+  /** Makes every operation take `factor` times as long. */
   slow(factor: number): void {
     this.#slowness = factor;
   }
 
-  /** No operation ends until `resume`. */
+  /** Blocks all operations until `resume`. */
   stall(): void {
     this.#mount?.stall();
   }
@@ -146,13 +146,13 @@ export class SimDisk {
     this.#mount?.resume();
   }
 
-  /** The disk as it is now, unsynced bytes included: to be swapped in later as an old disk. */
+  /** Captures the current content, including unsynced bytes, so that it can later be restored as an old disk. */
   snapshot(): SimDiskSnapshot {
     const files = new Map([...this.#files].map(([name, file]) => [name, cloneFile(file)]));
     return { files, fingerprint: this.#fingerprint };
   }
 
-  /** Puts a snapshot in place of the content. As a copy it has another fingerprint; rolled back underneath, the same. */
+  /** Replaces the content with a snapshot. A 'copy' gets a new fingerprint, while a 'rollback' keeps the snapshot's. */
   restore(snapshot: SimDiskSnapshot, as: 'copy' | 'rollback' = 'rollback'): void {
     assert(this.#mount === null, 'a process holds this directory');
     this.#files = new Map([...snapshot.files].map(([name, file]) => [name, cloneFile(file)]));
@@ -160,12 +160,12 @@ export class SimDisk {
     this.#fingerprint = as === 'copy' ? this.#newFingerprint() : snapshot.fingerprint;
   }
 
-  /** Another, empty disk. */
+  /** Replaces the disk with a new, empty one. */
   wipe(): void {
     this.restore({ files: new Map(), fingerprint: '' }, 'copy');
   }
 
-  // ---- what mounts call
+  // ---- used by SimMount
 
   get fingerprint(): string {
     return this.#fingerprint;
@@ -263,8 +263,6 @@ export class SimDisk {
     };
   }
 
-  // ---- inside
-
   #fileToAppend(name: string): SimFile {
     let file = this.#files.get(name);
     if (file === undefined) {
@@ -289,7 +287,7 @@ export class SimDisk {
     file.isNameDurable = true;
   }
 
-  /** Zeroes a run of sectors within a range: the size reached the medium, these bytes did not. */
+  /** Zeroes a random run of sectors in a range, as if the file size had reached the medium but the data had not. */
   #loseSectors(file: SimFile, start: number, end: number): void {
     const firstSector = Math.floor(start / SECTOR_BYTES);
     const sectorCount = Math.ceil(end / SECTOR_BYTES) - firstSector;
@@ -309,7 +307,7 @@ export class SimDisk {
   }
 }
 
-/** One process's view: what is asked about a file happens in order, until the process is stopped. */
+/** One process's view of the disk. Operations on each file run in order until the process ends. */
 class SimMount implements Disk {
   readonly #queues = new Map<string, FileQueue>();
   #isStalled = false;

@@ -1,7 +1,7 @@
 /**
- * A network in virtual time. Messages take time and can be lost, duplicated, held back or cut off, for each direction of a link. A call
- * to a stopped process is refused at once; over a cut link it fails at its deadline. The same seed and calls give the same
- * deliveries.
+ * A simulated network in virtual time. In each direction of a link, messages have latency and can be lost, duplicated, held back
+ * or blocked. A call to a process that is down fails fast; a call over a cut link fails at its deadline. The same seed and calls
+ * produce the same deliveries.
  */
 import { Observable, type Subscription } from 'rxjs';
 import { PATTERNS, TriptychError, type CallContext } from '@app/contracts';
@@ -9,7 +9,7 @@ import type { SeededRandom, SimClock } from '@app/time';
 import type { PeerReply, PeerRequest, PeerTransport } from '../ports/transport.js';
 
 export interface LinkQuality {
-  /** One-way latency, drawn for each message between these two, ms. */
+  /** Range of the one-way latency in ms. Each message draws its own value. */
   readonly latencyMs: readonly [number, number];
   /** Probability that a message is lost, 0 to 1. */
   readonly loss: number;
@@ -19,10 +19,10 @@ export interface LinkQuality {
 
 export const GOOD_LINK: LinkQuality = { latencyMs: [0.2, 1], loss: 0, duplication: 0 };
 
-/** How a process answers calls. */
+/** Handles the calls to one process. */
 export type CallHandler = (pattern: string, payload: unknown, context: CallContext) => Observable<unknown>;
 
-/** `kind` is a peer message's ('apply', or 'applied' for its reply), else the call's pattern. */
+/** `kind` is the peer message's kind (such as 'apply', or 'applied' for its reply), or the pattern for other calls. */
 export interface SimMessage {
   readonly from: string;
   readonly to: string;
@@ -30,10 +30,10 @@ export interface SimMessage {
   readonly isReply: boolean;
 }
 
-/** Waits for a stopped process, oldest first. */
+/** Tasks waiting for a paused process, oldest first. */
 type Backlog = (() => void)[];
 
-/** Returns true for messages to hold back until `release`, so that a test can order deliveries by hand. */
+/** Returns true for messages to hold back until `release`, so that a test can control the delivery order. */
 export type HoldRule = (message: SimMessage) => boolean;
 
 export class SimNetwork {
@@ -56,12 +56,12 @@ export class SimNetwork {
     private readonly random: SeededRandom,
   ) {}
 
-  /** Starts a process with this name. */
+  /** Registers a running process under `name`. */
   up(name: string, handler: CallHandler): void {
     this.#handlers.set(name, handler);
   }
 
-  /** Ends the process: new calls to it are refused, and its replies are lost. */
+  /** Ends a process. New calls to it fail, and its pending replies are lost. */
   down(name: string): void {
     this.#handlers.delete(name);
   }
@@ -85,25 +85,25 @@ export class SimNetwork {
     this.#links.set(`${from}>${to}`, quality);
   }
 
-  /** Restores all links. A stopped process stays stopped. */
+  /** Restores all links. Paused processes remain paused. */
   heal(): void {
     this.#cut.clear();
     this.#links.clear();
   }
 
-  /** Stops the process, as SIGSTOP does: messages to it wait, and so do the timeouts of its own calls. */
+  /** Pauses a process, like SIGSTOP. Its incoming messages and the timeouts of its own calls are deferred. */
   stop(name: string): void {
     if (!this.#stopped.has(name)) this.#stopped.set(name, []);
   }
 
-  /** Continues a stopped process, which receives everything at once. */
+  /** Resumes a paused process, which receives its whole backlog at once. */
   goOn(name: string): void {
     const backlog = this.#stopped.get(name) ?? [];
     this.#stopped.delete(name);
     for (const task of backlog) this.clock.after(0, task);
   }
 
-  /** Calls in flight, for leak tests. */
+  /** Number of calls in flight, for leak tests. */
   get openCalls(): number {
     return this.#openCalls;
   }
@@ -116,7 +116,7 @@ export class SimNetwork {
     for (const deliver of held) deliver();
   }
 
-  /** The transport of the store node named `from`. */
+  /** Returns the transport for the store node named `from`. */
   transportOf(from: string): PeerTransport {
     return {
       call: (to, request: PeerRequest, context) => this.call(from, to, PATTERNS.peer, request, context) as Observable<PeerReply>,
@@ -124,13 +124,13 @@ export class SimNetwork {
     };
   }
 
-  /** Like a call on the wire: cold, one reply or error by the deadline. Unsubscribing stops the handler. */
+  /** Behaves like a wire call: it is cold, and emits one reply or an error by the deadline. Unsubscribing stops the handler. */
   call(from: string, to: string, pattern: string, payload: unknown, context: CallContext): Observable<unknown> {
     return new Observable((subscriber) => {
       const caller = this.#handlers.get(from);
       const running: Subscription[] = [];
       let isRefused = false;
-      // A reply must not reach a process that was restarted meanwhile.
+      // A reply must not reach a caller that has restarted in the meantime.
       const isOver = (): boolean => subscriber.closed || this.#handlers.get(from) !== caller;
       const fail = (code: 'WIRE_UNREACHABLE' | 'WIRE_CONNECTION_LOST' | 'WIRE_DEADLINE'): void => {
         if (isOver()) subscriber.unsubscribe();
@@ -140,7 +140,7 @@ export class SimNetwork {
         const handler = this.#handlers.get(to);
         if (isRefused) return;
         if (handler === undefined) {
-          // WIRE_UNREACHABLE says that the request had no effect, which must also be true of its duplicates.
+          // WIRE_UNREACHABLE guarantees that the request had no effect, so none of its duplicates may run either.
           isRefused = running.length === 0;
           const code = isRefused ? 'WIRE_UNREACHABLE' : 'WIRE_CONNECTION_LOST';
           return this.#send({ from: to, to: from, kind: 'refusal', isReply: true }, () => fail(code));
@@ -196,7 +196,7 @@ export class SimNetwork {
     if (!message.isReply && this.random.fraction() < quality.duplication) this.clock.after(latency() * 3, arrive);
   }
 
-  /** Runs the task now, or once its process continues. */
+  /** Runs the task now, or when its process resumes. */
   #awake(name: string, task: () => void): void {
     const backlog = this.#stopped.get(name);
     if (backlog === undefined) task();

@@ -1,4 +1,4 @@
-/** Backups of simulated clusters, in memory, and restores into other ones: what the commands do with real files and processes. */
+/** In-memory backup and restore of simulated clusters, mirroring what the commands do with real files and processes. */
 import { TriptychError, type RowKey } from '@app/contracts';
 import { zstdCompressor } from '../adapters/zstd-compressor.js';
 import { planCopy, type ChainState, type CopyPlan, type OfferedCheckpoint } from '../core/backup/copy-plan.js';
@@ -23,7 +23,7 @@ import { SimDisk } from './sim-disk.js';
 import type { TestCluster } from './test-cluster.js';
 import { CLUSTER_ID, DIGEST_KEY } from './test-machines.js';
 
-/** A folder of a backup. Tests damage it through `files`. */
+/** An in-memory backup folder. Tests can damage it through `files`. */
 export class MemoryArchive implements Archive {
   readonly files = new Map<string, Uint8Array>();
 
@@ -55,12 +55,12 @@ export class MemoryArchive implements Archive {
   }
 }
 
-/** What a backup has of one node, up to the mark to which it is restored. */
+/** The backup of one node, and the mark to which it is restored. */
 export interface MemoryChain {
   readonly archive: Archive;
   readonly names: readonly string[];
   readonly mark: string;
-  /** Restores it to a time between two marks, as in ArchivedChain. */
+  /** If set, restores the node to a time between two marks, as in ArchivedChain. */
   readonly cut?: { readonly after: Mark; readonly before: Mark; readonly atMs: number };
 }
 
@@ -78,7 +78,7 @@ export class MemoryCopier {
   readonly #files: ReadableFiles;
   readonly #checkpoints: readonly OfferedCheckpoint[];
 
-  /** To be created before the mark is sent. */
+  /** Create the copier before sending the mark. */
   constructor(private readonly disk: SimDisk) {
     const file = (name: string): Uint8Array => this.#held.get(name)!;
     this.#files = {
@@ -91,8 +91,9 @@ export class MemoryCopier {
   }
 
   /**
-   * @param chain what the backup has of this directory; null if nothing   @param archiveFor the folder for a chain that goes on, or for a new one
-   * @throws TriptychError as NodeCopier.copy
+   * Works like `NodeCopier.copy`, and throws the same errors.
+   * @param chain the backup's current chain for this directory, or null if there is none
+   * @param archiveFor returns the destination, depending on whether a new chain is started
    */
   copy(
     chain: ChainState | null,
@@ -122,23 +123,23 @@ export class MemoryCopier {
   }
 }
 
-/** A mark on its way to the nodes that were up when it was sent. */
+/** A mark that has been sent to all nodes that were up at the time. */
 export interface SentMark {
   readonly id: string;
-  /** By node, of those that were up. */
+  /** A copier for each node that was up. */
   readonly copiers: ReadonlyMap<string, MemoryCopier>;
-  /** The segment that has the mark, by node. */
+  /** The segment that contains the mark, for each node that has written it. */
   readonly placed: ReadonlyMap<string, string>;
 }
 
 export class TestBackup {
-  /** By node. */
+  /** The chain of each node. */
   readonly chains = new Map<string, Chain>();
   #markCount = 0;
 
   constructor(private readonly cluster: TestCluster) {}
 
-  /** Returns at once; `placed` fills while time runs. */
+  /** Sends a mark and returns immediately. `placed` fills up as virtual time advances. */
   sendMark(): SentMark {
     const { cluster } = this;
     const id = `mark-${++this.#markCount}`;
@@ -153,7 +154,7 @@ export class TestBackup {
     return { id, copiers, placed };
   }
 
-  /** Whether the cluster can be restored to the mark. */
+  /** Returns whether the cluster can be restored to the mark. */
   counts({ placed }: Pick<SentMark, 'placed'>): boolean {
     return missingFor(replicaSets(this.cluster.ring).sets, new Set(placed.keys())) === null;
   }
@@ -173,10 +174,10 @@ export class TestBackup {
     }
   }
 
-  /** Puts all rows of that moment into another, empty cluster. */
+  /** Restores all rows as of `mark` into another, empty cluster. */
   restore(mark: SentMark, into: TestCluster): void {
     const chains = [...this.chains.values()].flatMap(({ archive, names, marks }): MemoryChain[] => {
-      // A node that missed the mark is restored to its mark before.
+      // A node that missed the mark is restored to its previous mark.
       const own = marks.filter((id) => numberOf(id) <= numberOf(mark.id)).at(-1);
       return own === undefined ? [] : [{ archive, names, mark: own }];
     });
@@ -187,8 +188,8 @@ export class TestBackup {
 const numberOf = (mark: string): number => Number(mark.slice('mark-'.length));
 
 /**
- * Puts the rows of archived nodes into another, empty cluster while its nodes are down, and starts them again.
- * @throws TriptychError as replayToMark; then the cluster stays down
+ * Stops an empty cluster, fills it with the rows of the archived nodes, and restarts it.
+ * @throws the errors of `replayToMark`, leaving the cluster stopped
  */
 export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): void {
   const { clock } = into;
@@ -220,7 +221,7 @@ export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): 
   clock.runUntil(() => into.nodes.every((name) => into.node(name).standing === 'healthy'), 60_000);
 }
 
-/** The records of one archived node at its mark. @throws TriptychError as replayToMark */
+/** Returns the records of one archived node as of its mark. Throws the errors of `replayToMark`. */
 export function replayed(
   { archive, names, mark, cut }: MemoryChain,
   { clock, random }: Pick<TestCluster, 'clock' | 'random'>,
@@ -236,7 +237,7 @@ export function replayed(
   return table;
 }
 
-/** A disk's files as another process reads them. */
+/** Returns a read-only view of a disk's files, as another process would see them. */
 export function filesOf(disk: SimDisk): ReadableFiles {
   const read = (name: string): Uint8Array => {
     const { bytes, length } = disk.read(name);

@@ -1,6 +1,6 @@
 /**
- * A whole cluster in one process and in virtual time: the production nodes over simulated disks and a simulated network.
- * Nothing moves until a test runs something, and the same seed gives the same run.
+ * A whole cluster in one process and in virtual time: production nodes on simulated disks and a simulated network. Time advances
+ * only when the test runs something, and the same seed produces the same run.
  *
  *     const cluster = testCluster({ seed: 41 });
  *     cluster.add('user', 'film', { via: 'a1' });
@@ -37,32 +37,32 @@ export interface OperationOptions {
 }
 
 export class TestCluster extends TestMachines {
-  /** Names of the nodes that hold a user's row, in preference order. */
+  /** Returns the names of the nodes that replicate a user's row, in preference order. */
   replicasOf(user: string): readonly string[] {
     return this.ring.replicas(tokenOf('favorites', user)).map(({ node }) => node);
   }
 
-  /** While the membership changes, that of before. */
+  /** The current ring. During a membership change, this is the old ring. */
   get ring(): TokenRing {
     return ringOf(this.membership.members, this.founding.replicationFactor);
   }
 
-  // ---- changes of the membership, run to their end
+  // ---- membership changes, run to completion
 
-  /** A new node joins a zone. Its name. */
+  /** Adds a new node to a zone, and returns its name. */
   addNode(zone: string, weight = 1): string {
     const node = this.newNode(zone, weight);
     this.changeMembers({ kind: 'join', member: this.memberOf(node) });
     return node;
   }
 
-  /** A node leaves, and is switched off. It may be down. */
+  /** Removes a node from the cluster and discards its machine. The node may be down. */
   removeNode(name: string): void {
     this.changeMembers({ kind: 'leave', node: nodeId(name) });
     this.discard(name);
   }
 
-  /** A new node takes over the rows of another, which is switched off. Its name. */
+  /** Replaces a node with a new one, discards the old machine, and returns the new node's name. */
   replaceNode(name: string): string {
     const node = this.newNode(this.memberOf(name).zone.slice('zone-'.length));
     this.changeMembers({ kind: 'replace', node: nodeId(name), member: this.memberOf(node) });
@@ -70,12 +70,12 @@ export class TestCluster extends TestMachines {
     return node;
   }
 
-  /** @param weight 0 takes all rows off it */
+  /** Changes a node's weight. A weight of 0 drains the node. */
   setWeight(name: string, weight: number): void {
     this.changeMembers({ kind: 'weigh', node: nodeId(name), weight });
   }
 
-  /** Asks for a change and waits until it is over and every member that is up has heard of that. @throws Error when it is refused */
+  /** Requests a change, and waits until every running member knows that it has ended. Throws if the change is rejected. */
   changeMembers(change: MemberChange, { via, withinMs = 120_000 }: { via?: string; withinMs?: number } = {}): void {
     const answer = this.beginChange(change, via === undefined ? {} : { via });
     this.clock.runUntil(() => answer() !== null, withinMs);
@@ -87,9 +87,9 @@ export class TestCluster extends TestMachines {
     );
   }
 
-  // ---- step by step
+  // ---- membership changes, step by step
 
-  /** The answer to a change asked for, once it is there. It is begun then, not over. */
+  /** Requests a change. The returned function gives null until the change has been rejected or has started (not finished). */
   beginChange(
     change: MemberChange,
     { via = this.#anyMember(), timeoutMs = 20_000 }: { via?: string; timeoutMs?: number } = {},
@@ -99,13 +99,13 @@ export class TestCluster extends TestMachines {
     return () => answer;
   }
 
-  /** No change is under way as far as any member knows that is up, and all of these know the same. */
+  /** Whether no change is in progress and all running members are in the same epoch. */
   get isSettled(): boolean {
     const { epoch, next, members } = this.membership;
     return next === null && members.every(({ node }) => !this.isUp(node) || this.node(node).members.membership?.epoch === epoch);
   }
 
-  // ---- operations, run to their end
+  // ---- operations, run to completion
 
   add(user: string, item: string, options: OperationOptions & { placement?: Placement; value?: string } = {}): Item | null {
     return this.#write(user, item, addOf(options), options);
@@ -119,7 +119,7 @@ export class TestCluster extends TestMachines {
     return this.#write(user, item, { kind: 'move', placement }, options);
   }
 
-  /** Names of all items, in order. */
+  /** Returns the item names in list order. */
   list(user: string, options: OperationOptions & { limit?: number } = {}): string[] {
     return this.page(user, options).items.map((item) => item.item);
   }
@@ -136,14 +136,14 @@ export class TestCluster extends TestMachines {
     return this.run(this.node(via).get({ ...favorites(user), items: [item], level }, this.context(options.timeoutMs))).items[0]!;
   }
 
-  /** What one node holds by itself, in order: its durable state, no questions asked. */
+  /** Returns the item names in one node's durable state, in list order, without contacting other replicas. */
   locally(name: string, user: string): string[] {
     return this.node(name)
       .rows.page(favorites(user), 500)
       .items.map((item) => item.item);
   }
 
-  /** Reads all that a node holds of a row, so that damage is found. */
+  /** Reads a node's entire copy of a row, so that any damage is detected. */
   touch(name: string, user: string): void {
     const key = favorites(user);
     const { rows } = this.node(name);
@@ -190,19 +190,17 @@ export class TestCluster extends TestMachines {
     };
   }
 
-  /** Subscribes, and lets the caller run time. */
+  /** Subscribes to an operation without advancing time. */
   begin<T>(operation: Observable<T>): Pending<T> {
     return new Begun(operation);
   }
 
-  /** Subscribes and runs virtual time until it ends. @throws what it fails with */
+  /** Subscribes to an operation and advances time until it ends. Throws the operation's error if it fails. */
   run<T>(operation: Observable<T>, withinMs = 60_000): T {
     const pending = this.begin(operation);
     this.clock.runUntil(() => pending.state !== 'waiting', withinMs);
     return pending.result;
   }
-
-  // ---- inside
 
   #write(user: string, item: string, operation: Operation, options: OperationOptions): Item | null {
     const prepared = this.prepare(user, item, operation, options);

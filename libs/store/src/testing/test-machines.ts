@@ -1,6 +1,6 @@
 /**
- * Machines in virtual time, and the faults that tests inject into them. Each has a simulated disk, a clock that may be wrong, a
- * production node as its process, and links to the others. Client operations are in test-cluster.ts.
+ * Simulated machines and the faults that tests inject into them. Each machine has a simulated disk, a clock that can be skewed, a
+ * production node as its process, and links to the other machines. Client operations are in test-cluster.ts.
  */
 import { assert, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
@@ -22,17 +22,17 @@ import { SimNetwork } from './sim-network.js';
 
 export interface TestClusterOptions {
   readonly seed?: number;
-  /** Zone names; default a, b, c. */
+  /** Zone names. Defaults to a, b and c. */
   readonly zones?: readonly string[];
   readonly nodesPerZone?: number;
   readonly replicationFactor?: number;
-  /** Peers to which a node reports how far its log is; at least 3. */
+  /** Number of peers to which a node reports its log position. At least 3. */
   readonly witnesses?: number;
   /** Overrides for the storage engines. */
   readonly engine?: Partial<EngineSettings>;
   /** Overrides for the nodes. */
   readonly settings?: NodeSettings;
-  /** Tables by node, where they differ: a node on another release. Asked at every start. Default: those of `settings`. */
+  /** Overrides `settings.tables` for one node, to simulate a different release. Called on every start. */
   readonly tablesOf?: (node: string) => readonly TableSchema[] | undefined;
 }
 
@@ -47,7 +47,7 @@ class Machine {
   process: { engine: OpenedMemoryEngine; node: StoreNode; clock: ProcessClock } | null = null;
   /** Number of processes started so far. Each has a new actor. */
   starts = 0;
-  /** A process is shutting down and still holds the disk. */
+  /** Whether a process is shutting down and still holds the disk. */
   isEnding = false;
 
   constructor(
@@ -67,10 +67,10 @@ export class TestMachines {
   readonly random: SeededRandom;
   readonly network: SimNetwork;
   readonly founding: Membership;
-  /** Called before a process ends in any way, to read its counters. */
+  /** Called before a process ends for any reason, so that a test can read its counters. */
   onEnd: ((name: string, node: StoreNode) => void) | null = null;
   readonly #machines = new Map<string, Machine>();
-  /** Wrong founding memberships, by node: mistakes in their configuration. */
+  /** Overrides the initial membership of individual nodes, to simulate a configuration mistake. */
   readonly toldOtherwise = new Map<string, Membership>();
   readonly #discarded = new Set<string>();
   readonly #settings: NodeSettings;
@@ -107,7 +107,7 @@ export class TestMachines {
     this.founding = initialMembership(members, replicationFactor, 'nothing');
     for (const member of members) this.#machines.set(member.node, new Machine(member, this.clock, this.random));
     for (const name of this.#machines.keys()) this.start(name);
-    // New nodes serve once their peers are their witnesses, after a few milliseconds.
+    // New nodes start serving once their witnesses have recorded them, which takes a few milliseconds.
     this.clock.runUntil(() => this.nodes.every((name) => this.node(name).standing === 'new'), 1_000);
   }
 
@@ -127,7 +127,7 @@ export class TestMachines {
     return this.#opened(name).engine;
   }
 
-  /** The machine's disk, to inject faults. */
+  /** Returns the machine's disk, for injecting faults. */
   disk(name: string): SimDisk {
     return this.#machine(name).disk;
   }
@@ -135,7 +135,7 @@ export class TestMachines {
   start(name: string): void {
     const machine = this.#machine(name);
     assert(machine.process === null, `${name} is up`);
-    if (machine.isEnding) machine.disk.crash(); // the old process took too long, and is killed
+    if (machine.isEnding) machine.disk.crash(); // kill the old process, which has not finished shutting down
     machine.isEnding = false;
     const engine = openMemoryEngine({ disk: machine.disk, clusterId: CLUSTER_ID, nodeId: name, settings: this.#engineSettings });
     const clock = new ProcessClock(this.clock.at(() => machine.wallSkewMs));
@@ -160,7 +160,7 @@ export class TestMachines {
     this.network.up(name, (pattern, payload, context) => answerOf(node, pattern, payload, context));
   }
 
-  /** Kills the process, as SIGKILL does. What it wrote stays in the machine's page cache. */
+  /** Kills the process, like SIGKILL. Its writes remain in the machine's page cache. */
   crash(name: string): void {
     const machine = this.#machine(name);
     this.network.down(name);
@@ -170,7 +170,7 @@ export class TestMachines {
     machine.disk.crash();
   }
 
-  /** Shuts the process down, as SIGTERM does: pending writes complete, and the stop is marked as clean. */
+  /** Shuts the process down, like SIGTERM. Pending writes complete, and the stop is marked as clean. */
   shutDown(name: string): void {
     const machine = this.#machine(name);
     const { process } = machine;
@@ -182,7 +182,7 @@ export class TestMachines {
     process.engine.engine.close(() => (machine.isEnding = false));
   }
 
-  /** Stops the process, as SIGSTOP does. No disk operation completes meanwhile. */
+  /** Pauses the process, like SIGSTOP. No disk operation completes until it resumes. */
   stop(name: string): void {
     const machine = this.#machine(name);
     machine.process?.clock.stop();
@@ -197,35 +197,37 @@ export class TestMachines {
     this.network.goOn(name);
   }
 
-  /** Number of processes started on this machine so far. */
+  /** Returns the number of processes started on the machine so far. */
   starts(name: string): number {
     return this.#machine(name).starts;
   }
 
-  /** Cuts the machine's power. The seed decides what is left of unsynced data. */
+  /** Cuts the machine's power. The seed decides how much unsynced data survives. */
   powerLoss(name: string): void {
     this.crash(name);
     this.disk(name).powerLoss();
   }
 
-  /** Replaces the disk by an empty one. The process has to be started again. */
+  /** Kills the process and replaces its disk with an empty one. Call `start` afterwards. */
   loseDisk(name: string): void {
     this.crash(name);
     this.disk(name).wipe();
   }
 
-  /** The disk's current content, for `restoreDisk`. */
+  /** Captures the disk's current content for `restoreDisk`. */
   snapshotDisk(name: string): SimDiskSnapshot {
     return this.disk(name).snapshot();
   }
 
-  /** Puts old content back, as a copy on another device or a rollback of the same one. The process has to be started again. */
+  /**
+   * Kills the process and restores old content, as a copy on another device or as an in-place rollback. Call `start` afterwards.
+   */
   restoreDisk(name: string, snapshot: SimDiskSnapshot, as: 'copy' | 'rollback' = 'rollback'): void {
     this.crash(name);
     this.disk(name).restore(snapshot, as);
   }
 
-  /** Leaves no free byte on the disk until `freeDisk`. */
+  /** Leaves no free space on the disk until `freeDisk`. */
   fillDisk(name: string): void {
     this.disk(name).fill();
   }
@@ -234,7 +236,7 @@ export class TestMachines {
     this.disk(name).limitTo(Infinity);
   }
 
-  /** Every sync fails until `mendSyncs`. What was lost meanwhile stays lost. */
+  /** Makes every sync fail until `mendSyncs`. Data lost in the meantime stays lost. */
   failSyncs(name: string): void {
     this.disk(name).failSyncs(Object.assign(new Error('EIO: i/o error, fdatasync'), { code: 'EIO' }));
   }
@@ -248,7 +250,7 @@ export class TestMachines {
     this.start(name);
   }
 
-  /** Sets the error of the machine's wall clock, ms. */
+  /** Sets the offset of the machine's wall clock, in ms. */
   skew(name: string, wallSkewMs: number): void {
     this.#machine(name).wallSkewMs = wallSkewMs;
   }
@@ -279,12 +281,12 @@ export class TestMachines {
     return true;
   }
 
-  /** The table below a node's engine, to change records behind its back. */
+  /** Returns the table underneath a node's engine, so that a test can modify records without the engine's knowledge. */
   table(name: string): MemoryTable {
     return this.#opened(name).tables.live!;
   }
 
-  /** Keys of all records of a user's row at a node: the header and, unless the row is small, its items and their order. */
+  /** Returns the keys of a user's row on a node: the header and, unless the row is inline, its items and order entries. */
   recordsOf(name: string, user: string): Uint8Array[] {
     const keys: Uint8Array[] = [];
     this.engine(name).scan(new RowKeys('favorites', user).all(), (key) => void keys.push(Uint8Array.from(key)));
@@ -296,14 +298,14 @@ export class TestMachines {
     this.#opened(name).tables.live!.rot(key, bit);
   }
 
-  /** Whether a record of the row fails its checksum there, even if nothing has read it yet. */
+  /** Returns whether any record of the row fails its checksum on the node, even if the node has not noticed yet. */
   hasDamagedRecord(name: string, user: string): boolean {
     let isDamaged = false;
     this.engine(name).scan(new RowKeys('favorites', user).all(), (_, value) => void (isDamaged ||= value === null));
     return isDamaged;
   }
 
-  /** What the running process found on its disk when it started. */
+  /** Returns the recovery report from the start of the running process. */
   recovery(name: string): Recovery {
     return this.#opened(name).recovery;
   }
@@ -329,12 +331,12 @@ export class TestMachines {
     return name;
   }
 
-  /** The node's entry in the member list, present or future. */
+  /** Returns the node's entry for the member list, even if it has not joined yet. */
   memberOf(name: string): RingMember {
     return this.#machine(name).member;
   }
 
-  /** Removes a machine for good. */
+  /** Removes a machine permanently. */
   discard(name: string): void {
     this.crash(name);
     this.#machines.delete(name);
@@ -345,15 +347,13 @@ export class TestMachines {
     this.clock.advance(durationMs);
   }
 
-  /** Advances time with every process stopped, so that weeks do not take minutes to simulate. */
+  /** Advances time with every process paused, which makes it cheap to simulate weeks. */
   sleep(durationMs: number): void {
     const awake = this.nodes.filter((name) => this.isUp(name));
     for (const name of awake) this.stop(name);
     this.clock.advance(durationMs);
     for (const name of awake) this.goOn(name);
   }
-
-  // ---- inside
 
   #ended(name: string, machine: Machine): void {
     if (machine.process === null) return;

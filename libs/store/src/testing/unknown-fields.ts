@@ -1,4 +1,4 @@
-/** Optional fields of a release that does not exist yet, as they follow a binary message. */
+/** Encodes optional fields as a future release would append them to a binary message. */
 import fc from 'fast-check';
 import { ByteWriter } from '../core/codec/byte-writer.js';
 
@@ -11,10 +11,10 @@ export function fieldBytes(fields: readonly (readonly [tag: number, content: Uin
   return writer.finish();
 }
 
-/** No message has so many fields. */
+/** Higher than any tag that a real message uses. */
 const FIRST_UNKNOWN_TAG = 1_000;
 
-/** At least one field, with any content. */
+/** Generates one or more unknown fields with arbitrary content. */
 export const unknownFields: fc.Arbitrary<Uint8Array> = fc
   .array(fc.tuple(fc.integer({ min: FIRST_UNKNOWN_TAG, max: 2 ** 40 }), fc.uint8Array({ maxLength: 200 })), {
     minLength: 1,
@@ -24,7 +24,7 @@ export const unknownFields: fc.Arbitrary<Uint8Array> = fc
     fieldBytes(steps.map(([, content], index) => [steps.slice(0, index + 1).reduce((tag, [step]) => tag + step, 0), content])),
   );
 
-/** @param messages encoded */
+/** Generates the given encoded messages, with or without unknown fields appended. */
 export const withOrWithoutFields = (messages: fc.Arbitrary<Uint8Array>): fc.Arbitrary<Uint8Array> =>
   fc.oneof(
     messages,

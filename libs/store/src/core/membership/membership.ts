@@ -61,7 +61,10 @@ export type ChangeVerdict =
   | { readonly ok: true; readonly membership: Membership }
   | { readonly ok: false; readonly reason: string };
 
-/** Returns the first epoch. It needs no vote, because all initial members have the same configuration. */
+/**
+ * Returns the first epoch. It needs no vote, because all initial members have the same configuration. The history entry is part
+ * of the hash that nodes compare, so its wording must not change between releases.
+ */
 export function initialMembership(
   members: readonly RingMember[],
   replicationFactor: number,
