@@ -16,12 +16,9 @@ describe('JSON as people save it', () => {
   });
 
   it.each([
-    [Buffer.from('\ufeff[1]', 'utf16le'), 'the file must be UTF-8, and is UTF-16'],
-    [Buffer.from('[1]', 'utf16le'), 'the file must be UTF-8, and is UTF-16'],
-    [
-      Buffer.from('[1,\n"K\u00fcche"]', 'latin1'),
-      'the file must be UTF-8, and is not in line 2: it may be Latin-1 or Windows-1252',
-    ],
+    [Buffer.from('\ufeff[1]', 'utf16le'), 'the file must be UTF-8, but is UTF-16'],
+    [Buffer.from('[1]', 'utf16le'), 'the file must be UTF-8, but is UTF-16'],
+    [Buffer.from('[1,\n"K\u00fcche"]', 'latin1'), 'the file must be UTF-8, but line 2 is not; it may be Latin-1 or Windows-1252'],
     [Buffer.from('[1,\n2,\n]'), "the file is not valid JSON: Unexpected token ']' (line 3 column 1)"],
     [
       Buffer.from('{\n  "a": 1,\n}'),

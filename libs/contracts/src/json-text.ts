@@ -9,10 +9,10 @@ const utf8 = new TextDecoder('utf-8', { ignoreBOM: true });
  * @throws TriptychError REQUEST_INVALID
  */
 export function parseJson(bytes: Uint8Array, what: string): unknown {
-  if (isUtf16(bytes)) throw invalid(`${what} must be UTF-8, and is UTF-16`);
+  if (isUtf16(bytes)) throw invalid(`${what} must be UTF-8, but is UTF-16`);
   const decoded = utf8.decode(bytes);
   const badLine = lineOfBadByte(bytes, decoded);
-  if (badLine !== null) throw invalid(`${what} must be UTF-8, and is not in line ${badLine}: it may be Latin-1 or Windows-1252`);
+  if (badLine !== null) throw invalid(`${what} must be UTF-8, but line ${badLine} is not; it may be Latin-1 or Windows-1252`);
   const text = decoded.startsWith(MARK) ? decoded.slice(MARK.length) : decoded;
   try {
     return JSON.parse(text);

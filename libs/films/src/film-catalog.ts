@@ -113,6 +113,6 @@ function slugOf(title: string): string {
 }
 
 function checked(id: string): string {
-  assert(ID_PATTERN.test(id), `the catalog made an invalid film id: ${id}`);
+  assert(ID_PATTERN.test(id), `generated an invalid film id: ${id}`);
   return id;
 }

@@ -74,7 +74,7 @@ class Search {
       ...new Set(operations.flatMap((each) => (isWrite(each) ? [each.film] : each.outcome === 'acknowledged' ? each.films : []))),
     ];
     if (this.#films.length > MAX_FILMS)
-      throw new HistoryTooLarge(`${this.#films.length} films in one list; at most ${MAX_FILMS} can be judged`);
+      throw new HistoryTooLarge(`${this.#films.length} films in one list; at most ${MAX_FILMS} can be checked`);
   }
 
   run(): NotLinearizable | null {

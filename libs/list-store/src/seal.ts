@@ -34,7 +34,7 @@ let state: Hmac | undefined;
 export const sealedMaxBytes = (textLength: number): number => Math.floor((textLength * 3) / 4) - MAC_BYTES;
 
 export function firstSecret([secret]: readonly SealSecret[]): SealSecret {
-  assert(secret !== undefined, 'sealing needs a secret');
+  assert(secret !== undefined, 'sealing requires at least one secret');
   return secret;
 }
 

@@ -66,7 +66,7 @@ export class SessionToken {
     for (let byteCount = byteCountOf(next.rows); byteCount > MAX_BYTES;) {
       next = this.memory.forgetSome(next);
       const left = byteCountOf(next.rows);
-      assert(left < byteCount, 'a full session token gets shorter with each thing that is forgotten');
+      assert(left < byteCount, 'forgetSome must reduce the size of the session token');
       byteCount = left;
     }
     return new SessionToken(this.memory, next);

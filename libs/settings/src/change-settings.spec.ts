@@ -129,18 +129,18 @@ describe('a change', () => {
   it('that would do harm is refused as a whole, with what is allowed', async () => {
     expect(await refusalOf({})).toBe('expected 1 to 50 settings');
     expect(await refusalOf({ 'read-level': 'linearizable' })).toBe(
-      'read-level is "linearizable": expected one, two, session, quorum or all, and after a comma another one to fall back to, if wanted',
+      'read-level is "linearizable": expected one, two, session, quorum or all, optionally followed by a comma and a fallback level',
     );
     expect(await refusalOf({ 'write-level': 'any', 'user-limit': '0' })).toMatch(
       /^write-level is "any": expected one, .*; user-limit is "0": expected a whole number/,
     );
     expect(await refusalOf({ 'read-levle': 'one' })).toMatch(
-      /^there is no setting "read-levle": choose one of read-level, .*, experiment\.NAME with/,
+      /^unknown setting "read-levle": choose one of read-level, .*, or experiment\.NAME with/,
     );
     for (const name of ['experiment.', 'experiment.A', 'experiment.a b', 'constructor', '__proto__x'])
-      expect(await refusalOf({ [name]: '5%' })).toContain('there is no setting');
+      expect(await refusalOf({ [name]: '5%' })).toContain('unknown setting');
     expect([await refusalOf({ 'read-level': 'one, two' }, 1), await refusalOf({ 'read-level': 'one, two' }, 2)]).toEqual([
-      'read-level is "one, two": this cluster keeps only one copy of each list',
+      'read-level is "one, two": this level needs two replicas, but the replication factor is 1',
       'accepted',
     ]);
   });

@@ -23,18 +23,18 @@ export function checkSettings(set: SettingTexts, copies: number, isMigration = f
     const definition = definitionOf(name);
     if (definition === undefined) {
       faults.push(
-        `there is no setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${EXPERIMENT_EXPECTED}`,
+        `unknown setting ${JSON.stringify(name.slice(0, 80))}: choose one of ${Object.keys(DEFINITIONS).join(', ')}, ${EXPERIMENT_EXPECTED}`,
       );
       return [name, null];
     }
     if (Object.hasOwn(MIGRATION_DEFINITIONS, name) && !isMigration)
-      faults.push(`${name} is changed by \`migrate\` alone, when it is safe`);
+      faults.push(`${name} can only be changed by \`triptych migrate\``);
     if (text === null) return [name, null];
     const { kind } = definition;
     const value = kind.read(text.trim());
     if (value === undefined) faults.push(`${name} is ${JSON.stringify(text.slice(0, 80))}: expected ${kind.expected}`);
     else if (copies < 2 && levelsIn(name, text).includes('TWO'))
-      faults.push(`${name} is ${JSON.stringify(text)}: this cluster keeps only one copy of each list`);
+      faults.push(`${name} is ${JSON.stringify(text)}: this level needs two replicas, but the replication factor is 1`);
     return [name, value === undefined ? null : kind.write(value)];
   });
   if (faults.length > 0) throw new TriptychError('REQUEST_INVALID', faults.join('; '));

@@ -59,18 +59,29 @@ const readLevel = levels('ONE', 'TWO', 'SESSION', 'QUORUM', 'ALL');
 const writeLevel = levels('ONE', 'TWO', 'QUORUM', 'ALL', 'LINEARIZABLE');
 
 export const DEFINITIONS = {
-  'read-level': define(readLevel, 'consistency level of reads that name none'),
-  'read-level.favorites': define(readLevel, 'the same for favorites alone'),
-  'read-level.bookmarks': define(readLevel, 'the same for bookmarks alone'),
-  'read-level.ratings': define(readLevel, 'the same for ratings alone'),
-  'write-level': define(writeLevel, 'consistency level of writes that name none'),
-  'write-level.favorites': define(writeLevel, 'the same for favorites alone'),
-  'write-level.bookmarks': define(writeLevel, 'the same for bookmarks alone'),
-  'write-level.ratings': define(writeLevel, 'the same for ratings alone'),
-  'request-timeout': define(duration(100, 60_000), 'time limit of a request to a list'),
-  'page-time': define(percent(50, 500), 'time limits of pages and their services, compared with those that the endpoints define'),
-  'user-limit': define(requestsPerSecond(100_000), 'requests of each user to each gateway', 'TRIPTYCH_USER_LIMIT'),
-  'address-limit': define(requestsPerSecond(1_000_000), 'requests of each address to each gateway', 'TRIPTYCH_ADDRESS_LIMIT'),
+  'read-level': define(readLevel, 'The consistency level for reads that do not specify one.'),
+  'read-level.favorites': define(readLevel, 'Overrides read-level for favorites.'),
+  'read-level.bookmarks': define(readLevel, 'Overrides read-level for bookmarks.'),
+  'read-level.ratings': define(readLevel, 'Overrides read-level for ratings.'),
+  'write-level': define(writeLevel, 'The consistency level for writes that do not specify one.'),
+  'write-level.favorites': define(writeLevel, 'Overrides write-level for favorites.'),
+  'write-level.bookmarks': define(writeLevel, 'Overrides write-level for bookmarks.'),
+  'write-level.ratings': define(writeLevel, 'Overrides write-level for ratings.'),
+  'request-timeout': define(duration(100, 60_000), 'The timeout for a request that reads or writes a list.'),
+  'page-time': define(
+    percent(50, 500),
+    'Scales the timeouts of page endpoints and the services they call; 100% leaves them as defined.',
+  ),
+  'user-limit': define(
+    requestsPerSecond(100_000),
+    'The maximum number of requests per second that each gateway accepts from one user.',
+    'TRIPTYCH_USER_LIMIT',
+  ),
+  'address-limit': define(
+    requestsPerSecond(1_000_000),
+    'The maximum number of requests per second that each gateway accepts from one IP address.',
+    'TRIPTYCH_ADDRESS_LIMIT',
+  ),
 } as const;
 
 const isOn = choice('on', 'off');
@@ -78,18 +89,18 @@ const share = percent(0, 100);
 
 /** Only `triptych migrate` changes these, because the order of the steps matters. They are listed only while they are set. */
 export const MIGRATION_DEFINITIONS = {
-  'migration.serving': define(choice('triptych', 'cassandra'), 'the engine whose answers devices get'),
-  'migration.writes-both': define(isOn, 'whether both stores must have a write before it is acknowledged'),
-  'migration.holds-writes': define(isOn, 'whether new writes wait, for the moment in which the stores are changed'),
-  'migration.shadow-writes': define(share, 'share of the users whose writes are repeated at the other store'),
-  'migration.shadow-reads': define(share, 'share of the users whose reads are compared with the other store'),
+  'migration.serving': define(choice('triptych', 'cassandra'), 'The storage engine that serves client requests.'),
+  'migration.writes-both': define(isOn, 'Whether a write must reach both stores before it is acknowledged.'),
+  'migration.holds-writes': define(isOn, 'Whether new writes are paused, as they are briefly during a cutover.'),
+  'migration.shadow-writes': define(share, 'The percentage of users whose writes are mirrored to the non-serving store.'),
+  'migration.shadow-reads': define(share, 'The percentage of users whose reads are compared with the non-serving store.'),
 } as const;
 
 const EXPERIMENT = 'experiment.';
 const EXPERIMENT_NAME = /^experiment\.[a-z0-9][a-z0-9-]{0,63}$/;
-const experiment = define(percent(0, 100), 'share of the users who take part');
+const experiment = define(percent(0, 100), 'The percentage of users who are included in the experiment.');
 
-export const EXPERIMENT_EXPECTED = 'experiment.NAME with small letters, digits and hyphens';
+export const EXPERIMENT_EXPECTED = 'or experiment.NAME with lowercase letters, digits and hyphens';
 
 /** Returns undefined for an unknown name. */
 export function definitionOf(name: string): Definition<unknown> | undefined {

@@ -55,7 +55,7 @@ export function decodeChange({ item, value, writtenAtMs }: Item): StoredChange |
   const version = versionIn(item);
   if (version === 0 || ITEM.exec(item)![2] !== undefined) return null;
   try {
-    const { after, atMs, by, reason, set } = parseJson(value, 'a change of the settings') as Partial<SettingsChange>;
+    const { after, atMs, by, reason, set } = parseJson(value, 'a settings change') as Partial<SettingsChange>;
     const isSound = typeof after === 'number' && isTime(atMs) && typeof by === 'string' && isTexts(set);
     if (isSound) return { item, version, after, atMs, by, ...(typeof reason === 'string' && { reason }), set };
   } catch {

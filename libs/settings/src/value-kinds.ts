@@ -22,7 +22,7 @@ const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000 }
 export function duration(leastMs: number, mostMs: number): ValueKind<number> {
   const write = (ms: number): string => (ms % 1_000 === 0 ? `${ms / 1_000}s` : `${ms}ms`);
   return {
-    expected: `a time from ${write(leastMs)} to ${write(mostMs)}, such as 1500ms or 2s`,
+    expected: `a duration from ${write(leastMs)} to ${write(mostMs)}, such as 1500ms or 2s`,
     read(text) {
       const [, count = '', unit = ''] = /^(\d+(?:\.\d+)?) ?(ms|s|m)$/i.exec(text) ?? [];
       const ms = Math.round(Number(count) * (UNIT_MS[unit.toLowerCase()] ?? NaN));
@@ -35,7 +35,7 @@ export function duration(leastMs: number, mostMs: number): ValueKind<number> {
 /** A request rate. `none` is parsed as Infinity. */
 export function requestsPerSecond(most: number): ValueKind<number> {
   return {
-    expected: `a whole number of requests a second from 1 to ${most}, or none for no limit`,
+    expected: `a whole number of requests per second from 1 to ${most}, or none for no limit`,
     read(text) {
       if (/^none$/i.test(text)) return Infinity;
       const value = /^\d{1,9}$/.test(text) ? Number(text) : 0;
@@ -71,7 +71,7 @@ export function choice<Word extends string>(...words: readonly Word[]): ValueKin
 export function levels(...allowed: readonly ConsistencyLevel[]): ValueKind<Levels> {
   const names = allowed.map((level) => level.toLowerCase());
   return {
-    expected: `${names.slice(0, -1).join(', ')} or ${names.at(-1)}, and after a comma another one to fall back to, if wanted`,
+    expected: `${names.slice(0, -1).join(', ')} or ${names.at(-1)}, optionally followed by a comma and a fallback level`,
     read(text) {
       const [level, fallback, ...more] = text
         .split(',')

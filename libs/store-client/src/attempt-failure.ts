@@ -23,7 +23,7 @@ export function plainFailure(failed: AttemptsFailed, needed: number): TriptychEr
   const attempts = attemptsText(failed);
   const cause = errors.at(-1);
   if (failed.why === 'deadline') {
-    return new TriptychError('STORE_READ_TIMEOUT', 'the deadline passed without an answer', { attempts }, { cause });
+    return new TriptychError('STORE_READ_TIMEOUT', 'no replica responded before the deadline', { attempts }, { cause });
   }
   const counted = errors.filter((error) => error.code === 'STORE_QUORUM_UNAVAILABLE').sort((a, b) => aliveIn(b) - aliveIn(a));
   const [best] = counted;

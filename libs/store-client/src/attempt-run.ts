@@ -238,7 +238,7 @@ class AttemptRunner<T, R> implements TimedCall {
 
   endedWithoutAnswer(index: number): void {
     const { node } = this.#attempts[index]!;
-    this.failed(index, new TriptychError('WIRE_PROTOCOL', `${node} completed the call without an answer`, { node }));
+    this.failed(index, new TriptychError('WIRE_PROTOCOL', `${node} completed the call without a response`, { node }));
   }
 }
 

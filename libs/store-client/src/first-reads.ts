@@ -52,7 +52,7 @@ export class FirstReads {
     const percent = Math.floor((100 * (PARTS - this.#waiting.size)) / PARTS);
     return new TriptychError(
       'STORE_NOT_SYNCED',
-      `${percent}% of all lists can be read so far: store nodes still compare their rows`,
+      `${percent}% of all lists can be read so far: store nodes are still syncing their rows`,
       { percent },
     );
   }

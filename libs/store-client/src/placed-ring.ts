@@ -22,7 +22,7 @@ export class PlacedRing {
   /** @throws if rows cannot be placed on the ring */
   constructor(readonly reply: RingReply) {
     const { members, replicationFactor } = reply;
-    assert(members.length > 0, 'a ring has at least one member');
+    assert(members.length > 0, 'a ring must have at least one member');
     this.#tokens = ringOf(members, replicationFactor);
     this.#regions = new Map(members.map(({ zone, region }) => [zone, region]));
   }
@@ -44,7 +44,7 @@ export class PlacedRing {
   /** @throws InvariantViolation if the node is not a member */
   member(node: NodeId): RingMember {
     const member = this.find(node);
-    if (member === undefined) throw new InvariantViolation(`${node} is no member of the ring`);
+    if (member === undefined) throw new InvariantViolation(`${node} is not a member of the ring`);
     return member;
   }
 

@@ -494,5 +494,5 @@ export class ReplicatedListStore implements ListStore, TableScan {
 const MANY_HEDGE_AFTER_MS = 1_000;
 
 const ringUnknown = (): TriptychError =>
-  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring is not known yet', { needed: 1, alive: 0 });
+  new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring has not been fetched from the store yet', { needed: 1, alive: 0 });
 const asItIs = <T>(value: T): T => value;

@@ -11,7 +11,7 @@ const policy = {
   requestTimeoutMs: 1_000,
   retryMs: [100, 2_000] as [number, number],
 };
-const dead: Behaviour = { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens there') };
+const dead: Behaviour = { error: new TriptychError('WIRE_UNREACHABLE', 'connection refused') };
 
 function scene(over: Partial<RingViewOptions> = {}) {
   const clock = new SimClock();
@@ -76,7 +76,7 @@ describe('the view of the ring', () => {
       expect(pauseMs).toBeGreaterThanOrEqual(fullMs / 2);
       expect(pauseMs).toBeLessThanOrEqual(fullMs);
     }
-    expect(view.lastFailure).toContain('nobody listens there');
+    expect(view.lastFailure).toContain('connection refused');
     transport.script = () => ({});
     clock.advance(2_000);
     expect(view.ring).not.toBeNull();

@@ -111,14 +111,14 @@ export class RingView {
         this.#lastFailure = `${addressText(source)}: ${reason}`;
         this.#ask(sources, at + 1);
       });
-    asking.add(clock.after(policy.requestTimeoutMs, () => fail(`no answer within ${policy.requestTimeoutMs} ms`)));
+    asking.add(clock.after(policy.requestTimeoutMs, () => fail(`no response within ${policy.requestTimeoutMs} ms`)));
     asking.add(
       transport
         .call(source, PATTERNS.ring, {}, this.#context())
         .subscribe({
           next: (reply) => settle(() => this.#receive(reply as RingReply, sources, at)),
           error: (error: unknown) => fail(error instanceof Error ? error.message : String(error)),
-          complete: () => fail('completed without an answer'),
+          complete: () => fail('completed the call without a response'),
         }),
     );
   }
@@ -138,7 +138,7 @@ export class RingView {
   /** @throws Error if the ring is unusable or belongs to another cluster. The current ring is then kept. */
   #adopt(reply: RingReply, source: NodeAddress): void {
     const clusterId = this.options.clusterId ?? this.#ring?.reply.clusterId ?? reply.clusterId;
-    if (reply.clusterId !== clusterId) throw new Error(`belongs to cluster ${reply.clusterId}, not to ${clusterId}`);
+    if (reply.clusterId !== clusterId) throw new Error(`belongs to cluster ${reply.clusterId}, not ${clusterId}`);
     if (this.#ring === null || reply.epoch > this.#ring.reply.epoch || this.#isGivenUp(this.#ring.reply, reply, source)) {
       this.#ring = new PlacedRing(reply);
       this.#dissenters.clear();

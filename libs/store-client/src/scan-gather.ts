@@ -42,7 +42,7 @@ export function gatherScan(
   return defer(() => {
     const slots = ring.setOfSlot.length;
     if (!(Number.isInteger(part) && Number.isInteger(parts) && part >= 0 && part < parts && parts <= slots)) {
-      throw new TriptychError('REQUEST_INVALID', `a table has at most ${slots} parts, counted from 0`);
+      throw new TriptychError('REQUEST_INVALID', `part and parts must be integers with 0 <= part < parts <= ${slots}`);
     }
     const [fromSlot, toSlot] = [part, part + 1].map((each) => Math.floor((each * slots) / parts)) as [number, number];
     const request: ScanRequest = {
@@ -68,7 +68,7 @@ export function gatherScan(
           nodes.filter((node) => !answers.some((answer) => answer.node === node)).length;
         const worst = Math.max(...sets.map(silent));
         if (worst > spare)
-          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few replicas answered to know all rows', {
+          throw new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few replicas responded to list every row', {
             silent: worst,
             spare,
           });

@@ -79,6 +79,6 @@ describe('[N3] a scan of a table', () => {
 
   it('refuses a part that does not exist', () => {
     const scanning = new Scanning(0);
-    for (const part of [-1, 3, 0.5]) expect(() => scanning.page(part)).toThrow('a table has at most 4096 parts');
+    for (const part of [-1, 3, 0.5]) expect(() => scanning.page(part)).toThrow('0 <= part < parts <= 4096');
   });
 });

@@ -81,7 +81,7 @@ class Watching {
   start(): void {
     const { clock, deadlineMs, policy } = this.run;
     if (deadlineMs !== Infinity) {
-      const timedOut = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
+      const timedOut = new TriptychError('STORE_READ_TIMEOUT', 'the watch reached its deadline');
       this.#cancelDeadline = clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () => this.subscriber.error(timedOut));
     }
     this.#cancelReturn = repeat(
@@ -117,7 +117,7 @@ class Watching {
     if (this.#limit !== null && !this.#mayRecover) return this.subscriber.error(this.#limit);
     if (this.#wastedMs >= policy.vainMs) {
       return this.subscriber.error(
-        new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica sends changes', { needed: 1, alive: 0 }),
+        new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no replica is available to stream changes', { needed: 1, alive: 0 }),
       );
     }
     const pauseMs = backoffMs(++this.#failedRounds, ...policy.retryMs, random.fraction());

@@ -26,7 +26,7 @@ export class SimClock implements Clock {
   }
 
   after(delayMs: number, task: () => void): Cancel {
-    if (Number.isNaN(delayMs)) throw new RangeError('a delay is a number of milliseconds, and not NaN');
+    if (Number.isNaN(delayMs)) throw new RangeError('the delay must be a number of milliseconds, not NaN');
     const entry = this.#tasks.add(this.#nowMs + Math.max(0, delayMs), task);
     return () => this.#tasks.cancel(entry);
   }

@@ -63,7 +63,7 @@ export const systemClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   after(delayMs: number, task: () => void): Cancel {
-    if (Number.isNaN(delayMs)) throw new RangeError('a delay is a number of milliseconds, and not NaN');
+    if (Number.isNaN(delayMs)) throw new RangeError('the delay must be a number of milliseconds, not NaN');
     // Tests replace the global timers. Tasks scheduled earlier remain on the previous timer.
     if (timer.setTimeout !== setTimeout) timer = new SystemTimer();
     return timer.after(delayMs, task);

@@ -11,7 +11,7 @@
 export interface TokenBucketPolicy {
   /** Extra attempts earned per request, in (0, 1], in steps of a millionth. */
   readonly perRequest: number;
-  /** The capacity and initial content of the bucket, in extra attempts, >= 1. */
+  /** Maximum number of saved tokens, >= 1. The bucket starts full. */
   readonly burst: number;
 }
 

@@ -72,7 +72,7 @@ export class ClientSession implements LinkOwner {
     this.#greeting = greetingOf(identity, limits.maxFrameBytes, limits.maxVersion);
     this.#cancelConnectTimeout = afterReading(clock, clock.monotonicMs(), connectTimeoutMs, () =>
       this.link.close(
-        new TriptychError('WIRE_UNREACHABLE', 'The peer did not answer in time.', { peer: this.link.peer, connectTimeoutMs }),
+        new TriptychError('WIRE_UNREACHABLE', 'The peer did not respond in time.', { peer: this.link.peer, connectTimeoutMs }),
       ),
     );
   }
@@ -151,7 +151,7 @@ export class ClientSession implements LinkOwner {
         call?.failed(decodeError(this.link.decodePayload(bytes, start, end)));
         return;
       default:
-        throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a frame that no server sends.', { kind });
+        throw new TriptychError('WIRE_PROTOCOL', 'The server sent an unexpected kind of frame.', { kind });
     }
   }
 
@@ -178,7 +178,8 @@ export class ClientSession implements LinkOwner {
       this.link.close(this.#refusedWith);
       return;
     }
-    if (kind !== FrameKind.welcome) throw new TriptychError('WIRE_PROTOCOL', 'The peer did not answer our HELLO.', { kind });
+    if (kind !== FrameKind.welcome)
+      throw new TriptychError('WIRE_PROTOCOL', 'The peer sent an unexpected response to HELLO.', { kind });
     const theirs = decodeGreeting(bytes.subarray(start, end));
     const wrongName = this.peer !== undefined && theirs.name !== this.peer ? refusal('name', this.peer, theirs.name) : undefined;
     const refused = certificateRefusal(this.link.certificate, theirs) ?? refusalOf(this.#greeting, theirs) ?? wrongName;
@@ -242,7 +243,7 @@ export class ClientCall implements Expiring {
 
   expire(): void {
     const details = { peer: this.session.link.peer, pattern: this.pattern, sent: true };
-    this.#fail(new TriptychError('WIRE_DEADLINE', 'The deadline passed before the answer came.', details), 'expired', true);
+    this.#fail(new TriptychError('WIRE_DEADLINE', 'The deadline passed before the response arrived.', details), 'expired', true);
   }
 
   value(value: unknown): void {

@@ -17,7 +17,7 @@ export class CreditWindow {
 
   /** @param size maximum number of values in flight, 1 to 65535 */
   constructor(readonly size: number) {
-    assert(size >= 1 && size <= 0xffff, 'a credit window is 1 to 65535 values');
+    assert(size >= 1 && size <= 0xffff, 'a credit window must be 1 to 65535 values');
   }
 
   /** Reports that values were consumed, which lets the server send that many more. */

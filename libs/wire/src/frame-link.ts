@@ -340,7 +340,7 @@ export class FrameLink implements ChannelEvents {
     if (frameBytes <= this.#maxFrameBytes) return;
     this.#discard(payload);
     const details = { frameBytes, maxFrameBytes: this.#maxFrameBytes };
-    throw new TriptychError('WIRE_FRAME_TOO_LARGE', 'The message does not fit into a frame.', details);
+    throw new TriptychError('WIRE_FRAME_TOO_LARGE', 'The message exceeds the maximum frame size.', details);
   }
 
   #discard(payload: EncodedPayload): void {

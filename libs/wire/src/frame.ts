@@ -134,7 +134,7 @@ export class FrameDecoder {
   #emit(memory: ArrayBufferLike, bytes: Buffer, at: number, frameBytes: number): void {
     if (checksumOf(memory, bytes, at + CHECKED_FROM, at + frameBytes) !== readUint32(bytes, at + CHECKSUM_AT)) {
       this.stop();
-      throw new TriptychError('WIRE_PROTOCOL', 'A frame was damaged in transit.', { frameBytes });
+      throw new TriptychError('WIRE_PROTOCOL', 'A frame was corrupted in transit.', { frameBytes });
     }
     this.visit(
       bytes[at + FRAME_KIND_AT]!,
@@ -150,7 +150,7 @@ export class FrameDecoder {
     if (frameBytes < FRAME_HEADER_BYTES || frameBytes > this.maxFrameBytes) {
       this.stop();
       const details = { frameBytes, maxFrameBytes: this.maxFrameBytes };
-      throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a frame of impossible length.', details);
+      throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a frame with an invalid length.', details);
     }
     return frameBytes;
   }

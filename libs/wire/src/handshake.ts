@@ -150,21 +150,21 @@ function tableRefusal(
   const table = Object.keys(ours).find((name) => Object.hasOwn(theirs, name) && theirs[name] !== ours[name]);
   if (table === undefined) return undefined;
   const details = { reason: 'schema', table, ours: ours[table]!, theirs: theirs[table]! };
-  return new TriptychError('WIRE_HANDSHAKE_REFUSED', `The peer has a different schema of table ${table}.`, details);
+  return new TriptychError('WIRE_HANDSHAKE_REFUSED', `The peer has a different schema for table ${table}.`, details);
 }
 
 const REFUSALS: Record<RefusalReason, string> = {
   cluster: 'The peer belongs to another cluster.',
   version: 'The peer and this process share no protocol version.',
   schema: 'The peer has different table schemas.',
-  name: 'The peer is not the process that was called.',
+  name: 'The peer does not have the expected name.',
   draining: 'The peer is shutting down.',
   fault: 'The peer is cut off by an injected fault.',
-  certificate: 'The peer claims another name than its certificate.',
-  tls: 'Connections without TLS are refused.',
+  certificate: 'The name of the peer does not match its certificate.',
+  tls: 'Connections without TLS are not allowed.',
   'restore-point':
     'The peer was restored from a different restore point. Restore every node from the same backup with the same --at.',
-  untrusted: 'The certificate of the caller is missing, expired, or signed by an unknown authority.',
+  untrusted: 'The client certificate is missing, expired, or signed by an unknown authority.',
 };
 
 /**

@@ -52,7 +52,7 @@ export function writeRequestHead(
   if (patternBytes > 0xff || traceBytes > 0xff || nameBytes > 0xffff || priority < 0 || principalKind < 0) {
     const { priority: named, principal } = context;
     const details = { patternBytes, traceBytes, nameBytes, priority: String(named), principalKind: String(principal.kind) };
-    throw new TriptychError('REQUEST_INVALID', 'The context of this call cannot be sent.', details);
+    throw new TriptychError('REQUEST_INVALID', 'The call context has a field that is too long or invalid.', details);
   }
   into[at + 8] = patternBytes;
   into[at + 9] = traceBytes;
@@ -118,7 +118,7 @@ export function readRequestHead(bytes: Buffer, start: number, end: number, nowMs
   const priority = PRIORITIES[bytes[start + 6] ?? -1];
   const kind = PRINCIPAL_KINDS[bytes[start + 7] ?? -1];
   if (patternStart > end || payloadStart > end || priority === undefined || kind === undefined) {
-    throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a request that cannot be read.', { frameBytes: end - start });
+    throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a malformed request.', { frameBytes: end - start });
   }
   const timeLeftMs = readUint32(bytes, start);
   const context: CallContext = {

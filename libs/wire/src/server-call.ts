@@ -21,7 +21,7 @@ export const asPayload = (value: unknown): unknown => value;
 /** Gives an oversized response its own code, because the handler has run and the caller must not assume that nothing happened. */
 const asAnswerError = (error: unknown): unknown =>
   error instanceof TriptychError && error.code === 'WIRE_FRAME_TOO_LARGE'
-    ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The answer does not fit into a frame.', error.details)
+    ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The response exceeds the maximum frame size.', error.details)
     : error;
 
 export interface CallSession {
@@ -85,7 +85,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   expire(): void {
     if (!this.#over)
       this.#fail(
-        new TriptychError('WIRE_DEADLINE', 'The deadline passed before the answer was complete.', { pattern: this.pattern }),
+        new TriptychError('WIRE_DEADLINE', 'The deadline passed before the response was complete.', { pattern: this.pattern }),
         'expired',
       );
   }

@@ -29,7 +29,7 @@ import type { HandlerEntry, WireReport } from './wire-handler.js';
 
 const EXPIRY_SPREAD_MS = 60 * 60 * 1000;
 const EXPIRY_CHECK_MS = 10 * 60 * 1000;
-const GOAWAY = 'The peer closed the connection because of what we sent.';
+const GOAWAY = 'The peer closed the connection because of a protocol error by this process.';
 
 export interface ServerSessionOwner {
   readonly identity: WireIdentity;
@@ -59,7 +59,7 @@ export class ServerSession implements LinkOwner, CallSession {
     this.link = new FrameLink(ports, this, '?');
     const { clock, limits } = ports;
     this.#cancelHelloTimeout = afterReading(clock, clock.monotonicMs(), limits.connectTimeoutMs, () =>
-      this.link.close(new TriptychError('WIRE_PROTOCOL', 'The peer sent no HELLO in time.', { remote })),
+      this.link.close(new TriptychError('WIRE_PROTOCOL', 'The peer did not send HELLO in time.', { remote })),
     );
   }
 
@@ -96,7 +96,7 @@ export class ServerSession implements LinkOwner, CallSession {
     const details = { peer: this.peer.name, unsentBytes };
     this.link.closeWithReason(
       FrameKind.goaway,
-      new TriptychError('WIRE_PROTOCOL', 'The peer does not read the answers it asked for.', details),
+      new TriptychError('WIRE_PROTOCOL', 'The peer is not reading its responses.', details),
     );
     return false;
   }
@@ -121,7 +121,7 @@ export class ServerSession implements LinkOwner, CallSession {
       case FrameKind.goaway:
         return this.link.close(this.#goawayReason(bytes, start, end));
       default:
-        throw new TriptychError('WIRE_PROTOCOL', 'The peer sent a frame that no client sends.', { kind });
+        throw new TriptychError('WIRE_PROTOCOL', 'The client sent an unexpected kind of frame.', { kind });
     }
   }
 
@@ -194,7 +194,7 @@ export class ServerSession implements LinkOwner, CallSession {
   }
 
   #request(id: number, bytes: Buffer, start: number, end: number): void {
-    if (this.#calls.has(id)) throw new TriptychError('WIRE_PROTOCOL', 'The peer used the id of a call in flight.', { id });
+    if (this.#calls.has(id)) throw new TriptychError('WIRE_PROTOCOL', 'The peer reused the id of a call in flight.', { id });
     if (!this.ensurePeerReads()) return;
     const { clock, limits, tracing } = this.ports;
     const nowMs = clock.monotonicMs();

@@ -30,7 +30,7 @@ export interface WireLimits {
   readonly maxUnsentBytes: number;
   /** Number of stream values that the server may send ahead of the subscriber, 1 to 65535. */
   readonly creditWindow: number;
-  /** Maximum bytes that a server queues for a call that is out of credit, above which the call fails. One value always fits. */
+  /** Queue limit in bytes for a call that is out of credit. Exceeding it fails the call, but one value always fits. */
   readonly maxQueuedBytes: number;
 }
 

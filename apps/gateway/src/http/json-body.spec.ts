@@ -23,7 +23,7 @@ describe('a body', () => {
     [
       'Latin-1',
       Buffer.from('{"position":"first",\n"device":"Küche"}', 'latin1'),
-      'not in line 2: it may be Latin-1 or Windows-1252',
+      'but line 2 is not; it may be Latin-1 or Windows-1252',
     ],
     ['UTF-16', utf16(MOVE), 'is UTF-16'],
     ['UTF-16 with a mark', utf16(`\ufeff${MOVE}`), 'is UTF-16'],

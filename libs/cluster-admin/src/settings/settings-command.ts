@@ -78,7 +78,7 @@ export async function runSettingsCommand(words: SettingsWords, ports: SettingsPo
     );
   print({ ...told, settings, gateways: versionsByName(versions) }, () => [
     ...settingLines(settings),
-    ...(rest.length === 0 ? [] : settings.map(({ about, expected }) => `${about}: ${expected}`)),
+    ...(rest.length === 0 ? [] : settings.map(({ about, expected }) => `${about} Expects ${expected}.`)),
     ...behind(versions),
   ]);
   return true;

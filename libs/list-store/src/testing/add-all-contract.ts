@@ -5,7 +5,7 @@ import type { Clause } from './contract-clause.js';
 const names = (count: number): string[] => Array.from({ length: count }, (_, at) => `film-${at}`);
 
 export function addAllContract(clause: Clause): void {
-  clause('adds many items at once, at the end and in their order, and leaves those that are there as they are', (list) => {
+  clause('adds many items at once, appending them in order and leaving existing items unchanged', (list) => {
     list.added('a', 'b');
     const before = list.itemsInFull();
     expect(list.endingOf(list.addAll('z', 'b', 'y', 'c'))).toEqual(['value', 'complete']);
@@ -14,7 +14,7 @@ export function addAllContract(clause: Clause): void {
     expect(new Set(list.itemsInFull().map(({ value }) => String(value))).size).toBe(5);
   });
 
-  clause('gives each of many copies its own date, and keeps their order', (list) => {
+  clause('keeps the timestamp and order of each item in a batch', (list) => {
     const dates = [3_000, 1_000, 2_000];
     list.answer(list.addAll(...['a', 'b', 'c'].map((item, at) => ({ item, writtenAtMs: dates[at]! }))));
     expect(list.itemsInFull().map(({ item, writtenAtMs }) => [item, writtenAtMs])).toEqual([
@@ -24,14 +24,14 @@ export function addAllContract(clause: Clause): void {
     ]);
   });
 
-  clause('succeeds when all of many items are there', (list) => {
+  clause('succeeds when every item in a batch already exists', (list) => {
     list.added('a', 'b');
     const before = list.itemsInFull();
     expect(list.endingOf(list.addAll('b', 'a'))).toEqual(['value', 'complete']);
     expect(list.itemsInFull()).toEqual(before);
   });
 
-  clause('replaces many items at once, each in its place, in a table where an add replaces', (list) => {
+  clause('replaces a batch of items in place in a last-write-wins table', (list) => {
     list.table = 'catalog';
     list.added('a', 'b');
     const before = list.itemsInFull();
@@ -44,7 +44,7 @@ export function addAllContract(clause: Clause): void {
     }
   });
 
-  clause('refuses to add none, one twice, or more than 200 at once, and then adds nothing', (list) => {
+  clause('rejects a batch that is empty, has a duplicate or exceeds 200 items, and adds nothing', (list) => {
     for (const wanted of [[], ['a', 'b', 'a'], names(201)])
       expect(list.endingOf(list.addAll(...wanted))).toEqual(['REQUEST_INVALID']);
     expect(list.items()).toEqual([]);

@@ -3,7 +3,7 @@ import { expect } from 'vitest';
 import type { Clause } from './contract-clause.js';
 
 export function getContract(clause: Clause): void {
-  clause('reads several items in the order asked, null for absent ones, at every level', (list) => {
+  clause('reads several items in request order, with null for missing items, at every level', (list) => {
     list.added('a', 'b', 'c');
     for (const level of list.levels) {
       list.terms = { level };
@@ -13,7 +13,7 @@ export function getContract(clause: Clause): void {
     }
   });
 
-  clause('refuses to read no items, one twice, or more than 200', (list) => {
+  clause('rejects a get that is empty, has a duplicate or exceeds 200 items', (list) => {
     const names = Array.from({ length: 201 }, (_, at) => `film-${at}`);
     for (const wanted of [[], ['a', 'b', 'a'], names]) expect(list.endingOf(list.get(...wanted))).toEqual(['REQUEST_INVALID']);
     expect(list.answer(list.get(...names.slice(1))).items).toEqual(Array.from({ length: 200 }, () => null));

@@ -47,28 +47,28 @@ export function listStoreContract(
   };
   const clause: Clause = (title, test, promise) => {
     const why = promise && notKept[promise];
-    it.skipIf(why !== undefined)(`${title}${why === undefined ? '' : ` (NOT KEPT: ${why})`}`, () => expectKept(test));
+    it.skipIf(why !== undefined)(`${title}${why === undefined ? '' : ` (NOT SUPPORTED: ${why})`}`, () => expectKept(test));
   };
 
-  describe(`${name} keeps the contract of a ListStore`, () => {
-    clause('does nothing before a subscriber comes', (list) => {
+  describe(`${name} satisfies the ListStore contract`, () => {
+    clause('does nothing until subscribed', (list) => {
       void list.write('film-1', { kind: 'add', value: encoder.encode('x') });
       list.rest();
       expect(list.items()).toEqual([]);
     });
 
-    clause('answers with one value and completion', (list) => {
+    clause('emits one value and completes on success', (list) => {
       expect(list.endingOf(list.write('film-1', list.add()))).toEqual(['value', 'complete']);
       expect(list.endingOf(list.write('film-1', { kind: 'remove' }))).toEqual(['value', 'complete']);
       expect(list.endingOf(list.page({ limit: 5 }))).toEqual(['value', 'complete']);
       expect(list.endingOf(list.get('film-1'))).toEqual(['value', 'complete']);
     });
 
-    clause('or with one error and nothing after it', (list) => {
+    clause('emits only an error on failure', (list) => {
       expect(list.endingOf(list.write('film-1', { kind: 'move', placement: 'first' }))).toEqual(['ITEM_NOT_FOUND']);
     });
 
-    clause('makes each subscription an operation of its own', (list) => {
+    clause('runs a separate operation for each subscription', (list) => {
       const page$ = list.page({ limit: 5 });
       expect(list.answer(page$).items).toEqual([]);
       list.added('film-1');
@@ -88,7 +88,7 @@ export function listStoreContract(
     });
 
     clause(
-      'says what an answer rests on',
+      'reports the replicas that a reply is based on',
       (list) => {
         for (const { achieved } of [
           list.answer(list.write('film-1', list.add())),
@@ -104,7 +104,7 @@ export function listStoreContract(
       'names replicas',
     );
 
-    clause('answers at the level asked for, by default at the table’s, and says when it is the fallback', (list) => {
+    clause('uses the requested level, or the table’s by default, and reports whether it fell back', (list) => {
       for (const level of list.levels) {
         list.terms = { level, fallback: 'ONE' };
         const replies = [
@@ -122,7 +122,7 @@ export function listStoreContract(
     });
 
     for (const [level, why] of Object.entries(levelsRefused)) {
-      clause(`refuses the level ${level} (NOT KEPT: ${why})`, (list) => {
+      clause(`rejects the level ${level} (NOT SUPPORTED: ${why})`, (list) => {
         list.terms = { level: level as ConsistencyLevel };
         for (const call$ of [list.write('film-1', list.add()), list.page({ limit: 1 }), list.get('film-1')]) {
           expect(list.endingOf(call$)).toEqual(['LEVEL_NOT_ALLOWED']);
@@ -130,7 +130,7 @@ export function listStoreContract(
       });
     }
 
-    clause('returns what a session has seen, and takes it with any request, at any level', (list) => {
+    clause('returns what a session has seen, and accepts it with any request, at any level', (list) => {
       list.terms = { level: list.levels.includes('SESSION') ? 'SESSION' : 'QUORUM' };
       const { level: sessionLevel } = list.terms;
       let { seen } = list.answer(list.write('film-1', list.add()));
@@ -149,7 +149,7 @@ export function listStoreContract(
       expect(list.items()).toEqual([]);
     });
 
-    clause('returns what was stored, byte for byte, with the place and date of the add', (list) => {
+    clause('returns what was stored, byte for byte, with the position and timestamp of the add', (list) => {
       const value = Uint8Array.from({ length: 256 }, (_, at) => at);
       const beforeMs = list.clock.wallMs();
       const { item } = list.answer(list.write('film-1', { kind: 'add', value }));
@@ -161,12 +161,12 @@ export function listStoreContract(
       expect(list.itemsInFull()).toEqual([item]);
     });
 
-    clause('finds no item that is not there', (list) => {
+    clause('returns null for a missing item', (list) => {
       list.added('film-1');
       expect(list.found('film-2')).toBeNull();
     });
 
-    clause('keeps rows and tables apart', (list) => {
+    clause('isolates rows and tables from each other', (list) => {
       list.added('film-1');
       expect(list.answer(list.page({ limit: 5, row: 'someone-else' })).items).toEqual([]);
       expect(list.answer(list.page({ limit: 5, table: 'catalog' })).items).toEqual([]);
@@ -177,7 +177,7 @@ export function listStoreContract(
       expect(list.items()).toEqual(['film-3', 'film-1', 'film-2']);
     });
 
-    clause('leaves an item that is added again as it is', (list) => {
+    clause('leaves an existing item unchanged when it is added again', (list) => {
       list.added('film-1', 'film-2');
       const before = list.itemsInFull();
       list.rest();
@@ -186,7 +186,7 @@ export function listStoreContract(
       expect(list.itemsInFull()).toEqual(before);
     });
 
-    clause('gives a copy the date that it names, but never one in the future', (list) => {
+    clause('uses a supplied timestamp unless it is in the future', (list) => {
       const writtenAtMs = list.clock.wallMs() - 86_400_000;
       const { item } = list.answer(list.write('a', list.add(), undefined, writtenAtMs));
       expect(item!.writtenAtMs).toBe(writtenAtMs);
@@ -217,7 +217,7 @@ export function listStoreContract(
         expect(list.items()).toEqual(expected);
         expect(list.found('new')).toEqual(item);
       });
-      clause(`moves an item ${where}, with its value and date`, (list) => {
+      clause(`moves an item ${where}, keeping its value and timestamp`, (list) => {
         list.added('a', 'b', 'c');
         list.answer(list.write('new', { ...list.add(), placement: { after: 'b' } }));
         const before = list.found('new')!;
@@ -252,7 +252,7 @@ export function listStoreContract(
       }
     });
 
-    clause('refuses a neighbour that is not there, and changes nothing', (list) => {
+    clause('rejects a missing neighbour, and changes nothing', (list) => {
       list.added('a', 'b');
       const before = list.itemsInFull();
       for (const placement of [{ before: 'ghost' }, { after: 'ghost' }]) {
@@ -262,14 +262,14 @@ export function listStoreContract(
       expect(list.itemsInFull()).toEqual(before);
     });
 
-    clause('does not move what is not there', (list) => {
+    clause('rejects a move of a missing item', (list) => {
       list.added('a');
       list.answer(list.write('a', { kind: 'remove' }));
       expect(list.failure(list.write('a', { kind: 'move', placement: 'first' })).code).toBe('ITEM_NOT_FOUND');
       expect(list.items()).toEqual([]);
     });
 
-    clause('removes an item, and succeeds when it is not there', (list) => {
+    clause('removes an item, and succeeds if it is already missing', (list) => {
       list.added('a', 'b');
       expect(list.answer(list.write('a', { kind: 'remove' })).item).toBeNull();
       expect(list.answer(list.write('a', { kind: 'remove' })).item).toBeNull();
@@ -286,7 +286,7 @@ export function listStoreContract(
       expect(list.items()).toEqual(['b', 'a']);
     });
 
-    clause('returns pages of at most the size asked for, and says whether there is more', (list) => {
+    clause('returns pages of at most the requested size, and reports whether more items follow', (list) => {
       list.added('a', 'b', 'c');
       const first = list.answer(list.page({ limit: 2 }));
       expect([first.items.map(({ item }) => item), first.more]).toEqual([['a', 'b'], true]);
@@ -297,7 +297,7 @@ export function listStoreContract(
       expect(list.answer(list.page({ limit: 2, after: second.items[0]! }))).toMatchObject({ items: [], more: false });
     });
 
-    clause('returns the last items if asked, the last one first, or says that they are the first ones', (list) => {
+    clause('returns the last items in reverse order, or reports that it ignored fromEnd', (list) => {
       list.added('a', 'b', 'c');
       const { items, more, fromEnd } = list.answer(list.page({ limit: 2, fromEnd: true }));
       expect([items.map(({ item }) => item), more]).toEqual([fromEnd ? ['c', 'b'] : ['a', 'b'], true]);
@@ -341,7 +341,7 @@ export function listStoreContract(
     });
 
     clause(
-      'refuses new items when the list is full, until one is removed, and nothing else',
+      'rejects only new items while the list is full',
       (list) => {
         for (let at = 0; at < MAX_ITEMS; at++) list.added(`film-${at}`);
         expect(list.failure(list.write('one-more', list.add())).code).toBe('LIST_FULL');
@@ -358,7 +358,7 @@ export function listStoreContract(
 
     for (const applied of [true, false]) {
       clause(
-        `continues a write whose reply was lost (applied: ${applied}), with one effect`,
+        `retries a write whose reply was lost (applied: ${applied}) idempotently`,
         (list) => {
           list.added('a', 'b');
           const operation = { ...list.add(), placement: 'first' } as const;
@@ -375,7 +375,7 @@ export function listStoreContract(
       );
 
       clause(
-        `overrides for good a write whose reply was lost (applied: ${applied})`,
+        `permanently overrides a write whose reply was lost (applied: ${applied})`,
         (list) => {
           const add = list.add();
           const pending = list.lose('a', add, applied);

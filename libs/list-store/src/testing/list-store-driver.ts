@@ -169,15 +169,12 @@ export class ListStoreDriver {
   /** Sends a write whose reply is lost, and returns the pending write from its error. */
   lose(item: string, operation: Operation, applied: boolean): PendingWrite {
     const { code, pending } = this.lost(item, operation, applied);
-    assert(pending !== undefined, `${code} carries the pending write`);
+    assert(pending !== undefined, `${code} must carry the pending write`);
     return { ...pending, result: pending.result && plainItem(pending.result) };
   }
 
   lost(item: string, operation: Operation, applied: boolean): WriteFailure {
-    assert(
-      this.#harness.loseNextReply !== undefined,
-      "a harness that cannot lose replies declares that 'continues writes' is not kept",
-    );
+    assert(this.#harness.loseNextReply !== undefined, "a harness without loseNextReply must list 'continues writes' in notKept");
     this.#harness.loseNextReply(applied);
     return this.failure(this.write(item, operation)) as WriteFailure;
   }
@@ -190,7 +187,7 @@ export class ListStoreDriver {
 
   failure(call$: Observable<unknown>): TriptychError {
     const { error } = this.#settle(call$);
-    assert(error !== undefined, 'the call fails');
+    assert(error !== undefined, 'expected the call to fail');
     return error as TriptychError;
   }
 
@@ -224,7 +221,7 @@ export class ListStoreDriver {
     });
     assert(
       this.clock.runUntil(() => over, ANSWER_WITHIN_MS),
-      `no answer within ${ANSWER_WITHIN_MS} ms`,
+      `no response within ${ANSWER_WITHIN_MS} ms`,
     );
     return settled;
   }

@@ -140,7 +140,7 @@ export class MemoryListStore implements ListStore, TableScan {
         else sendChanges();
       };
       if (context.deadlineMs !== Infinity) {
-        const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline of the watch passed');
+        const late = new TriptychError('STORE_READ_TIMEOUT', 'the watch reached its deadline');
         subscriber.add(
           this.clock.after(Math.max(0, context.deadlineMs - this.clock.monotonicMs()), () => subscriber.error(late)),
         );
@@ -194,7 +194,7 @@ export class MemoryListStore implements ListStore, TableScan {
       };
       const leftMs = context.deadlineMs - this.clock.monotonicMs();
       if (leftMs <= this.delayMs) {
-        const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline passed before anything was done');
+        const late = new TriptychError('STORE_READ_TIMEOUT', 'the deadline passed before the call ran');
         return this.clock.after(Math.max(0, leftMs), () => subscriber.error(late));
       }
       if (this.delayMs === 0) return finish();

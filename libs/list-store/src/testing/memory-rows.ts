@@ -201,11 +201,11 @@ export class MemoryRows {
   list(request: ListRequest): Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'> {
     const { limit, after, where, fromEnd } = request;
     if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS) {
-      throw new TriptychError('REQUEST_INVALID', `limit must be 1 to ${PAGE_MAX_ITEMS}, is ${limit}`);
+      throw new TriptychError('REQUEST_INVALID', `limit must be 1 to ${PAGE_MAX_ITEMS}, not ${limit}`);
     }
     if (fromEnd) {
       if (after !== undefined || where !== undefined)
-        throw new TriptychError('REQUEST_INVALID', 'a page from the end is the only one, and has no filter');
+        throw new TriptychError('REQUEST_INVALID', 'fromEnd cannot be combined with after or where');
       const items = ordered(this.#row(request));
       return { items: items.slice(-limit).reverse(), more: items.length > limit, fromEnd };
     }
@@ -220,7 +220,7 @@ export class MemoryRows {
   get(request: GetRequest): (Item | null)[] {
     const { items } = request;
     if (items.length < 1 || items.length > ITEMS_AT_ONCE_MAX || new Set(items).size < items.length) {
-      throw new TriptychError('REQUEST_INVALID', `1 to ${ITEMS_AT_ONCE_MAX} items are named at once, each once`);
+      throw new TriptychError('REQUEST_INVALID', `expected 1 to ${ITEMS_AT_ONCE_MAX} distinct items`);
     }
     return items.map((item) => this.#row(request).items.get(item) ?? null);
   }

@@ -16,7 +16,7 @@ export function setContract(clauseOf: Clause): void {
   const values = (list: ListStoreDriver): string[] => list.itemsInFull().map(({ value }) => new TextDecoder().decode(value));
   const set = (value: string) => ({ kind: 'add', value: new TextEncoder().encode(value) }) as const;
 
-  clause('replaces the value and date of an item that is there, and keeps its place', (list) => {
+  clause('replaces the value and timestamp of an existing item, and keeps its position', (list) => {
     list.added('a', 'b', 'c');
     const before = list.itemsInFull();
     list.rest();
@@ -27,7 +27,7 @@ export function setContract(clauseOf: Clause): void {
     expect(list.found('b')).toEqual(item);
   });
 
-  clause('moves it when the add names a place; a move alone keeps value and date', (list) => {
+  clause('moves a replaced item if the add has a placement; a plain move keeps the value and timestamp', (list) => {
     list.added('a', 'b');
     const { item } = list.answer(list.write('b', { ...set('later'), placement: 'first' }));
     expect(list.items()).toEqual(['b', 'a']);
@@ -71,7 +71,7 @@ export function setContract(clauseOf: Clause): void {
 
   for (const applied of [true, false]) {
     clause(
-      `continues a replacement whose reply was lost (applied: ${applied}), and does not undo a later one`,
+      `retries a replacement whose reply was lost (applied: ${applied}), and does not undo a later one`,
       (list) => {
         list.answer(list.write('a', set('1')));
         const pending = list.lose('a', set('2'), applied);
@@ -85,7 +85,7 @@ export function setContract(clauseOf: Clause): void {
     );
 
     clause(
-      `overrides for good a replacement whose reply was lost (applied: ${applied})`,
+      `permanently overrides a replacement whose reply was lost (applied: ${applied})`,
       (list) => {
         const pending = list.lose('a', set('1'), applied);
         list.answer(list.write('a', set('2'), pending));

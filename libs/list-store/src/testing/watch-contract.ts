@@ -7,7 +7,7 @@ import type { Clause } from './contract-clause.js';
 export function watchContract(clauseOf: Clause): void {
   const clause: Clause = (title, test, promise = 'watches') => clauseOf(title, test, promise);
 
-  clause('sends a watcher the list as it is, and then each change', (list) => {
+  clause('sends a watcher the current list, and then each change', (list) => {
     list.added('a', 'b');
     const watching = list.watch();
     expect(watching.take()).toEqual(['full a b']);
@@ -33,7 +33,7 @@ export function watchContract(clauseOf: Clause): void {
     watching.subscription.unsubscribe();
   });
 
-  clause('starts a watch for each subscriber, and sends nothing to one who has left', (list) => {
+  clause('starts a watch for each subscriber, and sends nothing after it unsubscribes', (list) => {
     const left = list.watch();
     left.subscription.unsubscribe();
     list.added('a');
@@ -49,7 +49,7 @@ export function watchContract(clauseOf: Clause): void {
   });
 
   clause(
-    'sends a watcher who comes back only what it missed',
+    'sends a resuming watcher only what it missed',
     (list) => {
       list.added('a', 'b');
       const before = list.watch();
@@ -72,7 +72,7 @@ export function watchContract(clauseOf: Clause): void {
     'resumes watches',
   );
 
-  clause('sends a watcher the whole list when what it missed is no longer known', (list) => {
+  clause('sends a watcher the whole list when the changes it missed are no longer available', (list) => {
     list.added('a', 'b');
     const before = list.watch();
     before.subscription.unsubscribe();

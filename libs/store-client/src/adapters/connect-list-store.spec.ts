@@ -142,7 +142,7 @@ describe('a connected list store', () => {
       connection.store.list(PAGE, contextOf(clock)).subscribe({ error: () => {} });
       clock.advance(1_000);
     }
-    expect([connection.ready(), connection.obstacle()?.message]).toEqual([false, 'no node of the store can be reached']);
+    expect([connection.ready(), connection.obstacle()?.message]).toEqual([false, 'no store node is reachable']);
     connection.close();
   });
 

@@ -100,10 +100,10 @@ export function connectListStore(
   const obstacle = (): TriptychError | null => {
     if (store.ring.ring === null) {
       const details = { needed: 1, alive: 0, ringFailure: store.ring.lastFailure };
-      return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring of the store is not known yet', details);
+      return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'the ring has not been fetched from the store yet', details);
     }
     if (!members().every((member) => transport.isDown(member))) return null;
-    return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no node of the store can be reached', { needed: 1, alive: 0 });
+    return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no store node is reachable', { needed: 1, alive: 0 });
   };
   return {
     store,

@@ -2,7 +2,7 @@ import { TriptychError } from '@app/contracts';
 import { expect, it } from 'vitest';
 import { whenReady } from './when-ready.js';
 
-const obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no node of the store can be reached');
+const obstacle = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no store node is reachable');
 
 it('waits until nothing is in the way', async () => {
   const left = [obstacle, obstacle, null];

@@ -28,7 +28,7 @@ export function rowPlaced(order: readonly string[], ring = ringOf([...order].sor
     )
       return key;
   }
-  throw new Error(`no row is placed ${order.join()}`);
+  throw new Error(`no row has the replicas ${order.join()}`);
 }
 
 /** What a subscriber received: 'value', 'complete' or an error code, each with its time. */

@@ -95,7 +95,7 @@ export class ClusterTransport implements StoreTransport {
   }
 
   #fail({ subscriber, node }: Call, code: 'WIRE_UNREACHABLE' | 'WIRE_CONNECTION_LOST'): void {
-    subscriber.error(new TriptychError(code, `the connection to ${node}`, { node }));
+    subscriber.error(new TriptychError(code, `the connection to ${node} failed`, { node }));
   }
 
   #later(task: () => void): void {

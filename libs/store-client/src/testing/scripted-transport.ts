@@ -106,7 +106,7 @@ export class ScriptedTransport implements StoreTransport {
       };
       subscriber.add(() => end('cancelled'));
       const behaviour =
-        member === undefined ? { error: new TriptychError('WIRE_UNREACHABLE', 'nobody listens there') } : this.script(call);
+        member === undefined ? { error: new TriptychError('WIRE_UNREACHABLE', 'connection refused') } : this.script(call);
       const { afterMs = 0, error, hangs, takesEffectAfterMs } = behaviour;
       const settle = (): void => {
         if (call.end !== 'open') return;
@@ -176,7 +176,7 @@ export class ScriptedTransport implements StoreTransport {
         case PATTERNS.get:
           return { items: this.rows.get(payload as GetRequest), achieved, seen: this.rows.seenAfter(payload as GetRequest) };
         default:
-          return new TriptychError('REQUEST_INVALID', `no such message: ${pattern}`);
+          return new TriptychError('REQUEST_INVALID', `unknown message pattern: ${pattern}`);
       }
     } catch (error) {
       if (error instanceof TriptychError) return error;

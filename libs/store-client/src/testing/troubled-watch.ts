@@ -230,7 +230,7 @@ class TestListener {
   }
 
   #take(item: Item): void {
-    if (!this.everAdded.get(this.user)!.has(item.item)) this.#wrong ??= `was shown ${item.item}, which nobody ever added`;
+    if (!this.everAdded.get(this.user)!.has(item.item)) this.#wrong ??= `was shown ${item.item}, which was never added`;
     this.#list.set(item.item, item);
   }
 

@@ -119,7 +119,7 @@ it('a client finds it by its address, and has to agree about the tables that bot
   expect(await listed(running)).toEqual(['milk']);
 
   const other = connect([{ ...TABLES[0], siblings: 'earliest' }]);
-  await vi.waitFor(() => expect(other.state().ringFailure).toContain('schema of table notes'), 10_000);
+  await vi.waitFor(() => expect(other.state().ringFailure).toContain('schema for table notes'), 10_000);
   expect(reports).toContainEqual(
     expect.objectContaining({ kind: 'peer-refused', peer: expect.objectContaining({ role: 'gateway', release: '1.4.0' }) }),
   );

@@ -55,7 +55,7 @@ export class WireTransport extends Server implements CustomTransportStrategy {
   }
 
   override on(): never {
-    throw new Error('The wire has no events of its own; connections are reported through `report`.');
+    throw new Error('WireTransport does not emit events. Use the `report` option to observe connections.');
   }
 
   /** Looks up patterns as plain names. Nest's lookup first tries to parse them as JSON, which creates an error per message. */
