@@ -77,10 +77,7 @@ export type ErrorDetails = Readonly<Record<string, string | number | boolean | r
 export class TriptychError extends Error {
   override readonly name = 'TriptychError';
 
-  /**
-   * Matches by name, because a process can load this class twice: in the gateway, and in the library that a custom endpoint
-   * imports.
-   */
+  /** Matches by name, because a gateway with custom endpoints can load two copies of this class. */
   static override [Symbol.hasInstance](value: unknown): boolean {
     if (this !== TriptychError) return Function.prototype[Symbol.hasInstance].call(this, value);
     return value instanceof Error && value.name === 'TriptychError';

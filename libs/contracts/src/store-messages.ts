@@ -210,9 +210,7 @@ export interface CountRequest {
 }
 
 export interface CountReply {
-  /**
-   * Identifies the division of the ring into replica sets. Only sum sets of the same division. Empty until the node has counted.
-   */
+  /** Identifies how the ring is divided into sets. Sum only counts with the same value. Empty until the node has counted. */
   readonly ring: string;
   /** The replica sets that include this node and for which it has an exact count. */
   readonly sets: readonly SetCount[];

@@ -1,6 +1,4 @@
-/**
- * Files and folders that operating systems, file servers and bucket browsers create automatically. Directory listings skip them.
- */
+/** Files and folders created by operating systems, file servers and bucket browsers. Directory listings skip them. */
 const SYSTEM_NAMES: readonly RegExp[] = [
   // macOS and its file servers
   /^(\.DS_Store|\._.*|\.localized|Icon\r|\.VolumeIcon\.icns|\.apdisk|\.fseventsd|\.Spotlight-V100|\.DocumentRevisions-V100)$/is,

@@ -1,6 +1,4 @@
-/**
- * Checks the guarantees against a recorded history. Two operations are concurrent unless one completed before the other began.
- */
+/** Checks the guarantees against a history. Operations are concurrent unless one completed before the other began. */
 import { isQuorum, isRead, isWrite, lastEffectMs, type Operation, type ReadOperation, type WriteOperation } from './history.js';
 import { findNonLinearizable } from './linearizability.js';
 import { checkRegisters } from './register-rules.js';
@@ -54,9 +52,7 @@ export function checkHistory(history: readonly Operation[]): Violation[] {
   return violations;
 }
 
-/**
- * Checks that quorum reads after an acknowledged add show the film, unless a remove may have taken effect since the add began.
- */
+/** Checks that quorum reads show an acknowledged add, unless a remove may have taken effect since the add began. */
 export function addsLost({ reads, writesByFilm }: Lists): Violation[] {
   return [...writesByFilm].flatMap(([film, writes]) => {
     const without = reads.filter(({ films }) => !films.has(film));

@@ -56,9 +56,7 @@ export function lastEffectMs(write: WriteOperation): number {
 const QUORUM_READS: ReadonlySet<Level> = new Set<Level>(['QUORUM', 'ALL', 'LINEARIZABLE']);
 const QUORUM_WRITES: ReadonlySet<Level> = new Set<Level>([...QUORUM_READS, 'SESSION']);
 
-/**
- * Whether the level makes reads and writes overlap at any replication factor. TWO does with three replicas, but not with five.
- */
+/** Whether the level is a quorum at any replication factor. TWO is a quorum of three replicas, but not of five. */
 export const isQuorum = ({ kind, level }: Operation): boolean => (kind === 'read' ? QUORUM_READS : QUORUM_WRITES).has(level);
 
 export const isRead = (operation: Operation): operation is ReadOperation => operation.kind === 'read';

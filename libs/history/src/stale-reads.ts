@@ -1,6 +1,4 @@
-/**
- * Counts, per level, the reads that missed a write acknowledged before they began. At ONE this is allowed, but worth measuring.
- */
+/** Counts, per level, the reads that missed a write acknowledged before they began, which ONE allows. */
 import {
   isQuorum,
   isRead,

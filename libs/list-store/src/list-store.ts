@@ -120,10 +120,7 @@ export interface WriteFailure extends TriptychError {
 export type RowEvent =
   /** The whole row. Sent at the start, and when the changes since `seen` are no longer available. */
   | { readonly kind: 'full'; readonly items: readonly Item[]; readonly seen: Uint8Array }
-  /**
-   * The changes since the last event, at most one per item. Only the first event can be empty, to confirm that the watch is
-   * active.
-   */
+  /** Changes since the last event, at most one per item. Only the first event, which confirms the watch, can be empty. */
   | { readonly kind: 'changes'; readonly changes: readonly ItemChange[]; readonly seen: Uint8Array };
 
 /** An eventually consistent count: each part of the table is counted on a single replica. */

@@ -44,10 +44,7 @@ function sealed(pending: PendingWrite, principalName: string, secrets: readonly 
   return seal(DOMAIN, principalName, bytes, secrets);
 }
 
-/**
- * @throws TriptychError RETRY_TOKEN_INVALID unless the token was sealed for this principal. No reason is given, to hinder
- *   forgery.
- */
+/** @throws TriptychError RETRY_TOKEN_INVALID unless sealed for this principal. It gives no reason, to hinder forgery. */
 export function openRetryToken(text: string, principalName: string, secrets: readonly SealSecret[]): PendingWrite {
   const body = text.length > RETRY_TOKEN_MAX_LENGTH ? null : unseal(DOMAIN, principalName, text, secrets);
   if (body === null) throw invalid();

@@ -14,9 +14,7 @@ export interface SessionMemory {
   isSameState?(one: Uint8Array, other: Uint8Array): boolean;
   /** Returns the `seen` to send, if any, for a row that is no longer in the token. `forgotten` (see SeenRows) is never 0. */
   recall(forgotten: number): Uint8Array | undefined;
-  /**
-   * Returns the value to send instead of `seen` while the token is over half full, so that the engine can prepare to forget it.
-   */
+  /** Returns what to send instead of `seen` once the token is half full, so that the engine can prepare to forget it. */
   whenCrowded(seen: Uint8Array): Uint8Array;
   /** Drops the least valuable information. Called repeatedly until the token fits, so each call must reduce the size. */
   forgetSome(rows: SeenRows): SeenRows;

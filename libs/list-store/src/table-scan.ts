@@ -25,8 +25,6 @@ export interface ScannedRow {
 }
 
 export interface TableScan {
-  /**
-   * Returns a cold Observable of one page. Fails with STORE_QUORUM_UNAVAILABLE if so few nodes respond that rows could be missed.
-   */
+  /** Emits one page per subscription. Fails with STORE_QUORUM_UNAVAILABLE if too few nodes respond to find every row. */
   scan(request: TableScanRequest, context: CallContext): Observable<TableScanReply>;
 }

@@ -40,9 +40,7 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
   );
 }
 
-/**
- * Reads all changes from a quorum. On completion, every change acknowledged before the call is known. Fails like a store read.
- */
+/** Reads from a quorum, and completes once all previously acknowledged changes are known. Fails like a store read. */
 export function readSettings(
   settings: Pick<LiveSettings, 'take'>,
   { store, clock }: { readonly store: Pick<ListStore, 'list'>; readonly clock: Clock },

@@ -10,9 +10,7 @@ import { Observable, Subscriber } from 'rxjs';
 import { type Attempt, type AttemptPolicy, firstLookAfterMs, type GiveUp, mayBeApplied, nextStep } from './attempt-plan.js';
 
 export interface AttemptRun<T, R> {
-  /**
-   * Returns the eligible nodes, best first. Called again when an attempt fails or is late, since the ranking may have changed.
-   */
+  /** Returns the eligible nodes, best first. Called again to re-rank them when an attempt fails or is late. */
   candidates(): readonly NodeId[];
   /** The node to try first, which avoids calling `candidates` on the fast path. Defaults to the first candidate. */
   readonly first?: NodeId | undefined;

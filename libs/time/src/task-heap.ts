@@ -22,9 +22,7 @@ export class TaskHeap {
     return task;
   }
 
-  /**
-   * Cancels a task if it is still pending. The task may stay in the heap, because finding it would cost more than skipping it.
-   */
+  /** Cancels a task if it is still pending. It may stay in the heap, because skipping it is cheaper than finding it. */
   cancel(task: Task): void {
     if (task.run === null) return;
     task.run = null;

@@ -47,9 +47,7 @@ export interface ChannelEvents {
 
 export interface WireNetwork {
   connect(address: WireAddress, events: ChannelEvents): ByteChannel;
-  /**
-   * Port 0 picks a free port. `accept` returns the event handler for each new channel. `settled` is called once with the result.
-   */
+  /** Port 0 picks a free port. `accept` returns the event handler for each new channel. `settled` is called once. */
   listen(
     address: WireAddress,
     accept: (channel: ByteChannel, remote: string) => ChannelEvents,

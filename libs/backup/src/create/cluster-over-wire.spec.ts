@@ -157,7 +157,7 @@ it('with TLS, a backup has a certificate of its own, which reads everything and 
     expect(await cluster.films()).toEqual(['alien']);
     await expect(
       cluster.backUp({}, { nodeId: 'app', tls: { mode: 'required', directory: directoryOf('gateway', 'app') } }),
-    ).rejects.toThrow(/does not match its certificate.*needs a certificate of that name: npm run certificates -- backup\/app/);
+    ).rejects.toThrow(/does not match its certificate.*needs a certificate of that name: npx triptych certificates backup\/app/);
 
     const { address, context } = cluster.nodes.get('a1')!;
     const ask = async (role: string, name: string, pattern: string): Promise<unknown> => {

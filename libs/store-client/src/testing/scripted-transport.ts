@@ -36,9 +36,7 @@ export interface Behaviour {
   readonly afterMs?: number;
   readonly error?: TriptychError;
   readonly hangs?: true;
-  /**
-   * When a COMMIT takes effect, in ms after sending. By default, it takes effect with the response, and not at all on an error.
-   */
+  /** When a COMMIT takes effect, in ms after sending. Defaults to the time of the response, or never on an error. */
   readonly takesEffectAfterMs?: number | 'never';
 }
 

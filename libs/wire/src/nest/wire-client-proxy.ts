@@ -1,7 +1,4 @@
-/**
- * A WireClient as a Nest ClientProxy: `send(pattern, new WireRecord(payload, context))`. Calls through `unwrap()` cost half as
- * much.
- */
+/** A Nest ClientProxy: `send(pattern, new WireRecord(payload, context))`. Calls through `unwrap()` cost half as much. */
 import type { CallContext } from '@app/contracts';
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices';
 import { filter, firstValueFrom, ignoreElements, lastValueFrom } from 'rxjs';
