@@ -133,7 +133,7 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
     '8 done a2 gets weight 2',
   ]);
   await expect(command('remove', 'x9')).rejects.toThrow('there is no store node "x9"');
-  await expect(command('weight', 'a2', '1', '--gone', 'b1')).rejects.toThrow('b1 is up, so it is not gone for good');
+  await expect(command('weight', 'a2', '1', '--gone', 'b1')).rejects.toThrow('b1 is up, so it cannot be declared gone');
   lines.length = 0;
   await command('status');
   expect(lines.join('\n')).toContain('epoch 9, 6 members, created with --survive zone');

@@ -25,9 +25,9 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     name: 'remove-by-local-view',
     breaks: 'F4: a remove undoes every add acknowledged before it, even one that its coordinator missed',
     file: COORDINATOR,
-    find: '    // SESSION lets a read rest',
+    find: '    // SESSION allows a read',
     replace:
-      "      if (operation.kind === 'remove') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION lets a read rest",
+      "      if (operation.kind === 'remove') return answer(null, { achieved: this.#achieved(level, [this.ports.self]), seen });\n    // SESSION allows a read",
     foundBy: COORDINATOR_SPEC,
   },
   {

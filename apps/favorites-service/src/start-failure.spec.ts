@@ -46,7 +46,7 @@ describe('a node that cannot start reports in one line', () => {
     const others: [Record<string, unknown>, string][] = [
       [{ clusterId: 'cluster-2' }, 'it belongs to cluster cluster-2, not cluster-1'],
       [{ nodeId: 'b1' }, 'it belongs to node b1, not a1'],
-      [{ format: 99 }, expect.stringContaining('it has format 99, this program reads ')],
+      [{ format: 99 }, expect.stringContaining('it has format 99, but this program reads ')],
     ];
     for (const [other, what] of others) {
       writeFileSync(file, JSON.stringify({ ...ours, ...other }));
@@ -103,7 +103,7 @@ describe('a node that cannot start reports in one line', () => {
       saidOf(() => {
         throw failure;
       }),
-    ).toBe(`a1: TRIPTYCH_REPLICATION_FACTOR is 2, but this cluster was founded with 3, which cannot change (${data})`);
+    ).toBe(`a1: TRIPTYCH_REPLICATION_FACTOR is 2, but this cluster was created with 3, which cannot be changed (${data})`);
   });
 
   it('which setting is wrong', () => {

@@ -85,7 +85,7 @@ describe('a cluster on several machines', () => {
       );
     await expect(restore('a1')).rejects.toThrow(/a1 cannot be restored: .*c1-000001.*damaged/);
     await expect(restored.startNode('a1')).rejects.toThrow(
-      'a backup is being restored into it, or the restore was interrupted: repeat it',
+      'a backup is being restored into it, or a restore was interrupted and must be run again',
     );
     for (const [i, file] of files.entries()) fs.writeFileSync(file, contents[i]!);
     await restore('a1');

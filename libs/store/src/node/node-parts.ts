@@ -419,4 +419,4 @@ export class NodeParts {
 }
 
 const readOnly = (node: NodeId): TriptychError =>
-  new TriptychError('STORE_READ_ONLY', `the disk of ${node} has failed, so it accepts no writes`, { node });
+  new TriptychError('STORE_READ_ONLY', `the disk of ${node} has failed, so the node is read-only`, { node });

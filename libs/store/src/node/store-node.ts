@@ -103,7 +103,7 @@ export class StoreNode {
   scan = (request: ScanRequest): ScanReply => {
     const slots = new Uint8Array(SLOT_COUNT).fill(1, request.fromSlot, request.toSlot);
     if (!this.#parts.slotSync.hasVoteForAll(slots))
-      throw new TriptychError('STORE_NOT_SYNCED', 'this node does not have all rows yet', { node: this.id });
+      throw new TriptychError('STORE_NOT_SYNCED', 'this node has not synced all its rows yet', { node: this.id });
     return scanRows(this.#parts.rows, request);
   };
 

@@ -72,7 +72,7 @@ it('refuses data with a table that it lacks, and leaves it as it was', async () 
   await vi.waitFor(() => expect(first.node.members.status().features.active).toEqual(['table tags']), 10_000);
   await write(first, 'milk');
   await first.stop();
-  await expect(started()).rejects.toThrow('it uses features that this release does not know (table tags)');
+  await expect(started()).rejects.toThrow('it uses features that this release does not support (table tags)');
   const second = await started({ tables: withTags });
   expect(second.recovery.cleanStop).toBe(true);
   expect(await listed(second)).toEqual(['milk']);

@@ -55,9 +55,9 @@ export function* copyFiles(
   return copies.log();
 }
 
-/** The node keeps trimming its log, so a segment can be deleted before the backup has opened it. */
+/** Creates the error for a segment that the node trimmed before the backup could open it. */
 export const logTrimmed = (): TriptychError =>
-  new TriptychError('STORE_FAILED', 'the node removed a part of its log before it could be copied: repeat the backup');
+  new TriptychError('STORE_FAILED', 'the node trimmed its log before it could be copied: run the backup again');
 
 /** Verifies copies by reading them back in replay order. */
 export class VerifiedCopies {
@@ -97,7 +97,7 @@ export class VerifiedCopies {
   /** @throws TriptychError STORE_RECORD_CORRUPT if no verified segment contains the mark */
   log(): CopiedLog {
     if (this.#markLsn === null || this.#throughLsn === null)
-      throw new TriptychError('STORE_RECORD_CORRUPT', 'the segments copied do not contain the mark', { mark: this.mark });
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'the copied segments do not contain the mark', { mark: this.mark });
     return { throughLsn: this.#throughLsn, markLsn: this.#markLsn, checkpointLsn: this.#checkpointLsn };
   }
 }

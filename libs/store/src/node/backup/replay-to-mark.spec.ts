@@ -49,7 +49,7 @@ it('[B1] ends at the mark, even in the middle of a segment, and leaves no trace 
   expect(disk.names().filter((name) => name.startsWith('log-'))).toHaveLength(1);
   expect(namesAt('first')).toEqual(['a']);
   expect(namesAt('second')).toEqual(['a', 'b']);
-  expect(() => namesAt('third')).toThrow('the log ends before the moment');
+  expect(() => namesAt('third')).toThrow('the log ends before the restore point');
 });
 
 it('[B1] a placed mark is in a segment that never changes again, also while others write', () => {

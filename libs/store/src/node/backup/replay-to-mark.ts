@@ -51,7 +51,7 @@ export function* replayToMark(
     else yield* readThroughSegment(files.disk, name, visit);
     if (hasMark) return apply();
   }
-  throw incomplete('the log ends before the moment');
+  throw incomplete('the log ends before the restore point');
 }
 
 const incomplete = (what: string): TriptychError =>

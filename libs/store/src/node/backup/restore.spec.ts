@@ -131,8 +131,8 @@ it('[B1] a log is not copied if a segment is missing, whether in it or after wha
       names.filter((_, i) => i !== 1),
       null,
     ),
-  ).toThrow('removed a part of its log');
-  expect(() => copied(names.slice(3), beforeLast - 1)).toThrow('removed a part of its log');
+  ).toThrow('trimmed its log');
+  expect(() => copied(names.slice(3), beforeLast - 1)).toThrow('trimmed its log');
 });
 
 describe('restored from any moment', () => {

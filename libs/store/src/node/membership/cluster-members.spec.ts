@@ -538,9 +538,9 @@ describe('[M18] one change at a time', () => {
       };
       replace('c1');
       expect(() => replace('c2')).toThrow(
-        'c3 is not known to have left the epoch before 3: start nodes that are down, or declare gone those that will not return',
+        'c3 is not known to have left the epoch before 3: start the nodes that are down, or declare them gone if they will not return',
       );
-      expect(() => replace('c2', 'b1')).toThrow('b1 is up, so it is not gone for good');
+      expect(() => replace('c2', 'b1')).toThrow('b1 is up, so it cannot be declared gone');
       expect(() => replace('c2', 'x9')).toThrow('x9 is not a member');
       replace('c2', 'c3');
       expect(cluster.membership.history.at(-1)!.what).toMatch(/^c\d replaces c2, and c3 will not come back$/);

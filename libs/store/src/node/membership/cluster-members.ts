@@ -102,7 +102,7 @@ export class ClusterMembers {
       const { membership } = this.#keeper.known;
       const { replicationFactor } = view;
       if (membership.replicationFactor !== replicationFactor) {
-        const reason = `replicationFactor is ${replicationFactor}, but this cluster was founded with ${membership.replicationFactor}, which cannot change`;
+        const reason = `replicationFactor is ${replicationFactor}, but this cluster was created with ${membership.replicationFactor}, which cannot be changed`;
         throw new TriptychError('REQUEST_INVALID', reason, { setting: 'replicationFactor' });
       }
       view.adopt(membership);
@@ -210,9 +210,11 @@ export class ClusterMembers {
     if (mark === this.mark) return null;
     const own = this.#keeper.epoch;
     const asked = Math.floor(mark / 2 ** 32);
-    return new TriptychError('STORE_EPOCH_OLD', `asked in epoch ${asked}, but this node is in ${own} or has other members`, {
-      epoch: own,
-    });
+    return new TriptychError(
+      'STORE_EPOCH_OLD',
+      `the request's membership (epoch ${asked}) differs from this node's (epoch ${own})`,
+      { epoch: own },
+    );
   }
 
   rewriteRecords(): void {

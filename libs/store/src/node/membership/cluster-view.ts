@@ -21,7 +21,7 @@ import { TokenRing } from '../../core/ring/token-ring.js';
 
 export interface RowPlacement {
   readonly others: readonly NodeId[];
-  /** The replica sets that must each reach a quorum, including this node. There are two during a membership change (F18). */
+  /** The replica sets that must each reach a quorum; two during a membership change (F18). This node is listed too. */
   readonly sets: readonly (readonly NodeId[])[];
   readonly epoch: number;
 }
@@ -34,7 +34,7 @@ export class ClusterView {
   #everyone: readonly NodeId[] = [];
   #peers: readonly NodeId[] = [];
   #witnesses: readonly NodeId[] = [];
-  /** Includes nodes that have left, because their responses may still arrive. */
+  /** The zone of each node. Includes nodes that have left, because their responses may still arrive. */
   readonly #zones = new Map<NodeId, ZoneId>();
   #sharedSlots: ReadonlyMap<NodeId, Uint8Array> | null = null;
   #gaining: readonly NodeId[] | null = null;
@@ -61,7 +61,7 @@ export class ClusterView {
   }
 
   adopt(membership: Membership): void {
-    assert(membership.replicationFactor === this.replicationFactor, 'the number of copies of a row never changes');
+    assert(membership.replicationFactor === this.replicationFactor, 'the replication factor must not change');
     this.#membership = membership;
     this.#rings = ringsOf(membership);
     this.#everyone = allMembers(membership).map(({ node }) => node);
@@ -96,7 +96,7 @@ export class ClusterView {
 
   zoneOf(node: NodeId): ZoneId {
     const zone = this.#zones.get(node);
-    if (zone === undefined) throw new InvariantViolation(`${node} is no member of the cluster`);
+    if (zone === undefined) throw new InvariantViolation(`${node} is not a member of the cluster`);
     return zone;
   }
 

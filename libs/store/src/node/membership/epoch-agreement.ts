@@ -150,7 +150,7 @@ class Attempt {
     const call = ask(node, body, ATTEMPT_MS, (reply) => {
       this.#calls.delete(call);
       if (!isCurrent()) return;
-      if (reply?.kind !== 'vote') return this.#refused(proposal, node, 'did not answer');
+      if (reply?.kind !== 'vote') return this.#refused(proposal, node, 'did not respond');
       if (reply.membership !== null) return this.#overtaken(reply.membership);
       if (reply.vote.kind === 'elsewhere' && reply.epoch < follows.epoch) return this.#sendEpoch(proposal, node, isCurrent);
       this.#countVote(proposal, node, reply.vote);
@@ -192,7 +192,7 @@ class Attempt {
     this.#dropAttempt();
     this.ports.keeper.adopt(value, (error) => {
       if (error === undefined) this.#end({ kind: 'decided', known: knownFrom(value) });
-      else this.#end({ kind: 'failed', reason: `the change was decided, but could not be stored here: ${error.message}` });
+      else this.#end({ kind: 'failed', reason: `the change was decided, but this node could not store it: ${error.message}` });
     });
   }
 
@@ -240,6 +240,6 @@ class Attempt {
 
 const REFUSALS = {
   refused: 'promised another proposer',
-  elsewhere: 'has another epoch with this number',
+  elsewhere: 'has a different membership for this epoch',
   abstains: 'may have forgotten its vote',
 } as const;

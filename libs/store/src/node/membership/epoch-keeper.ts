@@ -220,7 +220,7 @@ export class EpochKeeper {
 }
 
 const lacks = (features: readonly string[], what: string): TriptychError =>
-  new TriptychError('STORE_FAILED', `${what} uses features that this release does not know (${features.join(', ')})`, {
+  new TriptychError('STORE_FAILED', `${what} uses features that this release does not support (${features.join(', ')})`, {
     reason: 'other-format',
   });
 

@@ -417,7 +417,7 @@ describe('[D9] an opinion is not an answer', () => {
       const refusal = expect.objectContaining({
         code: 'STORE_QUORUM_UNAVAILABLE',
         applied: 'no',
-        message: '2 replicas must vote and 1 can',
+        message: 'not enough replicas (2 required, 1 available)',
         details: expect.objectContaining({ needed: 2, alive: 1 }),
       });
       expect(took(cluster, () => expect(act).toThrow(refusal))).toBe(0);
@@ -484,7 +484,7 @@ describe('[D9] an opinion is not an answer', () => {
     cluster.crash('c1');
     const refusal = expect.objectContaining({
       code: 'STORE_QUORUM_UNAVAILABLE',
-      message: '3 replicas must vote and 2 can',
+      message: 'not enough replicas (3 required, 2 available)',
       details: expect.objectContaining({ needed: 3, alive: 2 }),
     });
     expect(() => cluster.list('ann', { via: 'a1', level: 'ALL' })).toThrow(refusal);

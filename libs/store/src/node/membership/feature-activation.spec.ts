@@ -115,7 +115,7 @@ describe('[M29] a node without a feature that is in use', () => {
   it('does not start on its data', () => {
     const { cluster, goBack } = mixedCluster(['a1', 'b1', 'c1']);
     cluster.advance(2_000);
-    expect(() => goBack('a1')).toThrow(/uses features that this release does not know \(table favorites\)/);
+    expect(() => goBack('a1')).toThrow(/uses features that this release does not support \(table favorites\)/);
   });
 
   it('on an empty disk, serves nothing and says what it lacks, until it is upgraded', () => {

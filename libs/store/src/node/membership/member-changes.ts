@@ -74,11 +74,11 @@ export class MemberChanges {
     const excused = new Set(change.kind === 'leave' || change.kind === 'replace' ? [change.node, ...gone] : gone);
     this.#updateStragglers(known, excused, () => {
       const living = gone.find((node) => gossip.adopted.has(node) && !this.ports.isDown(node));
-      if (living !== undefined) return settle(refused(`${living} is up, so it is not gone for good`));
+      if (living !== undefined) return settle(refused(`${living} is up, so it cannot be declared gone`));
       const behind = allMembers(known.membership).filter(({ node }) => !excused.has(node) && !gossip.adopted.has(node));
       if (behind.length > 0) {
         const names = `${behind.map(({ node }) => node).join(', ')} ${behind.length === 1 ? 'is' : 'are'}`;
-        const whatToDo = 'start nodes that are down, or declare gone those that will not return';
+        const whatToDo = 'start the nodes that are down, or declare them gone if they will not return';
         return settle(refused(`${names} not known to have left the epoch before ${epoch}: ${whatToDo}`));
       }
       this.#checkNewcomer(known, change, (problem) => {

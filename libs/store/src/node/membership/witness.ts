@@ -272,7 +272,7 @@ export class Witness {
     });
   }
 
-  /** Excludes batches that only record peers' reports. Otherwise two nodes would trigger each other's writes forever. */
+  /** Returns the log position without the batches that record peers' reports, which would trigger new reports forever. */
   #position(): number {
     return this.ports.engine.durableLsn - this.#witnessed.batches;
   }

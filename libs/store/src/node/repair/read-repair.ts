@@ -1,7 +1,7 @@
 /**
  * Repairs a row's replicas before a read responds, which makes quorum reads monotonic: whatever a read returns is on a quorum,
- * where the next read will find it. If repair ran after the response, a write seen on one replica could disappear again (row
- * model, A4).
+ * where the next read will find it. If repair ran after the response, a write seen on one replica could disappear again
+ * (SPEC.md, R2).
  *
  * This replica pulls what it lacks, reads the result from its own durable state, and pushes to each voter whatever that voter
  * lacks. Contexts are repaired along with the items; otherwise a removal applied on one replica would remain unknown to the

@@ -76,7 +76,7 @@ export interface ScrubStats {
   readonly bytes: number;
   readonly failingRecords: number;
   readonly damagedRows: number;
-  /** Includes dangling token index entries that were deleted. */
+  /** Number of index repairs, including deletions of dangling token index entries. */
   readonly indexesRepaired: number;
   readonly leavesRepaired: number;
   readonly hintsDropped: number;

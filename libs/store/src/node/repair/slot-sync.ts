@@ -212,7 +212,7 @@ export class SlotSync {
    */
   answer(request: SlotsRequestBody): PeerReplyBody {
     if (!this.ports.isDirectoryKnown())
-      throw new TriptychError('STORE_NOT_SYNCED', 'the data directory of this node is not confirmed yet');
+      throw new TriptychError('STORE_NOT_SYNCED', "this node's peers have not confirmed its data directory yet");
     const slots = decodeSlots(request.slots).slice(0, SLOTS_PER_ANSWER);
     const asked = slotMap(slots);
     const { rows, hashOver } = this.ports;

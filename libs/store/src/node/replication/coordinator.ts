@@ -3,7 +3,8 @@
  *
  * PREPARE has no effect: it returns the operation's complete delta. COMMIT applies exactly those bytes, and may be sent to any
  * replica, any number of times, however late. An operation that is tried on two coordinators therefore remains one operation. If
- * each attempt minted its own dot, an abandoned attempt could surface hours later and undo newer writes (row model, 3b).
+ * each attempt minted its own dot, an abandoned attempt could surface hours later and undo newer writes (row model, "One
+ * operation, many attempts").
  *
  * Only a row's replicas can coordinate it, because only they mint dots. Any other node responds with STORE_NOT_REPLICA.
  *
@@ -109,17 +110,17 @@ export class Coordinator {
     const terms = readTermsOf(request, this.ports);
     check(
       Number.isInteger(request.limit) && request.limit >= 1 && request.limit <= LIST_LIMIT_MAX,
-      `limit is 1 to ${LIST_LIMIT_MAX}`,
+      `limit must be between 1 and ${LIST_LIMIT_MAX}`,
     );
     const isNextPage = request.after !== undefined;
     refuseLevel(
       terms.level === 'LINEARIZABLE' && isNextPage,
-      'only the first page of a list can be LINEARIZABLE: pages are read at different moments',
+      'only the first page of a list can be LINEARIZABLE, because pages are read at different times',
     );
     const wanted = filterOf(request, terms.schema);
     check(
       request.fromEnd === undefined || (!isNextPage && wanted === undefined),
-      'a page from the end is the only one, and has no filter',
+      'fromEnd cannot be combined with a cursor or a filter',
     );
     const { rows } = this.ports;
     const key = namesOf(request);
@@ -194,11 +195,11 @@ export class Coordinator {
 
   /**
    * Prepares up to 200 adds to one row after a single read. Each item gets its own delta and dot. Minting and writing in one call
-   * would be cheaper, but a retry would then be a second operation (row model, 3b).
+   * would be cheaper, but a retry would then be a second operation (row model, "One operation, many attempts").
    */
   prepareAll(request: AddAllRequest, context: CallContext, call: ClientCall<PrepareAllReply>): void {
     const terms = writeTermsOf(request, this.ports);
-    refuseLevel(terms.level === 'ANY', 'ANY is not available for many adds at once');
+    refuseLevel(terms.level === 'ANY', 'ANY is not supported for batch adds');
     checkNewItems(request.items);
     this.#checkCanMint(request);
     const { rows } = this.ports;
@@ -247,11 +248,11 @@ export class Coordinator {
 
   commitAll(request: CommitAllRequest, context: CallContext, call: ClientCall<CommitAllReply>): void {
     const { level } = writeTermsOf(request, this.ports);
-    refuseLevel(level === 'ANY', 'ANY is not available for many adds at once');
+    refuseLevel(level === 'ANY', 'ANY is not supported for batch adds');
     const { deltas } = request;
     check(
       Array.isArray(deltas) && deltas.length >= 1 && deltas.length <= ITEMS_AT_ONCE_MAX,
-      `1 to ${ITEMS_AT_ONCE_MAX} writes can be committed at once`,
+      `a commit must contain 1 to ${ITEMS_AT_ONCE_MAX} writes`,
     );
     this.ports.checkWritable(request);
     this.#replicate(

@@ -95,7 +95,7 @@ export class QuorumRead<T> {
   #repaired = false;
   #hedged = false;
 
-  /** @param placement its `others` must be in the order in which to ask them */
+  /** @param placement the replicas of the row, which are asked in the order of `placement.others` */
   constructor(
     private readonly ports: QuorumReadPorts,
     private readonly key: RowKey,
@@ -282,22 +282,26 @@ export class QuorumRead<T> {
     if (this.#isSessionAhead)
       return new TriptychError(
         'STORE_SESSION_AHEAD',
-        `the session has seen more than the reachable replicas hold: ${needed} must vote and ${alive} can`,
+        `the session has seen writes that the reachable replicas lack (${needed} replicas required, ${alive} available)`,
         { needed, alive },
       );
-    return new TriptychError('STORE_QUORUM_UNAVAILABLE', `${needed} replicas must vote and ${alive} can`, { needed, alive });
+    return new TriptychError('STORE_QUORUM_UNAVAILABLE', `not enough replicas (${needed} required, ${alive} available)`, {
+      needed,
+      alive,
+    });
   }
 
   #timedOut(): TriptychError {
     const [required, answered] = [this.#votes, this.#quorum.votes];
     if (this.#isSessionAhead) return this.#unavailable();
     if (this.#isContended) {
-      return new TriptychError('STORE_LINEARIZE_TIMEOUT', `${answered} replicas answered but never held the same state`, {
-        required,
-        answered,
-      });
+      return new TriptychError(
+        'STORE_LINEARIZE_TIMEOUT',
+        `${answered} replicas responded but did not converge before the deadline`,
+        { required, answered },
+      );
     }
-    return new TriptychError('STORE_READ_TIMEOUT', `${required} replicas must answer in time and ${answered} did`, {
+    return new TriptychError('STORE_READ_TIMEOUT', `the read timed out (${required} replicas required, ${answered} responded)`, {
       required,
       answered,
     });

@@ -141,7 +141,7 @@ export class QuorumWrite {
     const acknowledged = this.#quorum.votes;
     return new TriptychError(
       code,
-      `${this.required} replicas must acknowledge and ${acknowledged} did; the write may still take effect`,
+      `only ${acknowledged} of ${this.required} required replicas acknowledged; the write may still take effect`,
       { required: this.required, acknowledged, ...details },
     );
   }

@@ -63,7 +63,7 @@ export class Replica {
         if (!this.witness.mayAcknowledge)
           return answer(
             null,
-            new TriptychError('STORE_NOT_SYNCED', 'this node acknowledges nothing until its peers know its data directory'),
+            new TriptychError('STORE_NOT_SYNCED', 'this node cannot accept writes until its peers confirm its data directory'),
           );
         return this.#takeHints(request.hints, (refused) => answer({ kind: 'taken', refused }));
       case 'digest': {

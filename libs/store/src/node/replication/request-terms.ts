@@ -39,7 +39,7 @@ export interface TermsPorts {
 
 export function readTermsOf(request: RowRequest, ports: TermsPorts): Terms {
   const terms = termsOf(request, ports);
-  refuseLevel(terms.level === 'ANY', 'ANY is for writes');
+  refuseLevel(terms.level === 'ANY', 'ANY is only valid for writes');
   return terms;
 }
 
@@ -77,11 +77,11 @@ export function check(
 }
 
 export const checkItem = (item: string): void =>
-  check(typeof item === 'string' && ID_PATTERN.test(item), 'an item name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+  check(typeof item === 'string' && ID_PATTERN.test(item), 'an item name must be 1 to 128 characters from A-Z a-z 0-9 . _ ~ -');
 
 function checkValue(value: Uint8Array): void {
-  check(value instanceof Uint8Array, 'a value is bytes');
-  check(value.length <= VALUE_MAX_BYTES, `a value has at most ${VALUE_MAX_BYTES} bytes`, 'STORE_VALUE_TOO_LARGE');
+  check(value instanceof Uint8Array, 'a value must be a Uint8Array');
+  check(value.length <= VALUE_MAX_BYTES, `a value must be at most ${VALUE_MAX_BYTES} bytes`, 'STORE_VALUE_TOO_LARGE');
 }
 
 /** @throws REQUEST_INVALID, STORE_VALUE_TOO_LARGE */
@@ -111,7 +111,7 @@ export function checkNewItems(items: readonly NewItem[]): void {
 export function checkItems(items: readonly string[]): void {
   const isSound =
     Array.isArray(items) && items.length >= 1 && items.length <= ITEMS_AT_ONCE_MAX && new Set(items).size === items.length;
-  check(isSound, `a request names 1 to ${ITEMS_AT_ONCE_MAX} items, each once`);
+  check(isSound, `a request must name 1 to ${ITEMS_AT_ONCE_MAX} distinct items`);
   items.forEach(checkItem);
 }
 
@@ -125,7 +125,7 @@ export function filterOf({ where, table }: ListRequest, schema: TableSchema): ((
     conditions.length >= 1 &&
     conditions.length <= WHERE_MAX_CONDITIONS &&
     conditions.every((wanted) => typeof wanted === 'string');
-  check(isSound, `where takes 1 to ${WHERE_MAX_CONDITIONS} attributes, each with a string`);
+  check(isSound, `where must have 1 to ${WHERE_MAX_CONDITIONS} attributes, each with a string value`);
   return (value) => matches(value, where);
 }
 

@@ -1,8 +1,9 @@
 /**
  * Mints unique dots. Each row has its own counter per actor, so that contexts compress into intervals. The next counter is higher
  * than any that the row has applied from this actor, and than any prepared on this node. A prepared delta may be committed hours
- * later (row model, 3b), so its dot is spent as soon as it is handed out. The minter remembers the dot until it is durable in the
- * row, because a failed local write makes the row forget a dot that other replicas may have acknowledged (F10).
+ * later (row model, "One operation, many attempts"), so its dot is spent as soon as it is handed out. The minter remembers the
+ * dot until it is durable in the row, because a failed local write makes the row forget a dot that other replicas may have
+ * acknowledged (F10).
  *
  * An actor lasts only as long as this in-memory state. The node takes a fresh actor on every start and whenever a row may have
  * lost data. Keeping the actor across clean stops would require every counter to be durable before PREPARE responds.

@@ -85,7 +85,7 @@ export class RowDifferences {
     }
     // If an item's record has vanished, the receiver would treat the item as removed.
     if (items !== itemCount)
-      throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, its header counts ${itemCount}`);
+      throw new TriptychError('STORE_RECORD_CORRUPT', `the row has ${items} items, but its header counts ${itemCount}`);
     const base = { context: peer.context, voided: peer.voided };
     return { kind: 'snapshot', snapshot: { base, context, voided, live: CausalContext.of(live), versions } };
   }

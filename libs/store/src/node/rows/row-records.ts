@@ -118,7 +118,7 @@ export class RowRecords {
     });
     for (const index of large) {
       const item = this.item(key, items[index]!.item);
-      if (item === null) throw new TriptychError('STORE_RECORD_CORRUPT', 'the order index names a missing item');
+      if (item === null) throw new TriptychError('STORE_RECORD_CORRUPT', 'the order index refers to a missing item');
       items[index] = item;
     }
     return { items, more };
@@ -209,7 +209,7 @@ export class RowRecords {
       return inline;
     }
     if (known?.context.isEmpty === false)
-      throw new TriptychError('STORE_RECORD_CORRUPT', 'the row was read before and its record is gone');
+      throw new TriptychError('STORE_RECORD_CORRUPT', 'the record of a previously read row is missing');
     return null;
   }
 
@@ -228,7 +228,7 @@ export function inlineOf(bytes: Uint8Array): InlineItems | null {
   return new InlineItems(bytes, start, reader.offset);
 }
 
-/** Matches the key order of the order index. */
+/** Compares two places the way the order index sorts their keys. */
 function comparePlaces(a: Place, b: Place): number {
   if (a.position !== b.position) return a.position < b.position ? -1 : 1;
   return a.item === b.item ? 0 : a.item < b.item ? -1 : 1;
@@ -265,11 +265,11 @@ export const tableUnknown = (table: string): TriptychError =>
 export const rowNameInvalid = (): TriptychError =>
   new TriptychError(
     'REQUEST_INVALID',
-    'a row name has at least one character, all from U+0001 to U+00FF (Latin-1): encode other names, for example with encodeURIComponent',
+    'a row name must be non-empty and use only U+0001 to U+00FF (Latin-1): encode other names, for example with encodeURIComponent',
   );
 
 export const rowDamaged = (key: RowKey): TriptychError =>
-  new TriptychError('STORE_ROW_DAMAGED', `row ${key.row} of ${key.table} is damaged here and is being rebuilt`, {
+  new TriptychError('STORE_ROW_DAMAGED', `row ${key.row} of ${key.table} is damaged on this node and is being rebuilt`, {
     table: key.table,
     row: key.row,
   });

@@ -367,7 +367,7 @@ describe('[R1] the difference between two replicas', () => {
     a.open();
     const difference = a.rows.difference(KEY, b.rows.header(KEY))!;
     b.engine.tables.live!.rot(Buffer.from('favorites\0ann\0ix', 'latin1'));
-    expect(() => b.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => b.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     const error = b.settled((settle) => b.rows.applyDifference(KEY, difference, settle));
     expect((error as TriptychError).code).toBe('STORE_ROW_DAMAGED');
     expect(b.rows.latestHeader(KEY).context.dotCount).toBe(0);
@@ -402,7 +402,7 @@ describe('[F8] a damaged record', () => {
 
   it('keeps its row marked over a restart, until the damage is cleared', () => {
     const held = damagedRow();
-    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     clock.advance(100);
     held.disk.powerLoss();
     held.open();
@@ -432,7 +432,7 @@ describe('[F8] a damaged record', () => {
     const source = writer(3);
     let outcome: Error | undefined | 'waiting' = 'waiting';
     held.rows.apply(KEY, source.add('w'), (error) => (outcome = error));
-    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     clock.advance(100);
     expect(outcome).toMatchObject({ code: 'STORE_ROW_DAMAGED' });
     held.apply(source.add('v'));
@@ -512,7 +512,7 @@ describe('[F8] a damaged record', () => {
     const outcomes: unknown[] = [];
     held.rows.apply(KEY, source.add('y'), (error) => outcomes.push(error));
     held.engine.tables.live!.rot(Buffer.from('favorites\0ann\0h', 'latin1'));
-    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     clock.advance(100);
     expect(outcomes).toEqual([expect.objectContaining({ code: 'STORE_ROW_DAMAGED' })]);
     expect(held.context()).toHaveLength(2);
@@ -536,7 +536,7 @@ describe('[F8] a damaged record', () => {
     expect(records()).toEqual(['h', 'ix', 'iy', 'oy\0y', 'ox\0x'].sort());
     held.rows.apply(KEY, source.add('new'), () => {});
     held.engine.tables.live!.rot(Buffer.from('favorites\0ann\0ix', 'latin1'));
-    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     clock.advance(100);
     expect(records()).toEqual(['h', 'inew', 'iy', 'onew\0new', 'oy\0y']);
   });
@@ -558,7 +558,7 @@ describe('[F8] a damaged record', () => {
   it('does not affect other rows', () => {
     const held = damagedRow();
     held.apply(writer(4).add('x'), OTHER);
-    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged here');
+    expect(() => held.rows.item(KEY, 'x')).toThrow('is damaged on this node');
     expect(held.rows.item(OTHER, 'x')).not.toBeNull();
   });
 });

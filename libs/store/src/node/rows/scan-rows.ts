@@ -16,9 +16,10 @@ export function scanRows(
 ): ScanReply {
   const isRange =
     Number.isInteger(fromSlot) && Number.isInteger(toSlot) && fromSlot >= 0 && fromSlot < toSlot && toSlot <= SLOT_COUNT;
-  if (!isRange) throw new TriptychError('REQUEST_INVALID', `a scan covers slots from 0 to ${SLOT_COUNT}`);
+  if (!isRange)
+    throw new TriptychError('REQUEST_INVALID', `a scan needs integer slots with 0 <= fromSlot < toSlot <= ${SLOT_COUNT}`);
   if (!Number.isInteger(limit) || limit < 1 || limit > LIMIT_MAX)
-    throw new TriptychError('REQUEST_INVALID', `limit is 1 to ${LIMIT_MAX}`);
+    throw new TriptychError('REQUEST_INVALID', `limit must be between 1 and ${LIMIT_MAX}`);
   const keys: RowKey[] = [];
   let more = false;
   rows.rowsByToken(after ?? firstTokenOfSlot(fromSlot), firstTokenOfSlot(toSlot), (key) => {

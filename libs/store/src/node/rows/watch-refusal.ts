@@ -28,15 +28,17 @@ export function watchRefusal(
   const placement = view.placementOf(key);
   const { self } = view;
   if (placement === null)
-    return new TriptychError('STORE_NOT_REPLICA', `${self} is no replica of row ${key.row}`, { node: self });
+    return new TriptychError('STORE_NOT_REPLICA', `${self} is not a replica of row ${key.row}`, { node: self });
   // A read-only replica never changes, so listeners would wait forever.
   if (engine.state !== 'open')
-    return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so it misses all changes`, { node: self });
+    return new TriptychError('STORE_READ_ONLY', `the disk of ${self} has failed, so the node receives no changes`, {
+      node: self,
+    });
   if (rows.header(key).isDamaged) return rowDamaged(key);
   if (!hasVote(key)) return notSynced(key);
   const needed = replicasRequired('QUORUM', view.replicationFactor);
   const alive = Math.min(...placement.sets.map((set) => set.filter((node) => node === self || !isDown(node)).length));
   // A node that cannot reach a quorum would miss acknowledged writes.
   if (alive >= needed) return null;
-  return new TriptychError('STORE_QUORUM_UNAVAILABLE', `${self} reaches only ${alive} replicas of the row`, { needed, alive });
+  return new TriptychError('STORE_QUORUM_UNAVAILABLE', `${self} can reach only ${alive} replicas of the row`, { needed, alive });
 }

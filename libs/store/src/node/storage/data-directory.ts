@@ -70,7 +70,7 @@ function readIdentity(disk: Disk): Identity | null {
   if (!names.includes(IDENTITY_FILE)) {
     // Do not start as an empty node, which would then join the restored cluster.
     if (names.includes(RESTORING))
-      throw refused('restoring', 'a backup is being restored into it, or the restore was interrupted: repeat it');
+      throw refused('restoring', 'a backup is being restored into it, or a restore was interrupted and must be run again');
     if (names.some((name) => name.startsWith('log-') || name.startsWith('checkpoint-'))) {
       throw refused('not-a-data-directory', `it holds a log but no ${IDENTITY_FILE}`);
     }
@@ -89,7 +89,7 @@ function checkOwner(found: Identity, owner: DirectoryOwner): void {
   if (!(found.format >= OLDEST_FORMAT && found.format <= FORMAT_WITH_FEATURES)) {
     throw refused(
       'other-format',
-      `it has format ${found.format}, this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_FEATURES}`,
+      `it has format ${found.format}, but this program reads ${OLDEST_FORMAT} to ${FORMAT_WITH_FEATURES}`,
     );
   }
   if (found.clusterId !== owner.clusterId) {

@@ -144,7 +144,7 @@ function recover(
       if (replay.durableLsn < neededLsn) {
         throw new TriptychError(
           'STORE_RECORD_CORRUPT',
-          `the log ends at batch ${replay.durableLsn}, a checkpoint holds batch ${neededLsn}`,
+          `the log ends at batch ${replay.durableLsn}, but a checkpoint holds batch ${neededLsn}`,
         );
       }
       return { table, ...replay, checkpoints: checkpoints.slice(index) };
@@ -295,9 +295,9 @@ class LogEngine implements StorageEngine {
   write(batch: WriteBatch, settled: Settled, durability: Durability = 'commit', shown?: () => void): void {
     assert(!this.#isScanning, 'a scan must not call the engine');
     for (const { key, value } of batch) {
-      assert(key.length > 0, 'a key has at least one byte');
+      assert(key.length > 0, 'a key must have at least one byte');
       if (key.length > MAX_KEY_BYTES || (value !== null && value.length > MAX_VALUE_BYTES)) {
-        throw new TriptychError('STORE_VALUE_TOO_LARGE', 'a record is larger than storage takes', {
+        throw new TriptychError('STORE_VALUE_TOO_LARGE', 'a record exceeds the storage size limit', {
           keyBytes: key.length,
           valueBytes: value?.length ?? 0,
         });
@@ -408,7 +408,7 @@ class LogEngine implements StorageEngine {
     } catch (cause) {
       throw new TriptychError(
         'STORE_RECORD_CORRUPT',
-        `the table refused a logged write: ${(cause as Error).message}`,
+        `the table rejected a logged write: ${(cause as Error).message}`,
         {},
         { cause },
       );

@@ -112,7 +112,7 @@ function readGroups(segment: Segment, bytes: Uint8Array, mayCut: boolean, visit:
 function damaged(segment: Segment, offset: number, what: string): TriptychError {
   return new TriptychError(
     'STORE_RECORD_CORRUPT',
-    `the commit log is damaged, acknowledged writes may be missing: ${segment.name} at byte ${offset}: ${what}`,
+    `the commit log is damaged and acknowledged writes may be missing: ${segment.name} at byte ${offset}: ${what}`,
     { file: segment.name, offset },
   );
 }
