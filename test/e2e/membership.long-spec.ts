@@ -189,6 +189,6 @@ it('[M22] a remove that was interrupted by stopping the cluster is completed by 
 
 it('[M22] a change is refused, with the reason, if the cluster could then no longer survive losing a zone', async () => {
   await expect(runCommand(['remove', 'b1', '--data', cluster.dataDirectory], {}, () => {})).rejects.toThrow(
-    /could not keep the data: losing one zone can leave 1 of 3 copies/,
+    /cannot hold the data: losing one zone can leave 1 of 3 copies/,
   );
 });

@@ -97,7 +97,7 @@ describe('a cluster on several machines', () => {
     fs.writeFileSync(old.in('secret'), 'key 1\n');
     await old.backUp({}, { secretFile: old.in('secret') });
     await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(
-      /a restore needs an empty data directory, and .* contains/,
+      /a restore needs an empty data directory, but .* contains/,
     );
     await expect(restore('d1')).rejects.toThrow('d1 is not in TRIPTYCH_MEMBERS');
     fs.writeFileSync(restored.in('secret'), 'key 2\n');

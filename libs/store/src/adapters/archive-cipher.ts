@@ -188,7 +188,7 @@ function nonceOf(prefix: Uint8Array, index: number, isLast: boolean): Uint8Array
 const undecipherable = (name: string, cause?: unknown): TriptychError =>
   new TriptychError(
     'STORE_RECORD_CORRUPT',
-    `${name} cannot be decrypted: it is damaged, or is not of this backup`,
+    `${name} cannot be decrypted: it is damaged or belongs to a different backup`,
     { file: name },
     { cause },
   );

@@ -70,7 +70,7 @@ export class HeldFiles implements ReadableFiles {
       const readFrom = (done: number): void => {
         if (done === bytes.length) return settle(null);
         fs.read(descriptor, bytes, done, bytes.length - done, offset + done, (error, count) => {
-          if (error !== null || count === 0) settle(error ?? new Error(`${name} ends at byte ${offset + done}`));
+          if (error !== null || count === 0) settle(error ?? new Error(`${name} ends unexpectedly at byte ${offset + done}`));
           else readFrom(done + count);
         });
       };

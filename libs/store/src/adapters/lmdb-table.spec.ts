@@ -98,16 +98,16 @@ describe('the LMDB table', () => {
     let table = tables.create();
     table.apply([{ key: Buffer.from('a'), value: Buffer.from('1') }]);
     await close(table, 7);
-    expect(() => tables.openLive(8)).toThrow('is of batch 7, not 8');
+    expect(() => tables.openLive(8)).toThrow('is at batch 7, expected 8');
     table = tables.openLive(7);
     expect(contentOf(table)).toHaveLength(1);
     await close(table, null);
     table = tables.create();
     expect(contentOf(table)).toEqual([]);
     await close(table, null);
-    expect(() => tables.openLive(7)).toThrow('is of batch 0, not 7');
+    expect(() => tables.openLive(7)).toThrow('is at batch 0, expected 7');
     fs.rmSync(join(directory, 'live.table'));
-    expect(() => tables.openLive(7)).toThrow('is not there');
+    expect(() => tables.openLive(7)).toThrow('does not exist');
   });
 
   it('applies a whole transaction or nothing', async () => {

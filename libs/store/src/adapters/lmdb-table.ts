@@ -37,12 +37,12 @@ export class LmdbTables implements TableFiles {
   }
 
   openLive(lsn: number): OrderedTable {
-    if (!fs.existsSync(this.#path)) throw new Error(`${LIVE_FILE} is not there`);
+    if (!fs.existsSync(this.#path)) throw new Error(`${LIVE_FILE} does not exist`);
     const table = new LmdbTable(this.#path);
     const found = table.lsn();
     if (found === lsn) return table;
     table.close(null, () => {});
-    throw new Error(`${LIVE_FILE} is of batch ${found}, not ${lsn}`);
+    throw new Error(`${LIVE_FILE} is at batch ${found}, expected ${lsn}`);
   }
 }
 

@@ -101,7 +101,7 @@ describe('[W10] a data directory', () => {
     await written();
     damage();
     refuseToRename((name) => !name.endsWith('.tmp'));
-    expect(() => open()).toThrow(/acknowledged writes may be missing.*; and it cannot be set aside: EBUSY/);
+    expect(() => open()).toThrow(/acknowledged writes may be missing.*; the directory could not be set aside: EBUSY/);
   });
 
   it('is left alone if it is in use or belongs to another node', async () => {

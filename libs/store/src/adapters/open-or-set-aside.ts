@@ -49,7 +49,12 @@ function setAside(directory: string, reason: string): SetAside {
   try {
     return { directory: moveAside(directory), reason };
   } catch (cause) {
-    throw new TriptychError('STORE_FAILED', `${reason}; and it cannot be set aside: ${(cause as Error).message}`, {}, { cause });
+    throw new TriptychError(
+      'STORE_FAILED',
+      `${reason}; the directory could not be set aside: ${(cause as Error).message}`,
+      {},
+      { cause },
+    );
   }
 }
 

@@ -56,7 +56,7 @@ function requireEmpty(directory: string): string[] {
   if (found.length === 0 || (found.includes(RESTORING) && !found.includes(IDENTITY_FILE))) return found;
   throw new TriptychError(
     'STORE_FAILED',
-    `a restore needs an empty data directory, and ${directory} contains ${found[0]}: move its content away first`,
+    `a restore needs an empty data directory, but ${directory} contains ${found[0]}: move its contents elsewhere first`,
     { reason: 'not-empty' },
   );
 }

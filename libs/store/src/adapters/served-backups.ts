@@ -88,7 +88,9 @@ export class ServedBackups {
   #runOf(name: string): Run {
     const run = this.#runs.get(name);
     if (run === undefined)
-      throw new TriptychError('STORE_FAILED', 'this node no longer holds the files of this backup: repeat it', { run: name });
+      throw new TriptychError('STORE_FAILED', 'this node no longer holds the files of this backup run: start the backup again', {
+        run: name,
+      });
     run.cancelEnd();
     run.cancelEnd = this.#endLater(name);
     return run;
@@ -159,6 +161,6 @@ function checked(payload: unknown): BackupRequest {
         return false;
     }
   };
-  if (!isValid()) throw new TriptychError('REQUEST_INVALID', 'this is no request of a backup');
+  if (!isValid()) throw new TriptychError('REQUEST_INVALID', 'invalid backup request');
   return request;
 }

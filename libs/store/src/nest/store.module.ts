@@ -21,7 +21,7 @@ class StoreController {
   @MessagePattern([PATTERNS.prepareAll, PATTERNS.commitAll, PATTERNS.count, PATTERNS.scan, PATTERNS.watch, PATTERNS.ring])
   answer(@Payload() payload: unknown, @Ctx() wire: WireContext): Observable<unknown> {
     const handler = this.#handlers.get(wire.getPattern());
-    assert(handler !== undefined, 'each pattern of this controller has a handler');
+    assert(handler !== undefined, 'every pattern of this controller must have a handler');
     return handler(payload, wire.call, wire.peer, wire.demand);
   }
 }

@@ -62,7 +62,7 @@ export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups
   server.handle(PATTERNS.backup, (payload, _context, peer) => {
     // With TLS, the role is verified against the peer's certificate.
     if (peer.role !== BACKUP_ROLE)
-      throw new TriptychError('ACCESS_DENIED', 'Only processes that make backups may send this message.', { role: peer.role });
+      throw new TriptychError('ACCESS_DENIED', 'Only backup processes may send this message.', { role: peer.role });
     return backups.answer(payload);
   });
 }
@@ -74,7 +74,7 @@ export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireSe
       if (pattern === PATTERNS.ring) return server.handle(pattern, handler, encode);
       const answer: typeof handler = (payload, context, peer, demand) => {
         if (peer.role === BACKUP_ROLE)
-          throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
+          throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
         return handler(payload, context, peer, demand);
       };
       return server.handle(pattern, answer, encode);

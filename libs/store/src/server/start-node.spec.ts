@@ -233,7 +233,7 @@ it('says why it cannot start, and leaves the data closed', async () => {
   const refused: [Partial<StartNodeOptions>, RegExp][] = [
     [{ zone: 'zone a' }, /malformed name "zone a"/],
     [{ tables: [{ ...TABLES[0], name: 'Notes' }] }, /malformed table name "Notes"/],
-    [{ replicationFactor: 3 }, /replication factor 3 needs as many nodes, but there are only 1/],
+    [{ replicationFactor: 3 }, /replication factor 3 needs at least that many nodes, but there are only 1/],
     [{ members: [member, { ...member, zone: 'zone-b', port: 0 }] }, /zone-b needs a fixed port/],
   ];
   for (const [options, message] of refused) {

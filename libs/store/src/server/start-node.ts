@@ -252,9 +252,9 @@ function ringMemberOf(member: Pick<StartNodeOptions, keyof ClusterMember>): Ring
 function checkNames(names: readonly string[], tables: readonly TableSchema[]): void {
   const name = names.find((text) => !ID_PATTERN.test(text));
   if (name !== undefined)
-    throw invalid(`malformed name "${name}": clusters, nodes and zones have 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+    throw invalid(`malformed name "${name}": cluster, node and zone names must be 1 to 128 characters from A-Z a-z 0-9 . _ ~ -`);
   const table = tables.find(({ name: text }) => !TABLE_NAME.test(text));
-  if (table !== undefined) throw invalid(`malformed table name "${table.name}": expected 1 to 32 characters of a-z and -`);
+  if (table !== undefined) throw invalid(`malformed table name "${table.name}": expected 1 to 32 characters from a-z and -`);
 }
 
 function checkMembers(members: readonly RingMember[], replicationFactor: number, survive: Survival): void {

@@ -138,7 +138,7 @@ export function describeStorageEngine(name: string, makeBench: () => EngineBench
       expect(use.read('b')).toBe('second');
     });
 
-    it('[S5] a damaged record is never served: get throws, a scan shows null and goes on', async () => {
+    it('[S5] a damaged record is never served: get throws, a scan reports null and continues', async () => {
       await use.write(put('a', 'intact'), put('b', 'about to rot'), put('c', 'intact'));
       use.bench.rot(bytesOf('b'), bytesOf('about to rot'));
       expect(() => use.engine.get(bytesOf('b'))).toThrow(expect.objectContaining({ code: 'STORE_RECORD_CORRUPT' }));

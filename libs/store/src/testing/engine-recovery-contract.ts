@@ -37,7 +37,7 @@ export function describeEngineRecovery(name: string, makeBench: () => EngineBenc
       expect(use.scan()).toEqual(['b=2', 'c=3']);
     });
 
-    it('[S7] after a clean stop, the log brings back what has rotted of the records that the node needs to start', async () => {
+    it('[S7] after a clean stop, damaged startup records are recovered from the log', async () => {
       await use.write(put('\0membership', 'of three nodes'), put('\0n\0directory', 'the first'), put('row', 'a film'));
       for (const [key, value] of [
         ['\0membership', 'of three nodes'],

@@ -51,7 +51,7 @@ export class EngineUse {
   begin(...batch: Mutation[]): Write {
     const write: Write = { settled: false };
     this.engine.write(batch, (error) => Object.assign(write, { settled: true, error }));
-    expect(write.settled, 'never within the call').toBe(false);
+    expect(write.settled, 'a write must not settle synchronously').toBe(false);
     return write;
   }
 

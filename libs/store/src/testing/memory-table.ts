@@ -33,7 +33,7 @@ export class MemoryTables implements TableFiles {
   openLive(lsn: number): OrderedTable {
     const reader = new ByteReader(this.disk.read(LIVE_FILE));
     const found = reader.varint();
-    if (found !== lsn) throw new Error(`the table is of batch ${found}, not ${lsn}`);
+    if (found !== lsn) throw new Error(`the table is at batch ${found}, expected ${lsn}`);
     const table = new MemoryTable(this.disk);
     for (let count = reader.varint(); count > 0; count--) table.put(reader.bytes(), reader.bytes());
     return (this.#live = table);

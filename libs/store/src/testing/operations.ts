@@ -50,7 +50,7 @@ export class Begun<T> implements Pending<T> {
 
   get result(): T {
     if (this.error !== null) throw this.error;
-    assert(this.state === 'done' && this.#values.length === 1, 'the operation has not ended with one value');
+    assert(this.state === 'done' && this.#values.length === 1, 'the operation has not completed with exactly one value');
     return this.#values[0]!;
   }
 

@@ -80,10 +80,10 @@ export class TestCluster extends TestMachines {
     const answer = this.beginChange(change, via === undefined ? {} : { via });
     this.clock.runUntil(() => answer() !== null, withinMs);
     const begun = answer();
-    if (begun?.ok !== true) throw new Error(begun === null ? 'nobody answered' : begun.reason);
+    if (begun?.ok !== true) throw new Error(begun === null ? 'no response to the membership change' : begun.reason);
     assert(
       this.clock.runUntil(() => this.isSettled && this.membership.epoch > begun.membership.epoch, withinMs),
-      'the change did not end',
+      'the membership change did not finish',
     );
   }
 

@@ -25,8 +25,8 @@ it('[B5] cuts by the time of the sender, however wrong the clock of the node is'
 
 it('[B5] refuses if the clock was changed between the marks', () => {
   expect(() => included([10_000, after], [20_000], [15_000])).toThrow(
-    'changed by some 5 s between 1970-01-01T00:00:10.000Z and 1970-01-01T00:01:00.000Z',
+    'changed by about 5 s between 1970-01-01T00:00:10.000Z and 1970-01-01T00:01:00.000Z',
   );
-  expect(() => included([10_000, after], [20_000], [70_000, before])).toThrow('changed by some 10 s between');
+  expect(() => included([10_000, after], [20_000], [70_000, before])).toThrow('changed by about 10 s between');
   expect(included([99_000], [5_000], [10_000, after])).toEqual([true, true, true]);
 });

@@ -43,7 +43,7 @@ export class TimeCut {
       const seconds = Math.round(driftMs / 1_000);
       throw new TriptychError(
         'STORE_FAILED',
-        `the clock of this node was changed by some ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two`,
+        `the clock of this node was changed by about ${seconds} s between ${textOf(this.after)} and ${textOf(this.before)}: choose one of these two times`,
       );
     }
     this.#latestMs = Math.max(this.#latestMs, wallMs);

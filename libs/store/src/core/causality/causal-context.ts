@@ -175,14 +175,14 @@ export class CausalContext {
     for (let a = 0; a < actorCount; a++) {
       const actor = reader.hex(8) as ActorId;
       const intervalCount = reader.varint();
-      if (actor <= previous || intervalCount === 0) throw reader.corrupt('actors of a context are out of order or empty');
+      if (actor <= previous || intervalCount === 0) throw reader.corrupt('a context has an empty or out-of-order actor');
       previous = actor;
       const intervals: number[] = [];
       let end = 0;
       for (let i = 0; i < intervalCount; i++) {
         const first = end + reader.varint() + 1;
         const last = first + reader.varint();
-        if (!Number.isSafeInteger(last)) throw reader.corrupt('a counter of a context is beyond 2^53');
+        if (!Number.isSafeInteger(last)) throw reader.corrupt('a counter in a context exceeds 2^53 - 1');
         intervals.push(first, last);
         end = last + 1;
       }

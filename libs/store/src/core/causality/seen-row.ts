@@ -113,7 +113,7 @@ export function decodeSeen(bytes: Uint8Array): SeenRow {
     reader.format('session', FORMAT);
     const flags = reader.u8();
     const forgotten = FORGOTTEN[flags >> 1];
-    if (forgotten === undefined) throw reader.corrupt('flags of what a session has seen are not known');
+    if (forgotten === undefined) throw reader.corrupt('unknown flags in the session state');
     const hlc = reader.varint();
     const context = CausalContext.decode(reader);
     const pending = reader.list(() => ({ item: reader.string(), dot: decodeDot(reader) }));

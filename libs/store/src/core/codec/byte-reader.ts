@@ -70,10 +70,10 @@ export class ByteReader {
       if (byte >= 0x80) continue;
       if (byte === 0 && shift > 0) throw this.corrupt('a varint is overlong');
       const value = high * 2 ** 28 + low;
-      if (value > Number.MAX_SAFE_INTEGER) throw this.corrupt('a varint is beyond 2^53 - 1');
+      if (value > Number.MAX_SAFE_INTEGER) throw this.corrupt('a varint exceeds 2^53 - 1');
       return value;
     }
-    throw this.corrupt('a varint is unfinished');
+    throw this.corrupt('a varint is unterminated');
   }
 
   /** Returns the next bytes as a view of the input. */
@@ -112,14 +112,14 @@ export class ByteReader {
   /** Reads a format version byte, and checks that it is between `oldest` and `newest`. `what` names the format in the error. */
   format(what: string, newest: number, oldest = newest): number {
     const format = this.u8();
-    if (format < oldest || format > newest) throw this.corrupt(`${what} format ${format} is not known`);
+    if (format < oldest || format > newest) throw this.corrupt(`unknown ${what} format ${format}`);
     return format;
   }
 
   /** Reads a one-byte index into `choices`. */
   oneOf<Choice>(choices: readonly Choice[]): Choice {
     const index = this.u8();
-    if (index >= choices.length) throw this.corrupt(`${index} is not among the choices 0 to ${choices.length - 1}`);
+    if (index >= choices.length) throw this.corrupt(`enum value ${index} is outside the range 0 to ${choices.length - 1}`);
     return choices[index]!;
   }
 
@@ -167,14 +167,14 @@ export class ByteReader {
 
   ordered(): string {
     const end = this.#buffer.indexOf(0, this.#offset);
-    if (end < 0 || end >= this.#end) throw this.corrupt('a key is unfinished');
+    if (end < 0 || end >= this.#end) throw this.corrupt('a key is unterminated');
     const start = this.#take(end + 1 - this.#offset);
     for (let i = start; i < end; i++) if (this.#buffer[i]! > 0x7f) throw this.corrupt('a key is not ASCII');
     return latin1Of(this.#buffer, start, end);
   }
 
   end(): void {
-    if (this.#offset < this.#end) throw this.corrupt(`${this.remaining} bytes too many`);
+    if (this.#offset < this.#end) throw this.corrupt(`${this.remaining} unexpected trailing bytes`);
   }
 
   #int32At(at: number): number {

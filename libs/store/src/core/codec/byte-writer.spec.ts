@@ -76,8 +76,8 @@ describe('what a writer writes', () => {
     expect(() => written((writer) => writer.u32(2 ** 32))).toThrow('out of range');
     expect(() => written((writer) => writer.u64(2n ** 64n))).toThrow('out of range');
     expect(() => written((writer) => writer.u64(-1n))).toThrow('out of range');
-    expect(() => written((writer) => writer.hex('0g'))).toThrow('not hex');
-    expect(() => written((writer) => writer.hex('abc'))).toThrow('not hex');
+    expect(() => written((writer) => writer.hex('0g'))).toThrow('invalid hex digit');
+    expect(() => written((writer) => writer.hex('abc'))).toThrow('odd number of hex digits');
   });
 
   it('refuses text that cannot be read back', () => {

@@ -97,11 +97,11 @@ export class ByteWriter {
   /** Writes an even number of lowercase hex digits as bytes, without a length prefix. */
   hex(digits: string): void {
     const { length } = digits;
-    if (length % 2 !== 0) throw new InvariantViolation('not hex digits: half a byte');
+    if (length % 2 !== 0) throw new InvariantViolation('odd number of hex digits');
     if (this.#end - this.#at < length / 2) this.#grow(length / 2);
     for (let i = 0; i < length; i += 2) {
       const byte = (HEX_VALUES[digits.charCodeAt(i)] ?? NO_DIGIT) * 16 + (HEX_VALUES[digits.charCodeAt(i + 1)] ?? NO_DIGIT);
-      if (byte > 0xff) throw new InvariantViolation('not hex digits');
+      if (byte > 0xff) throw new InvariantViolation('invalid hex digit');
       this.#buffer[this.#at++] = byte;
     }
   }
@@ -152,7 +152,7 @@ export class ByteWriter {
     this.#reserve(text.length + 1);
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
-      if (code === 0 || code > 0x7f) throw new TriptychError('REQUEST_INVALID', 'a key holds ASCII without the character 0');
+      if (code === 0 || code > 0x7f) throw new TriptychError('REQUEST_INVALID', 'a key must be ASCII and must not contain NUL');
       this.#buffer[this.#at + i] = code;
     }
     this.#at += text.length;

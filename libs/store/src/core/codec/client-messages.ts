@@ -136,7 +136,7 @@ export const LIST: MessageCodec<ListRequest, ListReply> = {
     const writer = new ByteWriter();
     writeRowRequest(writer, request);
     if (!Number.isSafeInteger(request.limit) || request.limit < 0)
-      throw new TriptychError('REQUEST_INVALID', 'a limit must be a whole number of at least 0');
+      throw new TriptychError('REQUEST_INVALID', 'the limit must be a non-negative integer');
     writer.varint(request.limit);
     writePlace(writer, request.after);
     const wanted = request.where === undefined ? null : Object.entries(request.where);

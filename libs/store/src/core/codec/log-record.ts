@@ -72,7 +72,7 @@ export function decodeFileHeader(kind: keyof typeof MAGIC, bytes: Uint8Array): n
   if (version < oldest || version > written) {
     throw new TriptychError(
       'STORE_FAILED',
-      `a ${kind} file has version ${version}, but this program reads ${oldest === written ? written : `${oldest} to ${written}`}`,
+      `a ${kind} file has version ${version}, but this release supports only version ${oldest === written ? written : `${oldest} to ${written}`}`,
       { version },
     );
   }

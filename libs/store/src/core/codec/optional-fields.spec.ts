@@ -105,6 +105,6 @@ it('tags have to ascend where fields are declared', () => {
         () => {},
         () => 0,
       );
-  for (const tag of [0, 2, 3]) expect(add(tag)).toThrow('tags ascend');
+  for (const tag of [0, 2, 3]) expect(add(tag)).toThrow('tags must be ascending');
   expect(add(4)).not.toThrow();
 });

@@ -40,7 +40,7 @@ export class OptionalFields<Message extends object> {
     write: (writer: ByteWriter, value: NonNullable<Message[Name]>) => void,
     read: (reader: ByteReader) => NonNullable<Message[Name]>,
   ): this {
-    assert(tag > (this.#fields.at(-1)?.tag ?? 0), 'tags ascend from 1');
+    assert(tag > (this.#fields.at(-1)?.tag ?? 0), 'tags must be ascending and at least 1');
     this.#fields.push({ tag, name, write: write as OptionalField['write'], read });
     return this;
   }

@@ -98,13 +98,13 @@ export function unpackItems(bytes: Uint8Array): Item[] {
     const namesAt = HEAD_BYTES + count * ITEM_BYTES;
     const positionsAt = namesAt + numbers.getUint32(4, true);
     const valuesAt = positionsAt + numbers.getUint32(8, true);
-    if (valuesAt > bytes.length) throw new RangeError('the names are cut short');
+    if (valuesAt > bytes.length) throw new RangeError('the names are truncated');
     const texts = latin1Of(bytes, namesAt, valuesAt);
     const values: Uint8Array[] = [];
     for (let at = valuesAt; at < bytes.length;) {
       const start = at + 4;
       at = start + numbers.getUint32(at, true);
-      if (at > bytes.length) throw new RangeError('a value is cut short');
+      if (at > bytes.length) throw new RangeError('a value is truncated');
       values.push(bufferViewOf(bytes, start, at - start));
     }
     const items: Item[] = [];
@@ -114,7 +114,7 @@ export function unpackItems(bytes: Uint8Array): Item[] {
       const nameEnd = nameAt + numbers.getUint16(at + 8, true);
       const positionEnd = positionAt + numbers.getUint16(at + 10, true);
       const value = values[numbers.getUint32(at + 12, true)];
-      if (value === undefined || nameEnd > positionsAt || positionEnd > valuesAt) throw new RangeError('an item is cut short');
+      if (value === undefined || nameEnd > positionsAt || positionEnd > valuesAt) throw new RangeError('an item is truncated');
       const item =
         nameEnd - nameAt > COPIED_MAX_LENGTH
           ? latin1Of(bytes, nameAt, nameEnd)

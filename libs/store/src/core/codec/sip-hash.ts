@@ -10,7 +10,7 @@ import { assert } from '@app/contracts';
  * Hashes bytes[start, end) with a 16-byte key into four 32-bit words. Word 0 holds the first four output bytes, little-endian.
  */
 export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32Array, start = 0, end = bytes.length): void {
-  assert(key.length === 16, 'a SipHash key has 16 bytes');
+  assert(key.length === 16, 'a SipHash key must have 16 bytes');
   const k0l = word(key, 0);
   const k0h = word(key, 4);
   const k1l = word(key, 8);
@@ -103,7 +103,7 @@ const view = new DataView(new ArrayBuffer(8));
 
 /** Writes the 16-byte hash to `target` at `offset`, in the reference implementation's byte order. Returns `target`. */
 export function sipHash128(key: Uint8Array, bytes: Uint8Array, target = new Uint8Array(16), offset = 0): Uint8Array {
-  assert(target.length >= offset + 16, 'a SipHash result takes 16 bytes');
+  assert(target.length >= offset + 16, 'the target of a SipHash must have room for 16 bytes');
   sipHashWords(key, bytes, scratch);
   for (let i = 0; i < 16; i++) target[offset + i] = scratch[i >> 2]! >>> (8 * (i & 3));
   return target;

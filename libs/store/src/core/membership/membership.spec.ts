@@ -54,7 +54,7 @@ describe('a membership', () => {
   it('[M2] allows one change at a time, and names the one in progress', () => {
     const joint = joined(ask(SIX, { kind: 'leave', node: nodeId('b2') }));
     expect(reason(ask(joint, { kind: 'leave', node: nodeId('c2') }))).toBe(
-      'a change has been under way since epoch 2 (b2 leaves): only one can run at a time',
+      'a change has been in progress since epoch 2 (b2 leaves): only one can run at a time',
     );
     expect(reason(ask(endChange(joint, 'done', 9), { kind: 'leave', node: nodeId('c2') }))).toBe('ok');
   });
@@ -65,28 +65,28 @@ describe('a membership', () => {
       [
         three,
         { kind: 'leave', node: nodeId('c1') },
-        'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2',
+        'the remaining members cannot hold the data: replication factor 3 needs at least that many nodes, but there are only 2',
       ],
       [
         initialMembership(members('a1', 'a2', 'b1', 'c1'), 3, 'zone'),
         { kind: 'leave', node: nodeId('c1') },
-        'the remaining members could not keep the data: losing one zone can leave 1 of 3 copies, and a quorum is 2; more than 2 zones or more copies would help',
+        'the remaining members cannot hold the data: losing one zone can leave 1 of 3 copies, but a quorum needs 2; use more than 2 zones, or more copies',
       ],
       [SIX, { kind: 'leave', node: nodeId('x9') }, 'x9 is not a member'],
       [SIX, { kind: 'join', member: member('b2') }, 'b2 is already a member'],
-      [SIX, { kind: 'join', member: { ...member('b3'), host: 'b2' } }, 'b2:1 is the address of b2'],
-      [SIX, { kind: 'join', member: member('b3', 0) }, 'weight 0 of node b3 is not above 0'],
+      [SIX, { kind: 'join', member: { ...member('b3'), host: 'b2' } }, 'b2:1 is already the address of b2'],
+      [SIX, { kind: 'join', member: member('b3', 0) }, 'weight 0 of node b3 must be positive'],
       [
         SIX,
         { kind: 'replace', node: nodeId('b2'), member: member('c3') },
         'c3 is in zone-c, but b2 is in zone-b: a replacement must be in the same zone',
       ],
-      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: -1 }, 'weight -1 is not a number of at least 0'],
+      [SIX, { kind: 'weigh', node: nodeId('b2'), weight: -1 }, 'weight -1 must be a non-negative number'],
       [SIX, { kind: 'weigh', node: nodeId('b2'), weight: 1 }, 'b2 already has weight 1'],
       [
         three,
         { kind: 'weigh', node: nodeId('c1'), weight: 0 },
-        'the remaining members could not keep the data: replication factor 3 needs as many nodes, but there are only 2',
+        'the remaining members cannot hold the data: replication factor 3 needs at least that many nodes, but there are only 2',
       ],
     ];
     for (const [now, change, why] of refusals) expect(reason(ask(now, change))).toBe(why);

@@ -83,14 +83,14 @@ export function beginChange(now: Membership, change: MemberChange, by: string, a
   const underWay = now.history.at(-1);
   if (now.next !== null)
     return refused(
-      `a change has been under way since epoch ${underWay?.epoch ?? now.epoch} (${underWay?.what}): only one can run at a time`,
+      `a change has been in progress since epoch ${underWay?.epoch ?? now.epoch} (${underWay?.what}): only one can run at a time`,
     );
   const stranger = change.gone?.find((gone) => !now.members.some(({ node }) => node === gone));
   if (stranger !== undefined) return refused(`${stranger} is not a member`);
   const after = membersAfter(now.members, change);
   if (typeof after === 'string') return refused(after);
   const layout = checkLayout(rowHolders(after), now.replicationFactor, now.survive);
-  if (!layout.ok) return refused(`the remaining members could not keep the data: ${layout.reason}`);
+  if (!layout.ok) return refused(`the remaining members cannot hold the data: ${layout.reason}`);
   const epoch = now.epoch + 1;
   const entry: HistoryEntry = {
     epoch,
@@ -150,16 +150,16 @@ function membersAfter(members: readonly RingMember[], change: MemberChange): Rin
   if (change.kind === 'leave') return rest;
   if (change.kind === 'weigh') {
     const held = members.find(({ node }) => node === change.node)!;
-    if (!(change.weight >= 0 && Number.isFinite(change.weight))) return `weight ${change.weight} is not a number of at least 0`;
+    if (!(change.weight >= 0 && Number.isFinite(change.weight))) return `weight ${change.weight} must be a non-negative number`;
     if (held.weight === change.weight) return `${change.node} already has weight ${change.weight}`;
     return [...rest, { ...held, weight: change.weight }];
   }
   const { member } = change;
   if (members.some(({ node }) => node === member.node)) return `${member.node} is already a member`;
   const sameAddress = rest.find(({ host, port }) => host === member.host && port === member.port);
-  if (sameAddress !== undefined) return `${member.host}:${member.port} is the address of ${sameAddress.node}`;
+  if (sameAddress !== undefined) return `${member.host}:${member.port} is already the address of ${sameAddress.node}`;
   if (!(member.weight > 0 && Number.isFinite(member.weight)))
-    return `weight ${member.weight} of node ${member.node} is not above 0`;
+    return `weight ${member.weight} of node ${member.node} must be positive`;
   if (change.kind === 'join') return [...rest, { ...member, ...freePlace(rest, member.node) }];
   const replaced = members.find(({ node }) => node === change.node)!;
   if (replaced.zone !== member.zone)

@@ -92,7 +92,7 @@ describe('[A3] the comparison of two trees', () => {
   it('refuses malformed questions and answers', () => {
     const { ours, theirs } = trees(2, 10, 1);
     expect(() => answerDiff(over(theirs), Buffer.of(0, 1, 2))).toThrow('bytes expected');
-    expect(() => answerDiff(over(theirs), Buffer.of(2, 1, 5, 5))).toThrow('too many');
+    expect(() => answerDiff(over(theirs), Buffer.of(2, 1, 5, 5))).toThrow('trailing bytes');
     const diff = new MerkleDiff(over(ours));
     diff.nextQuestion();
     expect(() => diff.readAnswer(Buffer.of(255, 255, 1))).toThrow('bytes expected');

@@ -20,7 +20,7 @@ describe('a consistency level', () => {
       [6, 1, 1, 2, 4, 4, 4, 6],
       [7, 1, 1, 2, 4, 4, 4, 7],
     ]);
-    expect(() => replicasRequired('ONE', 0)).toThrow('at least one copy');
+    expect(() => replicasRequired('ONE', 0)).toThrow('replication factor must be at least 1');
   });
 
   it('[Q2] lets a read at QUORUM see every write at QUORUM, and one at ONE only a write at ALL', () => {

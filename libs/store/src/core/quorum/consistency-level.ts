@@ -35,7 +35,7 @@ const FORGOTTEN: Readonly<Record<SeenRow['forgotten'], Count>> = { nothing: () =
  * Returns the number of replicas that a level requires. For TWO, this can exceed `replicationFactor`, which must be at least 1.
  */
 export function replicasRequired(level: ConsistencyLevel, replicationFactor: number): number {
-  assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'a row has at least one copy');
+  assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'the replication factor must be at least 1');
   return REQUIRED[level](replicationFactor);
 }
 
@@ -67,6 +67,9 @@ export function parseLevel(name: string): ConsistencyLevel {
   if (level !== undefined) return level;
   const known = CONSISTENCY_LEVELS.map((each) => each.toLowerCase());
   if (REGIONAL_LEVELS.includes(upper))
-    throw new TriptychError('LEVEL_NEEDS_REGIONS', 'this level needs regions, and this cluster has none', { level: name, known });
+    throw new TriptychError('LEVEL_NEEDS_REGIONS', 'this consistency level requires regions, which this cluster does not have', {
+      level: name,
+      known,
+    });
   throw new TriptychError('LEVEL_UNKNOWN', 'unknown consistency level', { level: name.slice(0, 32), known });
 }

@@ -96,7 +96,7 @@ describe('a read at a quorum', () => {
     quorum.toAsk();
     quorum.answer(A1, 'value');
     expect(quorum.answer(A1, 'value')).toBe('waiting');
-    expect(() => quorum.answer(D1, 'value')).toThrow('no replica');
+    expect(() => quorum.answer(D1, 'value')).toThrow('not a replica');
   });
 
   it('[Q4] agrees at every step with a count over the whole history of requests and answers', () => {

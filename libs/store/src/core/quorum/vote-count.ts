@@ -58,7 +58,7 @@ export class VoteCount {
   /** Records a replica's result. A vote is final, and counts even if it arrives after that replica was marked as failed. */
   protected settle(replica: NodeId, state: 'voted' | 'out'): QuorumOutcome {
     const index = this.replicas.indexOf(replica);
-    if (index < 0) throw new InvariantViolation(`${replica} is no replica of the row`);
+    if (index < 0) throw new InvariantViolation(`${replica} is not a replica of the row`);
     if (this.states[index] !== 'voted') this.states[index] = state;
     this.#count();
     return this.outcome;

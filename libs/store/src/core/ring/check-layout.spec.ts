@@ -28,21 +28,23 @@ describe('a layout', () => {
 
   it('[P10] is refused otherwise, with the reason', () => {
     expect(reason(checkLayout(members('a1', 'a2', 'b1', 'b2'), 3, 'zone'))).toBe(
-      'losing one zone can leave 1 of 3 copies, and a quorum is 2; more than 2 zones or more copies would help',
+      'losing one zone can leave 1 of 3 copies, but a quorum needs 2; use more than 2 zones, or more copies',
     );
     expect(reason(checkLayout(members('a1', 'b1', 'c1'), 2, 'node'))).toBe(
-      'losing one node can leave 1 of 2 copies, and a quorum is 2',
+      'losing one node can leave 1 of 2 copies, but a quorum needs 2',
     );
     expect(reason(checkLayout(members('a1', 'b1', 'c1'), 1, 'zone'))).toBe(
-      'losing one zone can leave 0 of 1 copies, and a quorum is 1',
+      'losing one zone can leave 0 of 1 copies, but a quorum needs 1',
     );
     expect(reason(checkLayout(members('a1', 'b1'), 3, 'nothing'))).toBe(
-      'replication factor 3 needs as many nodes, but there are only 2',
+      'replication factor 3 needs at least that many nodes, but there are only 2',
     );
-    expect(reason(checkLayout([], 1, 'nothing'))).toBe('replication factor 1 needs as many nodes, but there are only 0');
-    expect(reason(checkLayout(members('a1', 'a1'), 1, 'nothing'))).toBe('a node is named twice');
-    expect(reason(checkLayout([member('a1', -1)], 1, 'nothing'))).toBe('weight -1 of node a1 is not above 0');
-    expect(reason(checkLayout(members('a1'), 0.5, 'nothing'))).toBe('replication factor 0.5 is not a whole number of at least 1');
+    expect(reason(checkLayout([], 1, 'nothing'))).toBe(
+      'replication factor 1 needs at least that many nodes, but there are only 0',
+    );
+    expect(reason(checkLayout(members('a1', 'a1'), 1, 'nothing'))).toBe('a node is listed twice');
+    expect(reason(checkLayout([member('a1', -1)], 1, 'nothing'))).toBe('weight -1 of node a1 must be positive');
+    expect(reason(checkLayout(members('a1'), 0.5, 'nothing'))).toBe('replication factor 0.5 must be a positive integer');
   });
 
   it('[P10] is judged as if each zone and node were removed from every row of its ring', () => {

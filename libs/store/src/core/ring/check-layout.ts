@@ -10,14 +10,16 @@ export type LayoutVerdict = { readonly ok: true } | { readonly ok: false; readon
 export function checkLayout(members: readonly RingMember[], replicationFactor: number, survive: Survival): LayoutVerdict {
   const refused = (reason: string): LayoutVerdict => ({ ok: false, reason });
   if (!Number.isInteger(replicationFactor) || replicationFactor < 1) {
-    return refused(`replication factor ${replicationFactor} is not a whole number of at least 1`);
+    return refused(`replication factor ${replicationFactor} must be a positive integer`);
   }
   const nodes = new Set(members.map((member) => member.node));
-  if (nodes.size < members.length) return refused('a node is named twice');
+  if (nodes.size < members.length) return refused('a node is listed twice');
   const weightless = members.find(({ weight }) => !(weight > 0 && Number.isFinite(weight)));
-  if (weightless !== undefined) return refused(`weight ${weightless.weight} of node ${weightless.node} is not above 0`);
+  if (weightless !== undefined) return refused(`weight ${weightless.weight} of node ${weightless.node} must be positive`);
   if (members.length < replicationFactor) {
-    return refused(`replication factor ${replicationFactor} needs as many nodes, but there are only ${members.length}`);
+    return refused(
+      `replication factor ${replicationFactor} needs at least that many nodes, but there are only ${members.length}`,
+    );
   }
 
   const quorum = replicasRequired('QUORUM', replicationFactor);
@@ -29,9 +31,9 @@ export function checkLayout(members: readonly RingMember[], replicationFactor: n
   if (left[survive] >= quorum) return { ok: true };
   const zoneCount = new Set(members.map((member) => member.zone)).size;
   return refused(
-    `losing one ${survive} can leave ${left[survive]} of ${replicationFactor} copies, and a quorum is ${quorum}` +
+    `losing one ${survive} can leave ${left[survive]} of ${replicationFactor} copies, but a quorum needs ${quorum}` +
       (survive === 'zone' && replicationFactor >= 3
-        ? `; more than ${zoneCount} zone${zoneCount === 1 ? '' : 's'} or more copies would help`
+        ? `; use more than ${zoneCount} zone${zoneCount === 1 ? '' : 's'}, or more copies`
         : ''),
   );
 }

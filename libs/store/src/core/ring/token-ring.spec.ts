@@ -254,10 +254,10 @@ describe('a ring', () => {
     const ring = new TokenRing(SIX, 3);
     expect(ring.member(nodeId('b2'))?.zone).toBe('zone-b');
     expect(ring.member(nodeId('d1'))).toBeUndefined();
-    expect(() => new TokenRing([], 3)).toThrow('empty ring');
-    expect(() => new TokenRing(members('a1', 'a1'), 1)).toThrow('named twice');
-    expect(() => new TokenRing([member('a1', 0)], 1)).toThrow('not above 0');
-    expect(() => new TokenRing(SIX, 0)).toThrow('at least one copy');
+    expect(() => new TokenRing([], 3)).toThrow('at least one member');
+    expect(() => new TokenRing(members('a1', 'a1'), 1)).toThrow('listed twice');
+    expect(() => new TokenRing([member('a1', 0)], 1)).toThrow('must be positive');
+    expect(() => new TokenRing(SIX, 0)).toThrow('replication factor must be at least 1');
     expect(new TokenRing(members('a1', 'b1'), 3).replicas(TOKENS[0]!)).toHaveLength(2);
   });
 });

@@ -31,12 +31,12 @@ export class TokenRing {
     members: readonly RingMember[],
     readonly replicationFactor: number,
   ) {
-    assert(members.length > 0, 'an empty ring: a node joins before it serves');
-    assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'a row has at least one copy');
-    for (const { node, weight } of members) assert(weight > 0 && Number.isFinite(weight), `weight of ${node} is not above 0`);
+    assert(members.length > 0, 'a ring needs at least one member');
+    assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'the replication factor must be at least 1');
+    for (const { node, weight } of members) assert(weight > 0 && Number.isFinite(weight), `weight of ${node} must be positive`);
     this.members = members.toSorted((a, b) => (a.node < b.node ? -1 : 1));
     this.#membersByNode = new Map(this.members.map((member) => [member.node, member]));
-    assert(this.#membersByNode.size === members.length, 'a node is named twice');
+    assert(this.#membersByNode.size === members.length, 'a node is listed twice');
     this.#copies = Math.min(replicationFactor, members.length);
     this.#lists = allocateSlots(this.members, this.#copies);
   }

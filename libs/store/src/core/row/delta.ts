@@ -97,7 +97,7 @@ export function decodeDelta(bytes: Uint8Array): Delta {
   const reader = new ByteReader(bytes);
   reader.format('delta', DELTA_FORMAT);
   const kind = reader.u8();
-  if (kind > PLACE) throw reader.corrupt(`delta kind ${kind} is not known`);
+  if (kind > PLACE) throw reader.corrupt(`unknown delta kind ${kind}`);
   const item = reader.string();
   const dot = decodeDot(reader);
   const hlc = reader.varint();

@@ -67,13 +67,13 @@ export function decodeVersions(reader: ByteReader, item: string, readValue: () =
 
 function decodeWhole(reader: ByteReader): LiveDelta {
   const delta = decodeDelta(reader.bytes());
-  if (delta.version === null) throw reader.corrupt('an item record holds a removal');
+  if (delta.version === null) throw reader.corrupt('an item record contains a removal');
   return delta as LiveDelta;
 }
 
 function decodeVersion(reader: ByteReader, item: string, readValue: () => Uint8Array): LiveDelta {
   const flags = reader.u8();
-  if (flags > ALL_FLAGS) throw reader.corrupt(`a version of kind ${flags} is not known`);
+  if (flags > ALL_FLAGS) throw reader.corrupt(`unknown version flags ${flags}`);
   const dot = decodeDot(reader);
   const hlc = reader.varint();
   const supersedes = (flags & HAS_SUPERSEDED) === 0 ? [] : decodeDots(reader);

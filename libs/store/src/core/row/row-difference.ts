@@ -58,12 +58,12 @@ export function decodeDifference(bytes: Uint8Array): RowDifference {
     const kind = reader.u8();
     const isPartial = kind === PARTIAL_DELTAS;
     if (kind === DELTAS || isPartial) return { kind: 'deltas', deltas: readDeltas(reader), isPartial };
-    if (kind !== SNAPSHOT) throw reader.corrupt(`difference kind ${kind} is not known`);
+    if (kind !== SNAPSHOT) throw reader.corrupt(`unknown difference kind ${kind}`);
     const base = readKnowledge(reader);
     const knowledge = readKnowledge(reader);
     const live = CausalContext.decode(reader);
     const versions = readDeltas(reader);
-    if (versions.some((delta) => delta.version === null)) throw reader.corrupt('a snapshot holds a removal');
+    if (versions.some((delta) => delta.version === null)) throw reader.corrupt('a snapshot contains a removal');
     return { kind: 'snapshot', snapshot: { ...knowledge, base, live, versions: versions as LiveDelta[] } };
   });
 }

@@ -93,7 +93,7 @@ const WITH_ITEMS = 2;
 
 /** @param items the encoded items (inline-items.ts) if the row is inline, otherwise null */
 export function encodeHeader(header: RowHeader, items: Uint8Array | null = null): Uint8Array {
-  assert(header.isInline === (items !== null), 'a header goes with its inline items');
+  assert(header.isInline === (items !== null), 'items must be given if and only if the row is inline');
   const writer = new ByteWriter(128 + (items?.length ?? 0));
   writer.u8(items === null ? HEADER_FORMAT : WITH_ITEMS);
   if (items !== null) writer.bytes(items);

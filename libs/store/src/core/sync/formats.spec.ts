@@ -37,7 +37,7 @@ it('[T4] the record of unsynced slots', () => {
     expect([all[0], all[511], periodic[1]]).toEqual([0x01, 0x80, 0x02]);
     expect(decodeUnsynced(bytes)).toEqual({ slots, reason });
   }
-  expect(() => decodeUnsynced(Buffer.alloc(1_026, 9))).toThrow('unsynced slots format 9 is not known');
+  expect(() => decodeUnsynced(Buffer.alloc(1_026, 9))).toThrow('unknown unsynced slots format 9');
   expect(decodeSlots(encodeSlots([0, 300, 4_095]))).toEqual([0, 300, 4_095]);
   expect(() => decodeSlots(encodeSlots([SLOT_COUNT]))).toThrow(/no slot/);
 });

@@ -570,7 +570,7 @@ describe('[M18] one change at a time', () => {
     for (let i = 0; i < 20; i++) devices.step();
     expect(cluster.membership.next).not.toBe(null);
     expect(() => cluster.changeMembers(leaveOf('a1'))).toThrow(
-      'a change has been under way since epoch 2 (b3 joins zone-b with weight 1)',
+      'a change has been in progress since epoch 2 (b3 joins zone-b with weight 1)',
     );
     let cancelled: ChangeAnswer | null = null;
     cluster.node('a1').members.cancelChange(10_000, (given) => (cancelled = given));
