@@ -1,24 +1,30 @@
 /**
- * npm runs this before it makes a package of this directory: for `npm pack`, and for a project that installs it by a git URL. It also runs
- * after every `npm ci` here, when there is nothing to do: programs are built when they are started.
+ * npm runs this script before it packs this directory: for `npm pack`, and for an installation from a git URL. It also runs after
+ * `npm ci` in a clone, where it only links the pinned Node, because programs are built when they are first run.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { reportSetupErrors } from './setup-error.mjs';
+import { linkPinnedNode, pinnedNode, root } from './setup.mjs';
 
-const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const STEPS = [
   [process.execPath, 'scripts/build.mjs'],
-  [path.join(root, 'node_modules/.bin/node'), 'scripts/libraries.mjs'],
+  [pinnedNode, 'scripts/libraries.mjs'],
   [process.execPath, 'scripts/third-party.mjs'],
 ];
 
-// Only set while a package is made. The steps must not inherit it: the first one runs `npm ci` in a fresh clone, which runs this file again,
-// and that run would wait for its own parent.
+// npm sets this variable only while it packs. The steps must not inherit it: in a fresh clone, the first step runs `npm ci`,
+// which runs this script again, and that run would wait for its own parent.
 const { npm_package_resolved: isPacking, ...env } = process.env;
-if (isPacking !== undefined) {
+if (isPacking === undefined) await reportSetupErrors(linkPinnedNode);
+else {
   for (const [node, script] of STEPS) {
     const { status } = spawnSync(node, [script], { cwd: root, env, stdio: 'inherit' });
     if (status !== 0) process.exit(status ?? 1);
   }
+  writeFileSync(
+    path.join(root, 'dist/apps/cli/help.txt'),
+    execFileSync(pinnedNode, ['dist/apps/cli/main.js', '--help'], { cwd: root }),
+  );
 }

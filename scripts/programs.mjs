@@ -1,3 +1,11 @@
+import { readdirSync } from 'node:fs';
+
+/** Users may add programs of their own to this folder. */
+const EXAMPLES = readdirSync(new URL('../examples', import.meta.url)).filter((file) => /^[^.].*(?<!spec)\.ts$/.test(file));
+
+/** Marks a bundle for browsers, which has a configuration of its own in rspack.config.mjs. */
+const BROWSER = null;
+
 /**
  * The bundles in dist/apps, by name, with their entry points. They are grouped so that a command builds only what it runs.
  * Supervisors of earlier releases look for the bundles of a cluster under these names, so the names must not change.
@@ -11,6 +19,8 @@ export const PROGRAMS = {
     'tracing/tracing': 'libs/tracing/src/opentelemetry/start-tracing.ts',
     'cassandra/main': 'apps/cassandra/src/main.ts',
     'cassandra/driver': 'libs/cassandra-driver/src/index.ts',
+    console: BROWSER,
+    tv: BROWSER,
   },
   tools: {
     'cluster/sdk-bucket': 'libs/backup/src/storage/s3/sdk-bucket.ts',
@@ -22,9 +32,9 @@ export const PROGRAMS = {
     'cluster/machines': 'apps/cluster/src/machines.ts',
     'migrate/main': 'apps/migrate/src/main.ts',
   },
-  client: {},
+  client: { client: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },
-  examples: { 'examples/store-node': 'examples/store-node.ts', 'examples/rows-service': 'examples/rows-service.ts' },
+  examples: Object.fromEntries(EXAMPLES.map((file) => [`examples/${file.slice(0, -'.ts'.length)}`, `examples/${file}`])),
   bench: Object.fromEntries(
     ['run', 'hello', 'messages-alone', 'noisy-load', 'redis-app', 'cassandra-app', 'fill-store'].map((name) => [
       `bench/${name}`,

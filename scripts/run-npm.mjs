@@ -2,23 +2,23 @@
 import { spawn } from 'node:child_process';
 
 /**
- * @param {string[]} words
+ * @param {string[]} args
  * @param {{ cwd: string, quiet?: boolean }} options `quiet`: shows nothing of what npm prints
- * @returns {Promise<{ code: number, said: string }>} `code` is -1 if there is no npm; `said` is its standard error
+ * @returns {Promise<{ code: number, stderr: string }>} `code` is -1 if there is no npm; `stderr` is its standard error
  */
-export async function runNpm(words, { cwd, quiet = false }) {
+export async function runNpm(args, { cwd, quiet = false }) {
   // Use npm's own Node: the one in node_modules may be about to be replaced.
   const { npm_execpath: npm, npm_node_execpath: npmNode } = process.env;
   const [command, first] = npm?.endsWith('npm-cli.js') && npmNode ? [npmNode, [npm]] : ['npm', []];
-  const child = spawn(command, [...first, ...words], { cwd, stdio: ['ignore', quiet ? 'ignore' : 'inherit', 'pipe'] });
-  let said = '';
+  const child = spawn(command, [...first, ...args], { cwd, stdio: ['ignore', quiet ? 'ignore' : 'inherit', 'pipe'] });
+  let stderr = '';
   child.stderr.on('data', (chunk) => {
     if (!quiet) process.stderr.write(chunk);
-    said += chunk;
+    stderr += chunk;
   });
   const code = await new Promise((resolve) => {
     child.on('error', () => resolve(-1));
     child.on('close', resolve);
   });
-  return { code, said };
+  return { code, stderr };
 }

@@ -1,33 +1,31 @@
 /**
- * Prepares a machine that has only npm and Node 20 or newer: installs the packages of package-lock.json, among them the pinned Node that
- * runs everything else. Uses no packages itself, because it runs before they are installed.
- *
- * Node 26 is pinned although it needs libatomic, which slim images lack: with Node 24 an HTTP request costs about a fifth more CPU.
+ * Prepares a clone on a machine that has only npm and Node 20 or newer: installs the packages of package-lock.json, and fetches
+ * the pinned Node that runs everything else. This file imports no packages, because it runs before they are installed.
  */
-import { spawnSync } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { alone } from './alone.mjs';
-import { networkFailureIn, requireSupportedNode, requireSystemLibrary, SetupRefused } from './refusal.mjs';
+import { cacheDirectory, fetchPinnedNode, NODE_VERSION } from './pinned-node.mjs';
 import { runNpm } from './run-npm.mjs';
-
-export { orRefuse, requireSupportedNode, requireSystemLibrary, SetupRefused } from './refusal.mjs';
+import { networkFailureIn, requireSupportedNode, SetupError } from './setup-error.mjs';
+import { withLock } from './with-lock.mjs';
 
 export const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const binaries = path.join(root, 'node_modules', '.bin');
 export const setUpLock = path.join(root, '.triptych-setup');
 
-/** The pinned Node, and an environment in which `node` means it too. */
+/** A link to the pinned Node, so that npm scripts and `npx vitest` use it too. */
 export const pinnedNode = path.join(binaries, 'node');
 export const environment = {
   ...process.env,
   PATH: `${binaries}${path.delimiter}${process.env.PATH ?? ''}`,
-  // Compiled code is shared by all processes, which saves about a third of the CPU of a start.
+  // Sharing compiled code between processes saves about a third of the CPU time of a start.
   NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(root, 'node_modules', '.cache', 'compiled'),
 };
 
-/** Whether every package is installed in its version; optional ones may be missing. @param installed npm's own record, or null */
+const PROGRESS_INTERVAL_MS = 30_000;
+
+/** Whether every package is installed in its locked version; optional ones may be missing. @param installed npm's record, or null */
 export function isInstalled(lock, installed) {
   if (installed === null) return false;
   return Object.entries(lock.packages).every(([place, locked]) => {
@@ -36,54 +34,53 @@ export function isInstalled(lock, installed) {
   });
 }
 
-/** @throws SetupRefused if the pinned Node is missing or has another version than package.json says */
-export function requirePinnedNode(foundVersion, pinnedVersion) {
-  if (foundVersion === `v${pinnedVersion}`) return;
-  const found = foundVersion === null ? 'is missing' : `is ${foundVersion}`;
-  throw new SetupRefused(
-    `Node ${pinnedVersion} is pinned in package.json, but node_modules/.bin/node ${found}: the install script of the ` +
-      'package "node" did not run. Allow install scripts (npm config get ignore-scripts), delete node_modules, and try again.',
-  );
-}
-
 async function install() {
-  const { code, said } = await runNpm(['ci', '--include=dev', '--no-audit', '--no-fund', '--loglevel=error'], { cwd: root });
+  console.log('Installing packages (first run only) ...');
+  const startedMs = Date.now();
+  const report = () => console.log(`still installing packages (${Math.round((Date.now() - startedMs) / 1000)} s) ...`);
+  const timer = setInterval(report, PROGRESS_INTERVAL_MS);
+  const args = ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
+  const { code, stderr } = await runNpm(args, { cwd: root }).finally(() => clearInterval(timer));
   if (code === 0) return;
-  requireSystemLibrary(said);
-  const failure = networkFailureIn(said);
-  throw new SetupRefused(
+  if (code === -1) throw new SetupError('npm was not found. It is needed to install the packages.');
+  const failure = networkFailureIn(stderr);
+  throw new SetupError(
     failure
       ? `The packages could not be fetched: npm cannot reach its registry (${failure}). Check the network or proxy, and try again.`
-      : code === -1
-        ? 'npm was not found. It is needed to install the packages.'
-        : `npm ci failed (exit code ${code}); see its message above.`,
+      : `npm ci failed with exit code ${code}; see its output above.`,
   );
 }
 
-const PROGRESS_EVERY_MS = 30_000;
+const fetchNode = () => fetchPinnedNode(cacheDirectory(process.env));
+
+/** Fetches the pinned Node if it is not in the cache, and links it into node_modules/.bin. */
+export async function linkPinnedNode() {
+  const stamp = path.join(binaries, `.node-${NODE_VERSION}`);
+  if (existsSync(stamp) && existsSync(pinnedNode)) return;
+  const node = await fetchNode();
+  mkdirSync(binaries, { recursive: true });
+  for (const link of [pinnedNode, stamp]) {
+    rmSync(link, { force: true });
+    symlinkSync(node, link);
+  }
+}
 
 function readJson(...parts) {
   const file = path.join(root, ...parts);
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
 }
 
-/** Installs what is missing and checks the pinned Node. Prints nothing if there is nothing to do. */
+/** Installs whatever is missing. Prints nothing if there is nothing to do. @throws SetupError */
 export async function setUp() {
   requireSupportedNode();
   const isReady = () => isInstalled(readJson('package-lock.json'), readJson('node_modules', '.package-lock.json'));
   if (!isReady()) {
-    await alone(setUpLock, async () => {
+    await withLock(setUpLock, async () => {
       if (isReady()) return;
-      console.log('Installing packages; this takes about a minute, and only once ...');
-      const beganMs = Date.now();
-      const progress = setInterval(
-        () => console.log(`still installing packages (${Math.round((Date.now() - beganMs) / 1000)} s) ...`),
-        PROGRESS_EVERY_MS,
-      );
-      await install().finally(() => clearInterval(progress));
+      // The two downloads overlap. If fetching Node fails, the attempt below reports why.
+      const fetching = fetchNode().catch(() => {});
+      await install().finally(() => fetching);
     });
   }
-  const asked = spawnSync(pinnedNode, ['--version'], { encoding: 'utf8' });
-  requireSystemLibrary(asked.stderr ?? '');
-  requirePinnedNode(asked.status === 0 ? asked.stdout.trim() : null, readJson('package.json').devDependencies.node);
+  await linkPinnedNode();
 }

@@ -8,7 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
-import { environment, pinnedNode, root, SetupRefused, setUp } from './setup.mjs';
+import { SetupError } from './setup-error.mjs';
+import { environment, pinnedNode, root, setUp } from './setup.mjs';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 /** The long suite runs each property this many times as often as `npm test`. */
@@ -162,7 +163,7 @@ async function main() {
   try {
     await setUp();
   } catch (error) {
-    if (!(error instanceof SetupRefused)) throw error;
+    if (!(error instanceof SetupError)) throw error;
     console.log(`triptych: ${error.message}\n0 passed, 1 failed`);
     process.exitCode = 1;
     return;

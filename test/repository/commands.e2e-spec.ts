@@ -7,18 +7,18 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { isInstalled } from '../../scripts/setup.mjs';
 import { ROOT } from './source-tree.js';
 
-/** A project with the real scripts and configuration, but a tiny cluster program. */
+/** A project with the real scripts and configuration, but a tiny command line and no other program. */
 const project = mkdtempSync(path.join(tmpdir(), 'triptych-commands-'));
 const inProject = (...parts: string[]) => path.join(project, ...parts);
-const program = inProject('apps/cluster/src/main.ts');
-const bundle = inProject('dist/apps/cluster/main.js');
+const program = inProject('apps/cli/src/main.ts');
+const bundle = inProject('dist/apps/cli/main.js');
 const { version } = process;
 
 const PROGRAM = `
 if (process.argv.includes('--wait')) {
   setInterval(() => {}, 1000);
   process.on('SIGTERM', () => process.exit(7));
-} else process.exitCode = Number(process.argv[2] ?? 0);
+} else process.exitCode = Number(process.argv[3]) || 0;
 console.log(JSON.stringify({ arguments: process.argv.slice(2), version: process.version }));
 `;
 
@@ -65,15 +65,24 @@ beforeAll(() => {
   symlinkSync(path.join(ROOT, 'node_modules'), inProject('node_modules'));
   mkdirSync(path.dirname(program), { recursive: true });
   writeFileSync(program, PROGRAM);
+  const programs = { cluster: { 'cli/main': 'apps/cli/src/main.ts' }, tools: { 'drill/tool': 'apps/cli/src/main.ts' } };
+  writeFileSync(inProject('scripts/programs.mjs'), `export const LAZY_IMPORTS = {}, PROGRAMS = ${JSON.stringify(programs)};`);
 });
 afterAll(() => rmSync(project, { recursive: true }));
 
 describe('npm start', () => {
   it('builds, runs the program under the pinned Node with its arguments, and returns its exit code', async () => {
     const ended = await npm(['start', '--', '3', '--zones', '2']);
-    expect(printedBy(ended)).toEqual({ arguments: ['3', '--zones', '2'], version });
+    expect(printedBy(ended)).toEqual({ arguments: ['start', '3', '--zones', '2'], version });
     expect(ended.code).toBe(3);
     expect(ended.output).toContain('Building ...');
+  });
+
+  it('builds only what it runs, and another command adds what it needs', async () => {
+    const [tool, builtMs] = [inProject('dist/apps/drill/tool.js'), statSync(bundle).mtimeMs];
+    expect(existsSync(tool)).toBe(false);
+    await npm(['run', 'drill']);
+    expect([existsSync(tool), statSync(bundle).mtimeMs]).toEqual([true, builtMs]);
   });
 
   it('builds again only if the content of a source has changed, not just its date', async () => {
@@ -122,13 +131,12 @@ describe('npm start', () => {
 });
 
 describe('npm run cluster', () => {
-  it('builds only for an upgrade to the newest build, since other commands must answer at once', async () => {
+  it('builds only for an upgrade to the newest build, since other commands must respond at once', async () => {
     const isBuilding = async (...words: string[]) =>
       (await npm(['run', 'cluster', '--', ...words])).output.includes('Building ...');
-    const command = inProject('apps/cluster/src/cli.ts');
-    writeFileSync(command, `console.log('a command');`);
+    rmSync(inProject('dist'), { recursive: true, force: true });
     expect(await isBuilding('status')).toBe(true);
-    writeFileSync(command, `console.log('another command');`);
+    writeFileSync(program, `console.log('another command');`);
     expect(await isBuilding('kill', 'upgrade')).toBe(false);
     expect(await isBuilding('upgrade', '--back')).toBe(false);
     expect(await isBuilding('--data', 'elsewhere', 'upgrade', 'zone-a')).toBe(true);

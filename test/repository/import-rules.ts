@@ -198,7 +198,7 @@ function faultOf(from: string, imported: Import): string | null {
   if (confined && !confined[1].test(from) && !isTest(from)) return 'only a few files may import this package';
 
   const target = specifier.startsWith('.') ? path.posix.join(path.posix.dirname(from), specifier) : null;
-  if (target !== null && packageOf(target) !== home) {
+  if (target !== null && target !== 'package.json' && packageOf(target) !== home) {
     // Tests of the whole may look into any part of it, since nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
     // The tests of a library may drive it through the command line.

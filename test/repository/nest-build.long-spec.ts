@@ -13,7 +13,7 @@ it('`nest build` builds the same files as `npm run build` for every project of n
     'apps',
     'libs',
     'data',
-    'bench',
+    'examples',
     'package.json',
     'tsconfig.json',
     'rspack.config.mjs',

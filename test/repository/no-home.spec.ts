@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { jarsDirectory } from '@app/cassandra-store/local';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { cacheDirectory } from '../../scripts/fetched-node.mjs';
+import { cacheDirectory } from '../../scripts/pinned-node.mjs';
 
 it.each([jarsDirectory, cacheDirectory])('a user without a home directory is told to set TRIPTYCH_CACHE (%#)', (directoryOf) => {
   const homedir = vi.spyOn(os, 'homedir').mockImplementation(() => {

@@ -2,14 +2,9 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, utimesSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { alone } from '../../scripts/alone.mjs';
-import {
-  isInstalled,
-  requirePinnedNode,
-  requireSupportedNode,
-  requireSystemLibrary,
-  SetupRefused,
-} from '../../scripts/setup.mjs';
+import { withLock } from '../../scripts/with-lock.mjs';
+import { requireSupportedNode, requireSystemLibrary, SetupError } from '../../scripts/setup-error.mjs';
+import { isInstalled } from '../../scripts/setup.mjs';
 import { failuresOf, tally } from '../../scripts/test.mjs';
 import { readSource } from './source-tree.js';
 
@@ -17,14 +12,8 @@ describe('the setup requires', () => {
   it('Node 20 or newer', () => {
     for (const version of ['20.0.0', '20.20.2', '26.10.0']) expect(() => requireSupportedNode(version)).not.toThrow();
     expect(() => requireSupportedNode('18.20.4')).toThrow(
-      new SetupRefused('This needs Node 20 or newer, and this is Node 18.20.4.'),
+      new SetupError('This needs Node 20 or newer, and this is Node 18.20.4.'),
     );
-  });
-
-  it('exactly the pinned Node to run programs', () => {
-    expect(() => requirePinnedNode('v26.10.0', '26.10.0')).not.toThrow();
-    expect(() => requirePinnedNode('v26.9.0', '26.10.0')).toThrow(/is pinned .* is v26\.9\.0/);
-    expect(() => requirePinnedNode(null, '26.10.0')).toThrow(/is missing: the install script .* did not run/);
   });
 
   it('libatomic, which the pinned Node needs and slim images lack, and names it if it is missing', () => {
@@ -63,11 +52,6 @@ describe('package.json', () => {
   }
   const manifest = JSON.parse(readSource('package.json').text) as Manifest;
   const { packages } = JSON.parse(readSource('package-lock.json').text) as Lock;
-
-  it('pins an exact version of Node, the same as the lock file', () => {
-    expect(manifest.devDependencies['node']).toMatch(/^\d+\.\d+\.\d+$/);
-    expect(packages['node_modules/node']?.version).toBe(manifest.devDependencies['node']);
-  });
 
   it('has users install only what the built programs and libraries import; everything in the bundles is a development dependency', () => {
     expect(Object.keys(manifest.dependencies)).toEqual(['@fastify/static', 'lmdb', 'msgpackr', 'pino', 'rxjs', 'zod']);
@@ -128,7 +112,7 @@ describe('two commands that start at the same time', () => {
     const [done, said]: [string[], string[]] = [[], []];
     const first = Promise.withResolvers<void>();
     const both = ['first', 'second'].map((name) =>
-      alone(
+      withLock(
         lock,
         async () => {
           done.push(`${name} begins`);
@@ -151,7 +135,7 @@ describe('two commands that start at the same time', () => {
     const before = new Date(Date.now() - 60_000);
     utimesSync(lock, before, before);
     expect(
-      await alone(
+      await withLock(
         lock,
         async () => 'done',
         () => {},

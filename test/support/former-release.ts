@@ -44,7 +44,7 @@ export async function buildRelease(commit: string, directory: string): Promise<s
     'libs',
     'package.json',
     'rspack.config.mjs',
-    'tsconfig.json',
+    'tsconfig.base.json',
   ]);
   await run('tar', ['-xf', archive, '-C', directory]);
   symlinkSync(path.resolve('node_modules'), path.join(directory, 'node_modules'));

@@ -1,6 +1,9 @@
 /** The table of commands. Help, shell completion and docs/reference/cli.md are generated from it. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { certificates } from './commands/certificates.js';
+import { completion } from './commands/completion.js';
+import { generate } from './commands/new.js';
+import { gateway, node, store } from './commands/processes.js';
 import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
@@ -9,11 +12,11 @@ type CommandFactory = (context: Context) => CommandUnknownOpts;
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Local cluster': [],
 
-  'Production deployment': [certificates],
+  'Production deployment': [gateway, store, certificates],
 
   'Backup and restore': [],
 
   'Import and migration': [],
 
-  'Testing and development': [],
+  'Testing and development': [generate, node, completion],
 };

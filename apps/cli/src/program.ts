@@ -1,12 +1,19 @@
 /** Parses a command line, runs its command, and maps the outcome to an exit code. */
 import { Command, CommanderError, type CommandUnknownOpts } from '@commander-js/extra-typings';
 import { CommandError, UsageError } from '@app/terminal';
-import { withoutAliases } from './aliases.js';
+import manifest from '../../../package.json' with { type: 'json' };
+import { environmentFor, withoutAliases } from './aliases.js';
 import { COMMANDS } from './commands.js';
 import type { Context } from './context.js';
 
 export function programOf(context: Context): CommandUnknownOpts {
-  const program = new Command('triptych').description('A favorites queue that survives the loss of an availability zone.');
+  const program = new Command('triptych')
+    .description('Runs and operates Triptych, a favorites queue that survives the loss of an availability zone.')
+    .version(manifest.version, '-v, --version', 'print the version')
+    .commandsGroup('Help:')
+    .helpCommand('help [command]', 'show the help of a command')
+    .addHelpText('after', '\nRun `triptych COMMAND --help` for the options of a command.')
+    .enablePositionalOptions();
   for (const [heading, commands] of Object.entries(COMMANDS)) {
     for (const command of commands) program.addCommand(command(context).helpGroup(`${heading}:`));
   }
@@ -17,6 +24,7 @@ export function programOf(context: Context): CommandUnknownOpts {
 function configure(command: CommandUnknownOpts, context: Context): void {
   const { print, warn } = context.output;
   command
+    .helpOption('-h, --help', 'show this help')
     .exitOverride()
     .configureOutput({
       writeOut: (text) => print(text.trimEnd()),
@@ -31,7 +39,7 @@ function configure(command: CommandUnknownOpts, context: Context): void {
  * @throws any error that is not a CommandError, because it is a bug and needs its stack trace
  */
 export async function runCommand(args: readonly string[], ports: Omit<Context, 'exitCode'>): Promise<number> {
-  const context: Context = { ...ports, exitCode: 0 };
+  const context: Context = { ...ports, environment: environmentFor(args, ports.environment), exitCode: 0 };
   try {
     await programOf(context).parseAsync(withoutAliases(args), { from: 'user' });
     return context.exitCode;

@@ -3,7 +3,7 @@ import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, wri
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { writeNew } from '../../scripts/new.mjs';
+import { writeEndpoint } from './write-endpoint.js';
 
 const FOLDER = 'apps/gateway/src/endpoints';
 
@@ -17,7 +17,7 @@ afterEach(() => rmSync(root, { recursive: true }));
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
 
 it('in a clone, an endpoint and its test are written beside the others, and listed', () => {
-  expect(writeNew(['endpoint', 'top-10-films'], { root, isClone: true })).toContain(
+  expect(writeEndpoint('top-10-films', { root, isClone: true })).toContain(
     `Wrote ${FOLDER}/top-10-films.ts and ${FOLDER}/top-10-films.spec.ts.`,
   );
   const list = read(`${FOLDER}/endpoints.ts`);
@@ -36,23 +36,21 @@ it('in a clone, an endpoint and its test are written beside the others, and list
 
 it('refuses a wrong name, and never overwrites a file', () => {
   const project = { root, isClone: false };
-  for (const words of [[], ['endpoint'], ['film', 'heat'], ['endpoint', 'a', 'b']])
-    expect(() => writeNew(words, project)).toThrow(/^Usage: /);
   for (const name of ['TopFilms', 'top_films', '../top', '1-film', 'top-', ''])
-    expect(() => writeNew(['endpoint', name], project)).toThrow(/cannot be a name/);
+    expect(() => writeEndpoint(name, project)).toThrow(/is not a valid name/);
   for (const name of ['favorites', 'bookmarks', 'ratings', 'home', 'continue-watching'])
-    expect(() => writeNew(['endpoint', name], project)).toThrow(/already/);
+    expect(() => writeEndpoint(name, project)).toThrow(/already/);
   expect(existsSync(path.join(root, 'endpoints'))).toBe(false);
-  writeNew(['endpoint', 'top-films'], project);
+  writeEndpoint('top-films', project);
   const before = read('endpoints/top-films.mts');
   rmSync(path.join(root, 'endpoints/top-films.test.mts'));
-  expect(() => writeNew(['endpoint', 'top-films'], project)).toThrow('endpoints/top-films.mts exists already');
+  expect(() => writeEndpoint('top-films', project)).toThrow('endpoints/top-films.mts already exists');
   expect([readdirSync(path.join(root, 'endpoints')), read('endpoints/top-films.mts')]).toEqual([['top-films.mts'], before]);
 });
 
 it('in a project, they are modules whatever the type that its package.json names', () => {
   writeFileSync(path.join(root, 'package.json'), '{ "type": "commonjs" }');
-  writeNew(['endpoint', 'top-films'], { root, isClone: false });
+  writeEndpoint('top-films', { root, isClone: false });
   for (const file of readdirSync(path.join(root, 'endpoints'))) {
     // The project has no packages, so Node gets as far as looking for them, which it does in modules only.
     const { stderr } = spawnSync(process.execPath, [path.join(root, 'endpoints', file)], { encoding: 'utf8' });

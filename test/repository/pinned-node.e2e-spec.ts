@@ -1,21 +1,13 @@
 /** How an installed package gets its Node, from registries that the test runs itself. test/e2e/install.long-spec.ts fetches the real one. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { homedir, tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { cacheDirectory, fetchedNode, NODE_PACKAGES, NODE_VERSION } from '../../scripts/fetched-node.mjs';
-import { ROOT } from './source-tree.js';
+import { cacheDirectory, fetchPinnedNode, NODE_VERSION } from '../../scripts/pinned-node.mjs';
 
-const readJson = (file: string) => JSON.parse(readFileSync(path.join(ROOT, file), 'utf8'));
-
-it('is the Node of the checkout, with the hash that npm recorded there', () => {
-  expect(NODE_VERSION).toBe(readJson('package.json').devDependencies.node);
-  const { packages } = readJson('node_modules/node/node_modules/.package-lock.json');
-  const { name, integrity } = NODE_PACKAGES[`${process.platform}-${process.arch}` as keyof typeof NODE_PACKAGES];
-  expect(packages[`node_modules/${name}`]).toMatchObject({ version: NODE_VERSION, integrity });
-});
+it('runs the tests', () => expect(process.versions.node).toBe(NODE_VERSION));
 
 it('is kept in the cache directory of the XDG specification, or where TRIPTYCH_CACHE says', () => {
   expect(cacheDirectory({})).toBe(path.join(homedir(), '.cache/triptych'));
@@ -51,7 +43,7 @@ describe('is refused in a message that names the cause, and leaves nothing behin
     rmSync(directory, { recursive: true });
   });
   const cache = () => path.join(directory, 'cache');
-  const fetched = () => fetchedNode(cache(), () => {}, '20.20.2');
+  const fetched = () => fetchPinnedNode(cache(), () => {}, '20.20.2');
 
   it('if the registry has something else under its name', async () => {
     await expect(fetched()).rejects.toThrow(

@@ -6,8 +6,8 @@ import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import path from 'node:path';
-import { alone } from './alone.mjs';
-import { networkFailureIn, requireSystemLibrary, SetupRefused } from './refusal.mjs';
+import { withLock } from './with-lock.mjs';
+import { networkFailureIn, requireSystemLibrary, SetupError } from './setup-error.mjs';
 import { runNpm } from './run-npm.mjs';
 
 /** As pinned in package.json. The hashes are those that `npm view NAME@VERSION dist.integrity` shows. */
@@ -48,13 +48,13 @@ const PROGRESS_EVERY_MS = { terminal: 200, log: 5_000 };
 export function cacheDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }) {
   // A short form of libs/environment/src/locations.ts, which cannot be imported before the pinned Node is there.
   if (TRIPTYCH_CACHE && /^([^/]*:|~[^/]|[$\s])/.test(TRIPTYCH_CACHE)) {
-    throw new SetupRefused(`TRIPTYCH_CACHE is ${JSON.stringify(TRIPTYCH_CACHE)}: expected a local path.`);
+    throw new SetupError(`TRIPTYCH_CACHE is ${JSON.stringify(TRIPTYCH_CACHE)}: expected a local path.`);
   }
   if (TRIPTYCH_CACHE) return path.resolve(TRIPTYCH_CACHE.replace(/^~/, () => homedir()));
   // The XDG specification ignores relative paths.
   if (XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME)) return path.join(XDG_CACHE_HOME, 'triptych');
   const home = homeDirectory();
-  if (home === null) throw new SetupRefused('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE.');
+  if (home === null) throw new SetupError('this user has no home directory: choose a cache directory with TRIPTYCH_CACHE.');
   return path.join(home, '.cache', 'triptych');
 }
 
@@ -70,22 +70,20 @@ function homeDirectory() {
 /**
  * The path of the pinned Node, fetched if it is not in the cache.
  * @param {string} cache  @param {(line: string) => void} say  @param {string} running the version that runs this, which may be the right one
- * @throws SetupRefused if it cannot be had, or does not run here
+ * @throws SetupError if it cannot be had, or does not run here
  */
-export async function fetchedNode(cache, say = (line) => console.error(line), running = process.versions.node) {
+export async function fetchPinnedNode(cache, say = (line) => console.error(line), running = process.versions.node) {
   if (running === NODE_VERSION) return process.execPath;
   const platform = `${process.platform}-${process.arch}`;
   const wanted = NODE_PACKAGES[platform];
   if (wanted === undefined) {
-    throw new SetupRefused(
-      `there is no Node ${NODE_VERSION} for ${platform}, only for ${Object.keys(NODE_PACKAGES).join(', ')}.`,
-    );
+    throw new SetupError(`there is no Node ${NODE_VERSION} for ${platform}, only for ${Object.keys(NODE_PACKAGES).join(', ')}.`);
   }
   const home = path.join(cache, `node-${NODE_VERSION}-${platform}`);
   const node = path.join(home, 'bin', 'node');
   if (!existsSync(node)) {
     inCache(cache, () => mkdirSync(cache, { recursive: true }));
-    await alone(
+    await withLock(
       `${home}.lock`,
       async () => {
         if (!existsSync(node)) await fetchInto(home, wanted, say);
@@ -97,7 +95,7 @@ export async function fetchedNode(cache, say = (line) => console.error(line), ru
   requireSystemLibrary(asked.stderr ?? '');
   if (asked.stdout?.trim() === `v${NODE_VERSION}`) return node;
   const why = asked.error?.message ?? (asked.stderr.trim() || `exit code ${asked.status}`);
-  throw new SetupRefused(
+  throw new SetupError(
     `${node} does not run on this machine: ${why}. It needs glibc, which Alpine Linux lacks. If the file is damaged, delete ${home} and try again.`,
   );
 }
@@ -118,8 +116,8 @@ async function fetchInto(home, { name, integrity }, say) {
     say(`Fetching Node ${NODE_VERSION}, which runs Triptych, into ${home}; only once ...`);
     const installed = path.join(project, 'node_modules');
     const endProgress = showProgress(installed, say);
-    const { code, said } = await runNpm(['ci', ...OPTIONS], { cwd: project, quiet: true }).finally(endProgress);
-    if (code !== 0) throw new SetupRefused(refusalOf(code, said));
+    const { code, stderr } = await runNpm(['ci', ...OPTIONS], { cwd: project, quiet: true }).finally(endProgress);
+    if (code !== 0) throw new SetupError(messageOf(code, stderr));
     const unpacked = path.join(installed, name);
     const done = path.join(project, 'done');
     mkdirSync(done);
@@ -170,24 +168,24 @@ function sizeOf(directory) {
   }
 }
 
-function refusalOf(code, said) {
+function messageOf(code, stderr) {
   const wanted = `Triptych runs on Node ${NODE_VERSION}`;
   if (code === -1) return `${wanted}, and npm, which fetches it, was not found.`;
-  const failure = networkFailureIn(said);
+  const failure = networkFailureIn(stderr);
   if (failure) {
     const advice = 'Check the network, the proxy and `npm config get registry`, and try again.';
     return `${wanted}, which has to be fetched once, and npm cannot reach its registry (${failure}). ${advice}`;
   }
-  if (said.includes('EINTEGRITY')) {
+  if (stderr.includes('EINTEGRITY')) {
     return `${wanted}, but what the registry has under that name is something else: its hash is wrong. Nothing was installed.`;
   }
-  return `${wanted}, and npm could not fetch it:\n${said.trim()}`;
+  return `${wanted}, and npm could not fetch it:\n${stderr.trim()}`;
 }
 
 function inCache(directory, action) {
   try {
     action();
   } catch (error) {
-    throw new SetupRefused(`${directory} cannot be written (${error.code}): choose another cache directory with TRIPTYCH_CACHE.`);
+    throw new SetupError(`${directory} cannot be written (${error.code}): choose another cache directory with TRIPTYCH_CACHE.`);
   }
 }
