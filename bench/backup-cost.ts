@@ -108,7 +108,7 @@ async function backUp(programs: string, { cluster }: TriptychServer, to: string)
   const beganMs = performance.now();
   const child = spawn(
     process.execPath,
-    [path.join(programs, 'cluster', 'cli.js'), 'backup', '--to', to, '--data', cluster.dataDirectory],
+    [path.join(programs, 'cli', 'main.js'), 'backup', '--to', to, '--data', cluster.dataDirectory],
     { stdio: ['ignore', 'ignore', 'inherit'] },
   );
   endWithBench(child);

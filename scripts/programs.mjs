@@ -27,8 +27,6 @@ export const PROGRAMS = {
     'drill/generator': 'apps/drill/src/generator.ts',
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
     'drill/main': 'apps/drill/src/main.ts',
-    'cluster/main': 'apps/cluster/src/main.ts',
-    'cluster/cli': 'apps/cluster/src/cli.ts',
     'cluster/machines': 'apps/cluster/src/machines.ts',
     'migrate/main': 'apps/migrate/src/main.ts',
   },

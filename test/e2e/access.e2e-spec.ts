@@ -33,7 +33,7 @@ async function run(program: string, ...words: string[]): Promise<{ readonly code
   return { code, output };
 }
 const headersFor = async (...words: string[]): Promise<{ authorization: string }> => ({
-  authorization: `Bearer ${(await run('cluster/cli.js', 'token', ...words)).output.trim()}`,
+  authorization: `Bearer ${(await run('cli/main.js', 'token', ...words)).output.trim()}`,
 });
 const statusOf = async (url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<number> =>
   (await fetch(url, { method, headers })).status;

@@ -212,7 +212,7 @@ describe('while a node that has begun to join hangs', () => {
   });
 
   it('an export whose output cannot be written fails', async () => {
-    const words = ['dist/apps/cluster/cli.js', 'export', 'favorites', '--from', backup];
+    const words = ['dist/apps/cli/main.js', 'export', 'favorites', '--from', backup];
     const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'] });
     child.stdout.destroy();
     expect(await once(child, 'exit')).toEqual([1, null]);

@@ -28,7 +28,7 @@ async function run(program: string, ...words: string[]): Promise<string> {
 
 it('backs up into a bucket, and exports from it', async () => {
   await run('dist/apps/cluster/machines.js', 'backup', '--to', 's3://films/built');
-  expect(await run('dist/apps/cluster/cli.js', 'export', 'favorites', '--from', 's3://films/built')).toContain('"alien"');
+  expect(await run('dist/apps/cli/main.js', 'export', 'favorites', '--from', 's3://films/built')).toContain('"alien"');
 });
 
 it('backs up into a directory without the SDK', async () => {

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { restoreCluster } from '../../libs/local-cluster/src/data/restore-cluster.js';
-import { runCommand } from '../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
@@ -55,7 +55,7 @@ class Writer {
 }
 
 const backUp = async (): Promise<void> => {
-  expect(await runCommand(['backup', '--to', backup, '--data', cluster!.dataDirectory], {}, () => {})).toBe(0);
+  expect(await runOn(cluster!.dataDirectory, ['backup', '--to', backup])).toBe(0);
 };
 
 /** A bad deployment removes the first films of a list, while the user adds another one. */
@@ -79,9 +79,9 @@ async function undoRemovals(user: string): Promise<void> {
     '--data',
     cluster!.dataDirectory,
   ];
-  expect(await runCommand([...command, '--dry-run'], {}, (line) => said.push(line))).toBe(0);
+  expect(await runOn(cluster!.dataDirectory, [...command, '--dry-run'], (line) => said.push(line))).toBe(0);
   expect(said.at(-1)).toBe('10 items would be put back, in 1 list');
-  expect(await runCommand(command, {}, (line) => said.push(line))).toBe(0);
+  expect(await runOn(cluster!.dataDirectory, command, (line) => said.push(line))).toBe(0);
   expect(said.at(-1)).toBe('10 items put back, in 1 list');
   expect(await cluster!.films('a', user)).toEqual([...before, 'added-since']);
 }
@@ -145,15 +145,12 @@ it(
 
     // The adds and removals that this cluster lacks since then are repeated, and what is removed from it now stays away.
     await cluster.at('a').delete('/v1/users/ann/favorites/film-0001').expect(204);
-    expect(
-      await runCommand(['restore', '--from', backup, '--table', 'favorites', '--data', cluster.dataDirectory], {}, () => {}),
-    ).toBe(0);
+    expect(await runOn(cluster.dataDirectory, ['restore', '--from', backup, '--table', 'favorites'])).toBe(0);
     expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
     expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
 
     // Backups continue while a membership change waits for a node that hangs.
-    const command = (...words: string[]): Promise<number> =>
-      runCommand([...words, '--data', cluster!.dataDirectory], {}, () => {});
+    const command = (...words: string[]): Promise<number> => runOn(cluster!.dataDirectory, words, () => {});
     const store = cluster.processes.find(({ name }) => name === 'a1')!;
     const phase = async (): Promise<string> =>
       (
@@ -163,16 +160,16 @@ it(
           timeoutMs: 5_000,
         })
       ).phase;
-    await command('pause', 'c2');
-    const draining = command('drain', 'c1');
+    await command('process', 'pause', 'c2');
+    const draining = command('members', 'drain', 'c1');
     await eventually(async () => (await phase()) === 'joint', 30_000, 'the change has begun');
     const during = path.join(scratch, 'during');
     expect(await command('backup', '--to', during)).toBe(0);
     expect(await phase()).toBe('joint');
-    await command('resume', 'c2');
+    await command('process', 'resume', 'c2');
     await draining;
     const exported: string[] = [];
-    await runCommand(['export', 'favorites', '--from', during], {}, (line) => exported.push(line));
+    await runOn(cluster!.dataDirectory, ['export', 'favorites', '--from', during], (line) => exported.push(line));
     expect(exported).toHaveLength(lists[0]!.length - 1 + lists[1]!.length);
   },
 );

@@ -26,8 +26,8 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
   const browserErrors: string[] = [];
 
   beforeAll(async () => {
-    const program = path.resolve('dist/apps/cluster/main.js');
-    cluster = spawn(process.execPath, [program, '--port', '0', '--data', path.join(directory, 'data'), '--faults'], {
+    const program = path.resolve('dist/apps/cli/main.js');
+    cluster = spawn(process.execPath, [program, 'start', '--port', '0', '--data', path.join(directory, 'data'), '--faults'], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));

@@ -1,7 +1,7 @@
 /** Changes the members of a real cluster with `npm run cluster` while devices use it. No request may fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { runCommand } from '../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const USERS = 8;
@@ -88,16 +88,15 @@ class Devices {
 
 it('[M22] a node is added, another removed, a third replaced under load: nothing is lost and no request fails', async () => {
   const lines: string[] = [];
-  const command = async (...words: string[]): Promise<number> =>
-    runCommand([...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
+  const command = async (...words: string[]): Promise<number> => runOn(cluster.dataDirectory, words, (line) => lines.push(line));
   const devices = new Devices();
   devices.start();
   try {
     await devices.asked(50);
-    expect(await command('add', 'zone-b')).toBe(0);
-    expect(await command('remove', 'b2')).toBe(0);
-    expect(await command('replace', 'c1')).toBe(0);
-    expect(await command('weight', 'a2', '2')).toBe(0);
+    expect(await command('members', 'add', 'zone-b')).toBe(0);
+    expect(await command('members', 'remove', 'b2')).toBe(0);
+    expect(await command('members', 'replace', 'c1')).toBe(0);
+    expect(await command('members', 'weight', 'a2', '2')).toBe(0);
     await devices.asked(50);
   } finally {
     await devices.end();
@@ -125,15 +124,17 @@ it('[M22] a node is added, another removed, a third replaced under load: nothing
     'c3 running',
   ]);
   lines.length = 0;
-  await command('history');
+  await command('members', 'history');
   expect(lines.slice(2).map((line) => line.replace(/^(\d+) .*?(done|under-way|cancelled) +\S+ +/, '$1 $2 '))).toEqual([
     '2 done b3 joins zone-b with weight 1',
     '4 done b2 leaves',
     '6 done c3 replaces c1',
     '8 done a2 gets weight 2',
   ]);
-  await expect(command('remove', 'x9')).rejects.toThrow('there is no store node "x9"');
-  await expect(command('weight', 'a2', '1', '--gone', 'b1')).rejects.toThrow('b1 is up, so it cannot be declared gone');
+  await expect(command('members', 'remove', 'x9')).rejects.toThrow('there is no store node "x9"');
+  await expect(command('members', 'weight', 'a2', '1', '--gone', 'b1')).rejects.toThrow(
+    'b1 is up, so it cannot be declared gone',
+  );
   lines.length = 0;
   await command('status');
   expect(lines.join('\n')).toContain('epoch 9, 6 members, created with --survive zone');
@@ -159,15 +160,15 @@ it('[M22] a changed cluster restarts with its present members and history, on ot
 });
 
 it('[M22] a change that cannot finish can be cancelled while its command waits, which stops the new process', async () => {
-  const command = (...words: string[]): Promise<number> => runCommand([...words, '--data', cluster.dataDirectory], {}, () => {});
+  const command = (...words: string[]): Promise<number> => runOn(cluster.dataDirectory, words, () => {});
   // Some rows have a single replica left, but a new node needs two to sync from.
   await Promise.all(['a1', 'c2'].map((name) => cluster.kill(name)));
-  const added = command('add', 'zone-b').then(
+  const added = command('members', 'add', 'zone-b').then(
     () => 'done',
     (error: Error) => error.message,
   );
   await eventually(async () => (await cluster.members()).phase === 'joint', 30_000, 'the change is under way');
-  expect(await command('cancel')).toBe(0);
+  expect(await command('members', 'cancel')).toBe(0);
   expect(await added).toMatch(/the change was cancelled/);
   expect(cluster.processes.map(({ name }) => name)).not.toContain('b4');
   await Promise.all(['a1', 'c2'].map((name) => cluster.start(name)));
@@ -176,19 +177,19 @@ it('[M22] a change that cannot finish can be cancelled while its command waits, 
 it('[M22] a remove that was interrupted by stopping the cluster is completed by the same command after the next start', async () => {
   const { dataDirectory } = cluster;
   let stopped: Promise<void> | undefined;
-  const interrupted = runCommand(['remove', 'b3', '--data', dataDirectory], {}, (line) => {
+  const interrupted = runOn(dataDirectory, ['members', 'remove', 'b3'], (line) => {
     if (line === 'a majority of the members agreed') stopped = cluster.end({ keepData: true });
   });
   await expect(interrupted).rejects.toThrow('the change continues after the next start');
   await stopped;
   cluster = await localCluster({ dataDirectory });
   expect(cluster.processes.map(({ name }) => name)).toContain('b3');
-  expect(await runCommand(['remove', 'b3', '--data', dataDirectory], {}, () => {})).toBe(0);
+  expect(await runOn(dataDirectory, ['members', 'remove', 'b3'])).toBe(0);
   expect(cluster.processes.map(({ name }) => name)).not.toContain('b3');
 });
 
 it('[M22] a change is refused, with the reason, if the cluster could then no longer survive losing a zone', async () => {
-  await expect(runCommand(['remove', 'b1', '--data', cluster.dataDirectory], {}, () => {})).rejects.toThrow(
+  await expect(runOn(cluster.dataDirectory, ['members', 'remove', 'b1'])).rejects.toThrow(
     /cannot hold the data: losing one zone can leave 1 of 3 copies/,
   );
 });

@@ -3,7 +3,7 @@ import path from 'node:path';
 import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
-import { runCommand } from '../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const ZONES = ['a', 'b', 'c'];
@@ -23,8 +23,7 @@ beforeAll(async () => {
 beforeEach(() => void (lines = []));
 afterAll(() => cluster.end());
 
-const settings = (...words: string[]) =>
-  runCommand(['settings', ...words, '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
+const settings = (...words: string[]) => runOn(cluster.dataDirectory, ['settings', ...words], (line) => lines.push(line));
 const levelAt = async (zone: string): Promise<string> => {
   const { headers } = await cluster.at(zone).get('/v1/users/ann/favorites').expect(200);
   return headers['consistency-achieved']!.split(';')[0]!;
@@ -127,7 +126,7 @@ describe('settings at run time', () => {
     await settings('read-level', '--at', between);
     expect(lines[1]).toMatch(/^read-level +two +changed +20\S+Z +\S.* zone-c is down$/);
     lines = [];
-    await runCommand(['status', '--data', cluster.dataDirectory], {}, (line) => lines.push(line));
+    await runOn(cluster.dataDirectory, ['status'], (line) => lines.push(line));
     expect(lines.filter((line) => line.includes('settings'))).toEqual([]);
   });
 });

@@ -6,7 +6,7 @@ import { tcpNetwork, WireClient, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
-import { runCommand } from '../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { isTurn } from '../support/by-turns.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
@@ -21,7 +21,7 @@ afterAll(() => cluster?.end());
 
 async function turnTls(mode: string): Promise<string | undefined> {
   const said: string[] = [];
-  expect(await runCommand(['tls', mode, '--data', cluster.dataDirectory], {}, (line) => said.push(line))).toBe(0);
+  expect(await runOn(cluster.dataDirectory, ['tls', mode], (line) => said.push(line))).toBe(0);
   return said.at(-1);
 }
 

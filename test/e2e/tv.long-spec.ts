@@ -42,9 +42,9 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
   }
 
   beforeAll(async () => {
-    const program = path.resolve('dist/apps/cluster/main.js');
+    const program = path.resolve('dist/apps/cli/main.js');
     const flags = ['--port', '0', '--nodes-per-zone', '1', '--data', path.join(directory, 'data'), '--faults'];
-    cluster = spawn(process.execPath, [program, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
+    cluster = spawn(process.execPath, [program, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
     await eventually(() => /^ready$/m.test(output) || cluster.exitCode !== null, START_TIMEOUT_MS, 'the cluster is ready');
     url = /^TV +(\S+)$/m.exec(output)?.[1] ?? '';

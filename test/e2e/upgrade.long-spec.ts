@@ -6,7 +6,7 @@ import { checkHistory } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
-import { runCommand } from '../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
@@ -34,7 +34,7 @@ afterAll(async () => {
 
 async function command(...words: string[]): Promise<string[]> {
   const said: string[] = [];
-  expect(await runCommand([...words, '--data', cluster.dataDirectory], {}, (line) => said.push(line), next)).toBe(0);
+  expect(await runOn(cluster.dataDirectory, words, (line) => said.push(line), next)).toBe(0);
   return said;
 }
 
@@ -70,10 +70,10 @@ it('an upgrade and the way back lose nothing, and fail no request of a device th
 
   expect((await command('upgrade')).at(-1)).toBe(`done: ${ZONES.map((zone) => `zone-${zone} runs ${NEXT}`).join(', ')}`);
   expect(await releases()).toEqual(new Set([NEXT]));
-  await command('kill', 'b1');
-  await command('start', 'b1');
+  await command('process', 'kill', 'b1');
+  await command('process', 'start', 'b1');
   expect(await releases()).toEqual(new Set([NEXT]));
-  await command('upgrade', '--back');
+  await command('upgrade', '--rollback');
   expect(await releases()).toEqual(new Set([first]));
 
   await devices.answered(20);

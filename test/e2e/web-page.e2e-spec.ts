@@ -25,7 +25,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a web page of another origin', (
   let roundRobin: string;
 
   beforeAll(async () => {
-    const program = path.resolve('dist/apps/cluster/main.js');
+    const program = path.resolve('dist/apps/cli/main.js');
     const flags = [
       '--port',
       '0',
@@ -38,7 +38,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a web page of another origin', (
       '--console',
       'off',
     ];
-    cluster = spawn(process.execPath, [program, ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
+    cluster = spawn(process.execPath, [program, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] });
     for (const stream of [cluster.stdout!, cluster.stderr!]) stream.on('data', (chunk: Buffer) => (output += String(chunk)));
     site = createServer((_, response) =>
       response.writeHead(200, { 'Content-Type': 'text/html' }).end('<!doctype html><title>A TV app</title>'),

@@ -202,7 +202,7 @@ function faultOf(from: string, imported: Import): string | null {
     // Tests of the whole may look into any part of it, since nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
     // The tests of a library may drive it through the command line.
-    if (isTest(from) && /^apps\/(cli|cluster)\//.test(target)) return null;
+    if (isTest(from) && /^apps\/cli\//.test(target)) return null;
     if (packageOf(target).startsWith('apps/')) return 'an app must not be imported';
     const isSupport = packageOf(target) === 'test' || target.includes('/testing/');
     return isTest(from) && isSupport ? null : 'import another package by name, not by path';

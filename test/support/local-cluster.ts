@@ -22,7 +22,7 @@ export interface LocalCluster extends ClusterHandle {
 
 export async function localCluster(options: Partial<ClusterOptions> = {}): Promise<LocalCluster> {
   const programs = path.resolve('dist/apps');
-  if (!existsSync(path.join(programs, 'cluster/main.js'))) throw new Error('the programs are not built: npm run build');
+  if (!existsSync(path.join(programs, 'cli/main.js'))) throw new Error('the programs are not built: npm run build');
   const dataDirectory = options.dataDirectory ?? mkdtempSync(path.join(tmpdir(), 'triptych-e2e-'));
   const cluster = await startCluster({
     zones: 3,

@@ -4,13 +4,21 @@ import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { generate } from './commands/new.js';
 import { gateway, node, store } from './commands/processes.js';
+import { members } from './commands/members.js';
+import { processCommand } from './commands/process.js';
+import { settings } from './commands/settings.js';
+import { start } from './commands/start.js';
+import { status } from './commands/status.js';
+import { tls } from './commands/tls.js';
+import { token } from './commands/token.js';
+import { upgrade } from './commands/upgrade.js';
 import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
 
 /** By the heading under which the help lists them. */
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
-  'Local cluster': [],
+  'Local cluster': [start, status, processCommand, token, upgrade, tls, members, settings],
 
   'Production deployment': [gateway, store, certificates],
 

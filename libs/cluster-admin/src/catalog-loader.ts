@@ -34,11 +34,12 @@ export async function loadCatalog(
   { clusterId, zone, seeds, network, say, connect }: CatalogTarget,
   signal: AbortSignal,
 ): Promise<number> {
+  const films = readFilms();
   const connection =
     connect?.() ?? connectListStore({ seeds, clusterId, nodeName: OWN_CALLS.name, zone, ...(network && { network }) });
   try {
     await whenReady(connection, CONNECT_TIMEOUT_MS, signal);
-    return signal.aborted ? 0 : await fillCatalog(connection.store, readFilms(), say, signal);
+    return signal.aborted ? 0 : await fillCatalog(connection.store, films, say, signal);
   } finally {
     connection.close();
   }

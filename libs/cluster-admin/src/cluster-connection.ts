@@ -22,6 +22,9 @@ export interface ClusterConnection {
   admin<T>(process: ProcessRecord, call: AdminCall): Promise<T>;
 }
 
+/** The part of a connection that admin calls need. */
+export type AdminConnection = Pick<ClusterConnection, 'status' | 'admin'>;
+
 /**
  * Selects a cluster; nothing is read or opened until a method is called.
  * @param data the value of `--data`. Without it, TRIPTYCH_SEEDS selects a production deployment, and TRIPTYCH_DATA or

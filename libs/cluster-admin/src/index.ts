@@ -61,8 +61,8 @@ export { migrationEnvironmentFor, type MigrationOptions } from './migrating-clus
 export { certify, type Named, networkFor, OWN_CALLS } from './operator-network.js';
 export { comparisonAmong, type Features, readFeatures, readinessObstacle } from './process-health.js';
 export { problemLines, readProblems } from './process-problems.js';
-export { behind, readVersions } from './settings/gateway-versions.js';
-export { runSettingsCommand, SETTINGS_USAGE } from './settings/settings-command.js';
+export { describeCluster, historyLines } from './status-lines.js';
+export { changeSettings, readSettings, readSettingsHistory } from './settings/settings-command.js';
 export { changeTls, type TlsHost } from './tls-change.js';
 export { TOKEN_ROLES, type TokenRequest } from './token-request.js';
 export { buildsAtStart, upgrade, type UpgradeCommand, type UpgradeHost } from './upgrade.js';

@@ -116,7 +116,7 @@ export async function membershipObstacle(nodes: StoreNodes): Promise<string | nu
   const outsider = members.length === 0 ? undefined : nodes.stores.find(({ name }) => !members.some(({ node }) => node === name));
   return outsider === undefined
     ? null
-    : `${outsider.name} is not a member: run ${commandTo('cluster', `remove ${outsider.name}`)}`;
+    : `${outsider.name} is not a member: run ${commandTo('members', `remove ${outsider.name}`)}`;
 }
 
 /** By name; null for a node that does not answer. */

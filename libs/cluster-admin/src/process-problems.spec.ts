@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { runCommand } from '../../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../../apps/cli/src/testing/cluster-commands.js';
 import { secretFilesIn } from './directory-layout.js';
 import { obstacleAmong } from './process-health.js';
 import { stubClusters } from '../../local-cluster/src/testing/stub-clusters.js';
@@ -9,7 +9,7 @@ const stubs = stubClusters();
 
 async function status(...options: string[]): Promise<string[]> {
   const lines: string[] = [];
-  await runCommand(['status', ...options, '--data', stubs.directory], {}, (line) => lines.push(line));
+  await runOn(stubs.directory, ['status', ...options], (line) => lines.push(line));
   return lines;
 }
 

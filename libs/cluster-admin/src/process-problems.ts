@@ -1,6 +1,6 @@
 /** Collects the problems that running gateways and store nodes report, for `status`. */
 import type { ProcessStatus } from '@app/metrics';
-import { adminCall } from './admin-call.js';
+import type { AdminConnection } from './cluster-connection.js';
 import type { ProcessRecord } from './cluster-file.js';
 
 export interface ReportedProblem {
@@ -13,10 +13,11 @@ export interface ReportedProblem {
 const RESPONSE_TIMEOUT_MS = 2_000;
 
 /** Processes that do not respond, and those of older releases, report nothing. */
-export async function readProblems(processes: readonly ProcessRecord[], adminTokenFile: string): Promise<ReportedProblem[]> {
+export async function readProblems(cluster: AdminConnection): Promise<ReportedProblem[]> {
+  const { processes } = await cluster.status();
   const ask = async (record: ProcessRecord): Promise<ReportedProblem[]> => {
     const call = { method: 'GET', path: 'state', timeoutMs: RESPONSE_TIMEOUT_MS } as const;
-    const status = await adminCall<Partial<ProcessStatus>>(adminTokenFile, record, call).catch(() => null);
+    const status = await cluster.admin<Partial<ProcessStatus>>(record, call).catch(() => null);
     const { notReadyReason = null, problems = [] } = status ?? {};
     const readiness = notReadyReason === null ? [] : [{ kind: 'not-ready', detail: notReadyReason }];
     return [...readiness, ...problems].map((problem) => ({ process: record.name, ...problem }));

@@ -122,7 +122,7 @@ function waysFrom(host: UpgradeHost): string {
   const back =
     before === null || runsEverywhere(host, before.release)
       ? ''
-      : `, or return to ${before.release} with: ${commandTo('cluster', 'upgrade', '--back')}`;
+      : `, or return to ${before.release} with: ${commandTo('upgrade', '--rollback')}`;
   return `Now ${summaryOf(host)}. Repeat the command to go on${back}`;
 }
 

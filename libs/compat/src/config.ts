@@ -1,6 +1,5 @@
 /** `@app/config`: the names that it exported before it was split. New code imports the libraries below. */
 export {
-  clusterConfiguration,
   type ClusterConfiguration,
   gatewayConfiguration,
   type GatewayConfiguration,
@@ -13,5 +12,6 @@ export {
   type Address,
   type LogLevel,
 } from '@app/environment';
+export { clusterConfiguration } from './cluster-configuration.js';
 export { createLogger, type LoggerIdentity } from '@app/logging';
 export { onStopSignals } from '@app/runtime';

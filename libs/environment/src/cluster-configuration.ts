@@ -1,5 +1,4 @@
 /** The settings of `npm start`: flags, or environment variables. docs/OPERATIONS.md lists them. */
-import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { engine } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
@@ -94,74 +93,74 @@ export type ClusterConfiguration = Readonly<z.infer<typeof clusterSchema>> & {
   readonly isGiven: { readonly zones: boolean; readonly nodesPerZone: boolean };
 };
 
-export const FLAGS = {
-  zones: 'TRIPTYCH_ZONES',
-  'nodes-per-zone': 'TRIPTYCH_NODES_PER_ZONE',
-  port: 'TRIPTYCH_PORT',
-  data: 'TRIPTYCH_DATA',
-  fresh: 'TRIPTYCH_FRESH',
-  restore: 'TRIPTYCH_RESTORE',
-  at: 'TRIPTYCH_RESTORE_AT',
-  key: 'TRIPTYCH_BACKUP_KEY',
-  survive: 'TRIPTYCH_SURVIVE',
-  faults: 'TRIPTYCH_FAULTS',
-  console: 'TRIPTYCH_CONSOLE',
-  tls: 'TRIPTYCH_TLS',
-  auth: 'TRIPTYCH_AUTH',
-  engine: 'TRIPTYCH_ENGINE',
-  'migrate-to': 'TRIPTYCH_MIGRATE_TO',
-  'contact-points': 'TRIPTYCH_CONTACT_POINTS',
-} as const;
-/** What a flag without a value means. */
-const SWITCHED_ON: Partial<Record<string, string>> = { tls: 'required' };
-
-/** Flags take precedence over variables. @param flags `['--zones', '3', '--fresh']`   @throws ConfigurationError */
-export function clusterConfiguration(flags: readonly string[], environment: Environment): ClusterConfiguration {
-  const given: Record<string, string> = {};
-  const names: Record<string, string> = {};
-  for (const [flag, value] of Object.entries(parseFlags(flags))) {
-    // Unlike an empty variable, not treated as unset: `--fresh --data "$DIR"` could delete the data of the wrong directory.
-    if (value === '') throw new ConfigurationError(`--${flag} is "": expected a value, or no --${flag}`);
-    const named = FLAGS[flag as keyof typeof FLAGS];
-    given[named] = value === true ? (SWITCHED_ON[flag] ?? 'on') : String(value);
-    names[named] = `--${flag}`;
-  }
-  const variables = { ...environment, ...given };
-  const isGiven = { zones: Boolean(variables.TRIPTYCH_ZONES), nodesPerZone: Boolean(variables.TRIPTYCH_NODES_PER_ZONE) };
-  return Object.freeze({ ...readEnvironment(clusterSchema, variables, names), isGiven });
+export interface StartFlag {
+  readonly variable: keyof typeof clusterSchema.in.shape;
+  /** The placeholder for the flag's value. A flag without one is a switch, which sets its variable to `switchedOn` or `on`. */
+  readonly value?: string;
+  readonly switchedOn?: string;
+  /** A flag without help text is hidden. */
+  readonly help?: string;
 }
 
-function parseFlags(flags: readonly string[]): Record<string, string | boolean> {
-  const text = { type: 'string' } as const;
-  try {
-    return {
-      ...parseArgs({
-        args: [...flags],
-        strict: true,
-        options: {
-          zones: text,
-          'nodes-per-zone': text,
-          port: text,
-          data: text,
-          survive: text,
-          console: text,
-          restore: text,
-          at: text,
-          key: text,
-          fresh: { type: 'boolean' },
-          faults: { type: 'boolean' },
-          tls: { type: 'boolean' },
-          auth: { type: 'boolean' },
-          engine: text,
-          'contact-points': text,
-          'migrate-to': text,
-        },
-      }).values,
-    };
-  } catch (error) {
-    const complaint = (error as Error).message.split(/[.\n]/)[0];
-    throw new ConfigurationError(
-      `${complaint}: expected --zones N, --nodes-per-zone N, --port N, --data DIR, --survive zone|node|nothing, --console on|off, --restore DIR, --at TIME, --key FILE, --engine triptych|cassandra, --contact-points HOST:PORT, --migrate-to triptych|cassandra, --fresh, --faults, --tls or --auth`,
-    );
+export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
+  zones: { variable: 'TRIPTYCH_ZONES', value: 'n', help: 'number of zones, 1 to 9 (default: as in the last run, or 3)' },
+  'nodes-per-zone': {
+    variable: 'TRIPTYCH_NODES_PER_ZONE',
+    value: 'n',
+    help: 'store nodes in each zone, 1 to 9 (default: as in the last run, or 2)',
+  },
+  port: { variable: 'TRIPTYCH_PORT', value: 'n', help: 'first port of a block of ports; 0 picks a free block (default: 3000)' },
+  data: { variable: 'TRIPTYCH_DATA', value: 'dir', help: 'data directory (default: TRIPTYCH_DATA, or .triptych)' },
+  fresh: { variable: 'TRIPTYCH_FRESH', help: 'delete the existing cluster and all its data first' },
+  restore: { variable: 'TRIPTYCH_RESTORE', value: 'dir' },
+  at: { variable: 'TRIPTYCH_RESTORE_AT', value: 'time' },
+  'key-file': { variable: 'TRIPTYCH_BACKUP_KEY', value: 'file' },
+  survive: {
+    variable: 'TRIPTYCH_SURVIVE',
+    value: 'zone|node|nothing',
+    help: 'the failure that the cluster must survive (default: the largest that the layout allows)',
+  },
+  faults: { variable: 'TRIPTYCH_FAULTS', help: 'allow fault injection by a drill or from the console' },
+  console: { variable: 'TRIPTYCH_CONSOLE', value: 'on|off', help: 'serve the console and the TV page (default: on)' },
+  tls: {
+    variable: 'TRIPTYCH_TLS',
+    switchedOn: 'required',
+    help: 'require TLS between processes (default: as in the last run, or off)',
+  },
+  auth: { variable: 'TRIPTYCH_AUTH', help: 'serve only requests that have an access token; `triptych token` prints one' },
+  engine: {
+    variable: 'TRIPTYCH_ENGINE',
+    value: 'triptych|cassandra',
+    help: 'the engine that stores the lists (default: triptych)',
+  },
+  'migrate-to': {
+    variable: 'TRIPTYCH_MIGRATE_TO',
+    value: 'triptych|cassandra',
+    help: 'the engine to migrate the lists to; requires --contact-points',
+  },
+  'contact-points': {
+    variable: 'TRIPTYCH_CONTACT_POINTS',
+    value: 'host:port,...',
+    help: 'nodes of an existing Cassandra cluster (default: start a local one)',
+  },
+};
+
+/**
+ * Reads the configuration of a local cluster. Flags take precedence over variables.
+ * @param flags the given values, by the names in `START_FLAGS`; `true` for a switch
+ * @throws ConfigurationError
+ */
+export function startConfiguration(flags: Readonly<Record<string, unknown>>, environment: Environment): ClusterConfiguration {
+  const variables = { ...environment };
+  const names: Record<string, string> = {};
+  for (const [flag, { variable: name, switchedOn = 'on' }] of Object.entries(START_FLAGS)) {
+    const value = flags[flag];
+    if (value === undefined) continue;
+    // An empty variable counts as unset, but an empty flag must not: `--fresh --data "$DIR"` could delete the wrong directory.
+    if (value === '') throw new ConfigurationError(`--${flag} is "": expected a value, or no --${flag}`);
+    variables[name] = typeof value === 'string' ? value : switchedOn;
+    names[name] = `--${flag}`;
   }
+  const isGiven = { zones: Boolean(variables.TRIPTYCH_ZONES), nodesPerZone: Boolean(variables.TRIPTYCH_NODES_PER_ZONE) };
+  return Object.freeze({ ...readEnvironment(clusterSchema, variables, names), isGiven });
 }

@@ -1,12 +1,7 @@
 import path from 'node:path';
 import { describe, expect, it } from 'vitest';
-import {
-  clusterConfiguration,
-  ConfigurationError,
-  gatewayConfiguration,
-  roundRobinConfiguration,
-  storeConfiguration,
-} from './index.js';
+import { clusterConfiguration } from '@app/config';
+import { ConfigurationError, gatewayConfiguration, roundRobinConfiguration, storeConfiguration } from './index.js';
 
 const MEMBER = { node: 'a1', zone: 'zone-a', region: 'local', host: '127.0.0.1', port: 3004, weight: 1 };
 const COMMON = { TRIPTYCH_NODE_ID: 'a1', TRIPTYCH_REGION: 'local', TRIPTYCH_HOST: '127.0.0.1', TRIPTYCH_CLUSTER_ID: 'c-1' };
@@ -154,7 +149,7 @@ describe('the configuration of a cluster', () => {
     ['three', "Unexpected argument 'three'"],
   ])('refuses %s and lists the flags', (flag, fault) => {
     expect(complaint(() => clusterConfiguration([flag], {}))).toBe(
-      `${fault}: expected --zones N, --nodes-per-zone N, --port N, --data DIR, --survive zone|node|nothing, --console on|off, --restore DIR, --at TIME, --key FILE, --engine triptych|cassandra, --contact-points HOST:PORT, --migrate-to triptych|cassandra, --fresh, --faults, --tls or --auth`,
+      `${fault}: expected --zones, --nodes-per-zone, --port, --data, --fresh, --restore, --at, --key-file, --survive, --faults, --console, --tls, --auth, --engine, --migrate-to, --contact-points`,
     );
   });
 });

@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { cassandraConfiguration, clusterConfiguration, gatewayConfiguration } from './index.js';
+import { clusterConfiguration } from '@app/config';
+import { cassandraConfiguration, gatewayConfiguration } from './index.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-config-'));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -1,4 +1,4 @@
-export { clusterConfiguration, type ClusterConfiguration } from './cluster-configuration.js';
+export { type ClusterConfiguration, START_FLAGS, startConfiguration } from './cluster-configuration.js';
 export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { clusterConfiguration } from './cluster-configuration.js';
+import { clusterConfiguration } from '@app/config';
 import { backupConfiguration, backupLocation, ConfigurationError, gatewayConfiguration, storeConfiguration } from './index.js';
 
 const NOT_PATHS = [
@@ -58,7 +58,7 @@ describe('a setting with a path', () => {
     });
   });
 
-  it.each(['data', 'key', 'restore'])('--%s rejects what is not a path', (flag) => {
+  it.each(['data', 'key-file', 'restore'])('--%s rejects what is not a path', (flag) => {
     for (const text of NOT_PATHS)
       expect(() => clusterConfiguration([`--${flag}=${text}`], {})).toThrow(`--${flag} is ${JSON.stringify(text)}`);
   });

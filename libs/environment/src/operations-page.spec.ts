@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it } from 'vitest';
 import type { z } from 'zod';
-import { clusterSchema, FLAGS } from './cluster-configuration.js';
+import { clusterSchema, START_FLAGS } from './cluster-configuration.js';
 import { gatewaySchema, roundRobinSchema, storeSchema } from './process-configuration.js';
 import { backupSchema } from './tool-configuration.js';
 
@@ -37,7 +37,7 @@ function defaultsOf(schema: { readonly in: { readonly shape: Readonly<Record<str
 }
 
 it('the table of npm start has every flag and variable with its default', () => {
-  const flags = new Map(Object.entries(FLAGS).map(([flag, name]) => [name as string, `--${flag}`]));
+  const flags = new Map(Object.entries(START_FLAGS).map(([flag, { variable }]) => [variable as string, `--${flag}`]));
   const expected = [...defaultsOf(clusterSchema)].map(([name, text]) => [flags.get(name) ?? '', name, text]);
   expect(tableOf('npm start')).toEqual(expected);
 });

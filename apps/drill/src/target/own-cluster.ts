@@ -47,7 +47,7 @@ export async function startOwnCluster({
     '--fresh',
     '--faults',
   ];
-  const child = spawn(process.execPath, [entry, ...layout], {
+  const child = spawn(process.execPath, [entry, 'start', ...layout], {
     // In its own session, so that Ctrl-C reaches only the drill, which undoes its faults and then ends the cluster.
     detached: true,
     stdio: ['ignore', 'pipe', 'pipe'],

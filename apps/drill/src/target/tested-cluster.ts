@@ -60,7 +60,7 @@ export async function connect(options: DrillOptions, { programs, undoList, signa
       `starting a cluster of ${zones} zones with ${engine === 'cassandra' ? 'a node of Cassandra' : `${nodesPerZone} store nodes`} each`,
     );
     const own = startOwnCluster({
-      entry: path.join(programs, 'cluster', 'main.js'),
+      entry: path.join(programs, 'cli', 'main.js'),
       zones,
       nodesPerZone,
       engine,

@@ -1,5 +1,5 @@
 /** Which version of the settings each gateway runs. */
-import { adminCall } from '../admin-call.js';
+import type { AdminConnection } from '../cluster-connection.js';
 import type { ProcessRecord } from '../cluster-file.js';
 
 export interface GatewayVersion {
@@ -10,13 +10,14 @@ export interface GatewayVersion {
 
 const ANSWER_TIMEOUT_MS = 1_000;
 
-/** Of the gateways that run. @param processes of the cluster */
-export async function readVersions(processes: readonly ProcessRecord[], adminTokenFile: string): Promise<GatewayVersion[]> {
+/** Of the gateways that run. */
+export async function readVersions(cluster: AdminConnection): Promise<GatewayVersion[]> {
+  const { processes } = await cluster.status();
   const gateways = processes.filter(({ role, state }) => role === 'gateway' && state === 'running');
   return Promise.all(
     gateways.map(async (gateway): Promise<GatewayVersion> => {
       try {
-        const { settingsVersion } = await adminCall<{ settingsVersion?: number | null }>(adminTokenFile, gateway, {
+        const { settingsVersion } = await cluster.admin<{ settingsVersion?: number | null }>(gateway, {
           method: 'GET',
           path: 'state',
           timeoutMs: ANSWER_TIMEOUT_MS,

@@ -10,20 +10,20 @@ import { systemRandom } from '@app/time';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
 import { behind, readVersions } from './gateway-versions.js';
-import { runSettingsCommand, type SettingsWords } from './settings-command.js';
+import { adminCall } from '../admin-call.js';
+import type { AdminConnection } from '../cluster-connection.js';
+import { changeSettings, type SettingsChange } from './settings-command.js';
 
 const token = randomBytes(32).toString('hex');
 let directory: string;
 let adminTokenFile: string;
 let processes: ProcessRecord[];
-let lines: string[];
 const servers: { close(): Promise<unknown> }[] = [];
 beforeEach(() => {
   directory = mkdtempSync(path.join(tmpdir(), 'triptych-settings-'));
   adminTokenFile = path.join(directory, 'admin.token');
   writeFileSync(adminTokenFile, token, { mode: 0o600 });
   processes = [];
-  lines = [];
 });
 afterEach(async () => {
   for (const server of servers.splice(0)) await server.close();
@@ -74,20 +74,16 @@ async function silentGateway(name: string): Promise<void> {
   processes.push({ name, role: 'gateway', state: 'running', adminPort: (server.address() as AddressInfo).port } as ProcessRecord);
 }
 
-const run = (words: Partial<SettingsWords>) =>
-  runSettingsCommand(
-    { rest: [], ...words },
-    {
-      adminTokenFile,
-      readCluster: () => Promise.resolve({ processes } as unknown as ClusterRecord),
-      print: (line) => lines.push(line),
-    },
-  );
+const cluster: AdminConnection = {
+  status: () => Promise.resolve({ processes } as unknown as ClusterRecord),
+  admin: (process, call) => adminCall(adminTokenFile, process, call),
+};
+const change = (set: SettingsChange['set'], reason?: string) => changeSettings(cluster, { set, reason }, 100);
 
 it('sends a change to the gateway that knows most, and names those that do not follow', async () => {
   const [a, b] = [await gateway('gateway-a', 4), await gateway('gateway-b', 7)];
   await gateway('gateway-c');
-  await run({ rest: ['read-level=one', 'experiment.new-rows = 5%'], unset: 'user-limit', reason: 'why not' });
+  const { lines } = await change({ 'read-level': 'one', 'experiment.new-rows': '5%', 'user-limit': null }, 'why not');
   expect(a.posted).toEqual([]);
   expect(b.posted).toEqual([
     { set: { 'read-level': 'one', 'experiment.new-rows': '5%', 'user-limit': null }, by: expect.any(String), reason: 'why not' },
@@ -108,39 +104,27 @@ it('turns to the next gateway if one fails, but not if the change is refused', a
     throw new TriptychError('REQUEST_INVALID', 'user-limit is "0": expected more');
   });
   const last = await gateway('gateway-c', 1);
-  await expect(run({ rest: ['user-limit=0'] })).rejects.toThrow(/^user-limit is "0": expected more$/);
+  await expect(change({ 'user-limit': '0' })).rejects.toThrow(/^user-limit is "0": expected more$/);
   expect([refusing.posted.length, last.posted.length]).toEqual([1, 0]);
 });
 
 it('says so if no gateway can do it', async () => {
-  await expect(run({ rest: ['a=1'] })).rejects.toThrow('no gateway answers');
+  await expect(change({ a: '1' })).rejects.toThrow('no gateway responds');
   await gateway('gateway-a');
-  await expect(run({ rest: ['a=1'] })).rejects.toThrow(
-    'all gateways run a release without settings at run time: upgrade them first',
-  );
+  await expect(change({ a: '1' })).rejects.toThrow('all gateways run a release without runtime settings: upgrade them first');
   await gateway('gateway-b', 1, () => {
     throw new TriptychError('STORE_WRITE_UNCERTAIN', 'who knows');
   });
-  await expect(run({ rest: ['a=1'] })).rejects.toThrow(
-    'no gateway could do it: gateway-b answered 503. The change may be in force all the same: see settings --history',
+  await expect(change({ a: '1' })).rejects.toThrow(
+    'the request failed on every gateway: gateway-b answered 503. The change may have been applied anyway: check with npx triptych settings --history',
   );
-});
-
-it('refuses words that are no change, before it sends anything', async () => {
-  await gateway('gateway-a', 1);
-  await expect(run({ rest: ['read-level=quorum,', 'one'] })).rejects.toThrow(
-    '"one" has no value: expected NAME=VALUE, in quotes if there are spaces',
-  );
-  await expect(run({ rest: ['read-level', 'one'] })).rejects.toThrow('"read-level" has no value: expected NAME=VALUE');
-  await expect(run({ rest: ['a=1'], unset: 'b,a' })).rejects.toThrow('a is named twice');
-  await expect(run({ at: 'yesterday' })).rejects.toThrow('"yesterday" is not a date and time');
 });
 
 it('status names gateways that are behind, and says nothing while there are no changes', async () => {
   await gateway('gateway-a', 0);
   await gateway('gateway-b', null);
   await silentGateway('gateway-d');
-  const told = async (): Promise<string[]> => behind(await readVersions(processes, adminTokenFile));
+  const told = async (): Promise<string[]> => behind(await readVersions(cluster));
   expect(await told()).toEqual([]);
   await gateway('gateway-c', 2);
   expect(await told()).toEqual([

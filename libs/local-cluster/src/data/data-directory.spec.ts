@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { clusterConfiguration } from '@app/environment';
+import { clusterConfiguration } from '@app/config';
 import { zoneId } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { writeClusterFile, type ClusterRecord, planCluster } from '@app/cluster-admin';

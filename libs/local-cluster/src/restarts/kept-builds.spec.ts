@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, wri
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, it, vi } from 'vitest';
-import { runCommand } from '../../../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../../../apps/cli/src/testing/cluster-commands.js';
 import { readClusterFile } from '@app/cluster-admin';
 import { entriesIn } from '../supervisor/entries.js';
 import { KeptBuilds } from './kept-builds.js';
@@ -35,9 +35,7 @@ function cluster(release: string, stubSettings: NodeJS.ProcessEnv = {}, more: Pa
 
 async function command(...words: string[]) {
   const said: string[] = [];
-  await runCommand([...words, '--data', stubs.directory], {}, (line) => said.push(line), dist()).catch((error: Error) =>
-    said.push(error.message),
-  );
+  await runOn(stubs.directory, words, (line) => said.push(line), dist()).catch((error: Error) => said.push(error.message));
   return said;
 }
 const releases = (one: Supervisor) => one.processes.map(({ name, release }) => `${name} ${release}`);
@@ -57,7 +55,7 @@ it('a process that is started again keeps its release until it is upgraded; supe
   expect([releases(one), pidOf(one, 'round-robin')]).toEqual([['round-robin v1', 'gateway-a v2', 'a1 v2'], robin]);
   const status = await command('status');
   expect(status.slice(1, 5).map((line) => line.split(/ {2,}/).at(-1))).toEqual(['release', 'v1', 'v2', 'v2']);
-  expect(status).toContain('the supervisor is of release v1: it changes at the next npm start');
+  expect(status).toContain('the supervisor is of release v1: it changes at the next npx triptych start');
   expect(readClusterFile(stubs.directory)).toEqual(one.status());
 
   await one.stop();
@@ -66,25 +64,25 @@ it('a process that is started again keeps its release until it is upgraded; supe
     ['round-robin v3', 'gateway-a v3', 'a1 v3'],
     ['v2', 'v3'],
   ]);
-  expect((await command('upgrade', '--back')).at(-1)).toBe('done: zone-a runs v2');
+  expect((await command('upgrade', '--rollback')).at(-1)).toBe('done: zone-a runs v2');
   await again.stop();
   await cluster('v4', {}, { fresh: true });
   expect(kept()).toEqual(['v4']);
 });
 
-it('`upgrade --back` skips a release with which the cluster was never ready', async () => {
+it('`upgrade --rollback` skips a release with which the cluster was never ready', async () => {
   const one = await cluster('v1');
   await one.stop();
   await expect(cluster('v2', { STUB_FAILS: 'a1' })).rejects.toThrow('a1 exited with code 3 during the start');
   const three = await cluster('v3');
   expect(kept()).toEqual(['v1', 'v3']);
-  expect((await command('upgrade', '--back')).at(-1)).toBe('done: zone-a runs v1');
+  expect((await command('upgrade', '--rollback')).at(-1)).toBe('done: zone-a runs v1');
   build('v4');
   writeFileSync(path.join(dist(), 'apps/favorites-service/main.js'), 'process.exit(3)');
   expect((await command('upgrade')).at(-1)).toContain('zone-a did not come back');
   build('v5');
   expect((await command('upgrade')).at(-1)).toBe('done: zone-a runs v5');
-  expect((await command('upgrade', '--back')).at(-1)).toBe('done: zone-a runs v1');
+  expect((await command('upgrade', '--rollback')).at(-1)).toBe('done: zone-a runs v1');
   await three.stop();
 });
 
@@ -118,10 +116,10 @@ it('an upgrade runs alone, and ends with its caller', async () => {
   const left = new AbortController();
   const running = one.upgrade({ build: dist() }, () => {}, left.signal);
   expect(await command('upgrade')).toEqual([expect.stringContaining('another upgrade is in progress')]);
-  expect(await command('add', 'zone-a')).toEqual(['an upgrade is in progress']);
+  expect(await command('members', 'add', 'zone-a')).toEqual(['an upgrade is in progress']);
   await eventually('a1 runs v2', () => releases(one).includes('a1 v2') && states(one)['gateway-a'] === 'running');
   expect(await command('status')).toContain(
-    'zone-a is being upgraded to v2: if that was interrupted, repeat it, or return with upgrade --back',
+    'zone-a is being upgraded to v2: if that was interrupted, repeat it, or return with upgrade --rollback',
   );
   left.abort();
   await expect(running).rejects.toThrow(
@@ -144,5 +142,7 @@ it('is refused without a named build, on either side', async () => {
   expect(await command('upgrade')).toEqual([expect.stringMatching(/\/dist has no build\.json: run npm run build$/)]);
   await one.stop();
   await stubs.cluster({}, { zones: 1 });
-  expect(await command('upgrade')).toEqual(['this cluster has no copy of its programs to upgrade: stop it and run npm start']);
+  expect(await command('upgrade')).toEqual([
+    'this cluster has no copy of its programs to upgrade: stop it and run npx triptych start',
+  ]);
 });

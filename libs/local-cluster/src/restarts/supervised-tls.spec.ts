@@ -2,7 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { runCommand } from '../../../../apps/cluster/src/cluster-command.js';
+import { runOn } from '../../../../apps/cli/src/testing/cluster-commands.js';
 import type { Supervisor } from '../supervisor/supervisor.js';
 import { stubClusters } from '../testing/stub-clusters.js';
 
@@ -41,7 +41,7 @@ it('a cluster has no TLS until it is asked for; then it stays, and each process 
   const again = await stubs.cluster();
   expect(await seenBy(again)).toEqual(expected);
   const status: string[] = [];
-  await runCommand(['status', '--data', stubs.directory], {}, (line) => status.push(line));
+  await runOn(stubs.directory, ['status'], (line) => status.push(line));
   expect(status).toContain('TLS between processes is required');
   await again.stop();
   expect((await seenBy(await stubs.cluster({}, { fresh: true })))['a1']).toEqual(['off', undefined]);

@@ -4,15 +4,13 @@
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { rspack, type RspackOptions } from '@rspack/core';
 import { eventually } from './condition.js';
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
-const SOURCES = path.join(ROOT, 'apps', 'cluster', 'src');
 
 export interface BuiltPrograms {
   /** Holds apps/cluster/main.js and so on, and the data directories of tests. */
@@ -20,28 +18,10 @@ export interface BuiltPrograms {
   remove(): void;
 }
 
-export async function buildPrograms(): Promise<BuiltPrograms> {
+export function buildPrograms(): BuiltPrograms {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-programs-'));
-  const configurationFile = path.join(ROOT, 'rspack.config.mjs');
-  const { configurationOf } = (await import(configurationFile)) as {
-    configurationOf: (entry: Record<string, string>) => RspackOptions;
-  };
-  const configuration = configurationOf({
-    'apps/cluster/main': path.join(SOURCES, 'main.ts'),
-    'apps/cluster/cli': path.join(SOURCES, 'cli.ts'),
-    'apps/cluster/round-robin': path.join(ROOT, 'apps/round-robin/src/main.ts'),
-  });
-  // Stubs store no films, so loading them would only run into its timeout.
-  const noFilms = path.join(directory, 'no-films.js');
-  writeFileSync(noFilms, 'export const loadCatalog = async () => 0;');
-  const plugins = [new rspack.NormalModuleReplacementPlugin(/\/catalog-loader\.js$/, noFilms)];
-  await new Promise<void>((resolve, reject) => {
-    rspack({ ...configuration, plugins, output: { ...configuration.output, path: directory } }, (error, stats) => {
-      if (error) reject(error);
-      else if (stats?.hasErrors()) reject(new Error(stats.toString({ preset: 'errors-only' })));
-      else resolve();
-    });
-  });
+  for (const file of ['apps/cli/main.js', 'apps/cluster/round-robin.js'])
+    cpSync(path.join(ROOT, 'dist', file), path.join(directory, file));
   for (const program of ['gateway', 'favorites-service']) {
     mkdirSync(path.join(directory, 'apps', program));
     copyFileSync(path.join(import.meta.dirname, 'stub-child.mjs'), path.join(directory, 'apps', program, 'main.js'));
@@ -69,11 +49,10 @@ export interface RunningProgram {
 /** @param settings TRIPTYCH_* and STUB_* variables */
 export function runProgram(
   { directory }: BuiltPrograms,
-  name: string,
   words: readonly string[],
   settings: NodeJS.ProcessEnv = {},
 ): RunningProgram {
-  const child = spawn(process.execPath, [path.join(directory, 'apps', 'cluster', `${name}.js`), ...words], {
+  const child = spawn(process.execPath, [path.join(directory, 'apps/cli/main.js'), ...words], {
     cwd: directory,
     env: { PATH: process.env.PATH, ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],

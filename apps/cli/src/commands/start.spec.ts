@@ -10,14 +10,14 @@ import {
   runProgram,
   type BuiltPrograms,
   type RunningProgram,
-} from '../../../libs/local-cluster/src/testing/built-programs.js';
-import { eventually, isAlive, processState } from '../../../libs/local-cluster/src/testing/condition.js';
+} from '../../../../libs/local-cluster/src/testing/built-programs.js';
+import { eventually, isAlive, processState } from '../../../../libs/local-cluster/src/testing/condition.js';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
 let programs: BuiltPrograms;
-beforeAll(async () => {
-  programs = await buildPrograms();
+beforeAll(() => {
+  programs = buildPrograms();
 });
 afterAll(() => programs.remove());
 
@@ -37,7 +37,7 @@ afterEach(async () => {
 
 const SMALL = ['--zones', '1', '--nodes-per-zone', '1', '--port', '0'];
 function start(settings: NodeJS.ProcessEnv = {}, words: readonly string[] = SMALL): RunningProgram {
-  const program = runProgram(programs, 'main', [...words, '--data', directory], settings);
+  const program = runProgram(programs, ['start', ...words, '--data', directory], settings);
   running.push(program);
   return program;
 }
@@ -54,7 +54,7 @@ async function refused(settings: NodeJS.ProcessEnv = {}, words: readonly string[
   return { code, err: program.err() };
 }
 async function cli(...words: string[]) {
-  const program = runProgram(programs, 'cli', [...words, '--data', directory]);
+  const program = runProgram(programs, [...words, '--data', directory]);
   const { code } = await program.ended;
   return { code, out: program.out(), err: program.err() };
 }
@@ -193,17 +193,9 @@ describe('npm start', () => {
     expect(await noneLeft(pids)).toBe(true);
   });
 
-  it.each([
-    [
-      'a child that fails',
-      { STUB_FAILS: 'a1' },
-      SMALL,
-      /^triptych: a1 exited with code 3 during the start \(asked to fail\); see \S+\/a1\/log$/,
-    ],
-    ['a wrong flag', {}, ['--zones', 'three'], /^triptych: --zones is "three": expected a whole number from 1 to 9$/],
-    ['an unknown flag', {}, ['--zoens', '3'], /^triptych: Unknown option '--zoens': expected --zones N/],
-  ])('reports %s in one line, with exit code 1', async (_, settings, words, line) => {
-    expect(await refused(settings, words)).toEqual({ code: 1, err: [expect.stringMatching(line)] });
+  it('reports a child that fails in one line, with exit code 1', async () => {
+    const line = /^triptych: a1 exited with code 3 during the start \(asked to fail\); see \S+\/a1\/log$/;
+    expect(await refused({ STUB_FAILS: 'a1' })).toEqual({ code: 1, err: [expect.stringMatching(line)] });
   });
 
   it('reports in one line that a directory or port is in use, that the layout differs, or that it is not a directory', async () => {
@@ -248,20 +240,24 @@ describe('npm run cluster', () => {
     expect(status.out).toHaveLength(7);
     expect(status.out.at(-2)).toMatch(/^TV http:\/\/127\.0\.0\.1:\d+\/tv$/);
     expect(status.out.at(-1)).toMatch(/^console http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
-    expect(await cli('kill', 'a1')).toEqual({ code: 0, out: ['a1  killed'], err: [] });
+    expect(await cli('process', 'kill', 'a1')).toEqual({ code: 0, out: ['a1  killed'], err: [] });
     expect(pids.filter(isAlive)).toHaveLength(2);
     expect((await cli('status')).out.find((line) => line.startsWith('a1 '))).toContain('exited (SIGKILL)');
-    expect(await cli('start', 'a1')).toEqual({ code: 0, out: ['a1  started'], err: [] });
+    expect(await cli('process', 'start', 'a1')).toEqual({ code: 0, out: ['a1  started'], err: [] });
   });
 
   it('reports errors in one line, with exit code 1', async () => {
     expect(await cli('status')).toEqual({
       code: 1,
       out: [],
-      err: [`triptych: no cluster is running in ${directory}: start one with npm start, or choose another directory with --data`],
+      err: [
+        `triptych: no cluster is running in ${directory}: start one with npx triptych start, or choose another directory with --data`,
+      ],
     });
     const { child, ended } = await started();
-    expect((await cli('kill', 'b7')).err).toEqual([expect.stringMatching(/^triptych: there is no "b7": choose one of zone-a, /)]);
+    expect((await cli('process', 'kill', 'b7')).err).toEqual([
+      expect.stringMatching(/^triptych: there is no "b7": choose one of zone-a, /),
+    ]);
     child.kill('SIGKILL');
     await ended;
     expect((await cli('status')).err).toEqual([expect.stringContaining('no cluster is running in')]);

@@ -1,0 +1,17 @@
+import { Argument, Command } from '@commander-js/extra-typings';
+import { adminSocketIn, dataDirectoryOf, sendTls } from '@app/cluster-admin';
+import { TLS_MODES } from '@app/environment';
+import type { Context } from '../context.js';
+import { dataOption } from '../options.js';
+
+export const tls = (context: Context) =>
+  new Command('tls')
+    .summary('turn TLS between processes on or off')
+    .description(
+      'Changes the TLS mode of a running local cluster with rolling restarts. The cluster passes through the mode `optional`, in which processes accept connections with and without TLS.',
+    )
+    .addArgument(new Argument('<mode>', 'the new mode').choices(TLS_MODES))
+    .addOption(dataOption())
+    .action((mode, { data }) =>
+      sendTls(adminSocketIn(dataDirectoryOf(data, context.environment)), { mode }, context.output.print),
+    );

@@ -1,0 +1,19 @@
+import { Command, Option } from '@commander-js/extra-typings';
+import { adminSocketIn, dataDirectoryOf, readToken, TOKEN_ROLES } from '@app/cluster-admin';
+import type { Context } from '../context.js';
+import { dataOption } from '../options.js';
+
+export const token = (context: Context) =>
+  new Command('token')
+    .summary('print an access token')
+    .description('Prints an access token for a local cluster that was started with --auth. The token is valid for one day.')
+    .argument('<user>', 'the user id that the token identifies')
+    .addOption(
+      new Option('--role <role>', "grant a role; without one, the token gives access only to the user's own lists").choices(
+        TOKEN_ROLES,
+      ),
+    )
+    .addOption(dataOption())
+    .action(async (user, { role, data }) => {
+      context.output.print(await readToken(adminSocketIn(dataDirectoryOf(data, context.environment)), { user, role }));
+    });
