@@ -8,9 +8,7 @@ import { recordLastBackup } from '../node/backup/last-backup.js';
 
 export type { MarkedNode };
 
-/**
- * Writes a mark to the node's log, and emits once the mark is durable in a closed segment. Unsubscribing only drops the response.
- */
+/** Logs a mark, and emits once it is durable in a closed segment. Unsubscribing only drops the response. */
 export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswer> {
   return new Observable((subscriber) => {
     markNode(marked, mark, (answer) => {

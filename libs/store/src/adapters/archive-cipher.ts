@@ -41,10 +41,7 @@ export class ArchiveCipher {
     return new EncryptedFile(this.fileKey(name, salt), salt, prefix);
   }
 
-  /**
-   * Opens an encrypted file whose stored size is `sizeBytes`.
-   * @throws TriptychError STORE_RECORD_CORRUPT if the file is too short or its header is invalid
-   */
+  /** Opens a file of `sizeBytes` stored bytes. Throws STORE_RECORD_CORRUPT if it is too short or has a bad header. */
   open(name: string, sizeBytes: number, read: ReadPart): DecryptedFile {
     const header = read(0, HEADER_BYTES);
     if (header.length < HEADER_BYTES || header[0] !== HEADER_BYTES || sizeBytes < HEADER_BYTES + TAG_BYTES)
@@ -135,10 +132,7 @@ export class DecryptedFile {
     this.sizeBytes = plainBytesIn(storedBytes);
   }
 
-  /**
-   * Decrypts a byte range. Returns fewer bytes at the end of the file.
-   * @throws TriptychError STORE_RECORD_CORRUPT if the range was modified or the key is wrong
-   */
+  /** Decrypts up to `length` bytes. Throws STORE_RECORD_CORRUPT if they were modified or the key is wrong. */
   read(offset: number, length: number): Uint8Array {
     const end = Math.min(offset + length, this.sizeBytes);
     const parts: Uint8Array[] = [];

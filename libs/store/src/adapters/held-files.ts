@@ -18,10 +18,7 @@ export class HeldFiles implements ReadableFiles {
 
   constructor(private readonly directory: string) {}
 
-  /**
-   * Opens every file whose name satisfies `isWanted`, skipping files that are deleted in the meantime.
-   * @throws a system error if a file cannot be opened
-   */
+  /** Opens the files that satisfy `isWanted`, skipping any deleted meanwhile. Other system errors are thrown. */
   hold(isWanted: (name: string) => boolean): void {
     for (const _ of this.holding(isWanted));
   }

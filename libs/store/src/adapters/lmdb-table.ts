@@ -133,10 +133,7 @@ class LmdbTable implements OrderedTable {
   }
 }
 
-/**
- * Returns a view of the bytes just read, valid until LMDB reuses the buffer for the next read.
- * @param length the byte count in a scan; in a lookup, lmdb passes its options here instead
- */
+/** Returns a view that is valid until the next read. lmdb passes a `length` in scans, but its options in lookups. */
 function decode(bytes: Uint8Array, length: unknown): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, typeof length === 'number' ? length : bytes.length);
 }

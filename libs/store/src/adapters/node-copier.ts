@@ -23,10 +23,7 @@ export class NodeCopier {
   readonly #held: HeldFiles;
   readonly #checkpoints: readonly OfferedCheckpoint[];
 
-  /**
-   * Create the copier before sending the mark, because later checkpoints may contain writes made after the mark.
-   * @throws a system error if the checkpoints cannot be opened
-   */
+  /** Call before sending the mark, since later checkpoints may contain later writes. May throw a system error. */
   constructor(
     directory: string,
     private readonly cipher: ArchiveCipher | null = null,

@@ -43,10 +43,7 @@ export class NodeDisk implements Disk {
   #isClosed = false;
   readonly #onReleased: (() => void)[] = [];
 
-  /**
-   * Creates the directory if necessary, and locks it.
-   * @throws TriptychError STORE_FAILED if another process has the directory open, or a system error if it is unusable
-   */
+  /** Creates the directory if needed and locks it. Throws STORE_FAILED if it is in use, or a system error. */
   constructor(
     readonly directory: string,
     platform: NodeJS.Platform = process.platform,

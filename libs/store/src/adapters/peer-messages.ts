@@ -27,10 +27,7 @@ const APPLY = 1;
 const DIGEST = 2;
 const HEAD_BYTES = 96;
 
-/**
- * Returns the encoded request, or the request itself if it is sent as msgpack.
- * @param version the connection's protocol version, or null if not yet negotiated
- */
+/** Returns bytes, or the request itself if it is sent as msgpack. The protocol `version` is null until negotiated. */
 export function encodePeerRequest(request: PeerRequest, version: number | null = null): Uint8Array | PeerRequest {
   if (request.kind !== 'apply' && request.kind !== 'digest') return request;
   const isApply = request.kind === 'apply';

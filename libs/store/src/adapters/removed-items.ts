@@ -25,10 +25,7 @@ export class RemovedItems {
     private readonly tables: readonly string[],
   ) {}
 
-  /**
-   * Searches the given files of a chain.
-   * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, or a system error
-   */
+  /** Searches the given files of a chain. Throws STORE_RECORD_CORRUPT if a file is damaged, or a system error. */
   async search({ folder, cipher, names, fetch }: Omit<ArchivedChain, 'mark'>): Promise<void> {
     const release = await fetch?.();
     try {

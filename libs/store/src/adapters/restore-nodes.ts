@@ -47,10 +47,7 @@ export interface MergeOptions {
   readonly scratch: string;
   /** Called after each archived node has been merged. */
   readonly onMerged?: (chain: ArchivedChain, counts: MergeCounts) => void;
-  /**
-   * Called for a damaged chain, which is then skipped. Must throw if the other chains may lack its rows. The default always
-   * throws.
-   */
+  /** Called before a damaged chain is skipped. Must throw if the other chains may lack its rows. The default throws. */
   readonly onDamaged?: (chain: ArchivedChain, damage: Error) => void;
 }
 

@@ -64,10 +64,7 @@ export class RestoredRows {
     return this.store.versions(key, item);
   }
 
-  /**
-   * Determines which writes to a row a running cluster has lost.
-   * @param seen the `seen` field returned by a quorum read of the row in that cluster
-   */
+  /** Finds the writes to a row that a running cluster has lost. `seen` comes from a quorum read in that cluster. */
   lostWrites(key: RowKey, seen: Uint8Array): LostWrites {
     return new LostWrites(this.knowledge(key), (item) => this.versions(key, item), seen);
   }

@@ -1,7 +1,4 @@
-/**
- * Synchronously compresses and decompresses chunks of up to a few MiB. The output is deterministic, so simulations can use the
- * production implementation.
- */
+/** Synchronous compression of chunks of up to a few MiB. It is deterministic, so simulations use the real implementation. */
 export interface Compressor {
   compress(bytes: Uint8Array): Uint8Array;
   /**

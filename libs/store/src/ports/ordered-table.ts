@@ -15,11 +15,7 @@ export interface OrderedTable {
   scan(range: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void;
   /** Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. */
   apply(mutations: readonly Mutation[]): void;
-  /**
-   * Closes the table.
-   * @param lsn the last batch applied, which is made durable with the content for `openLive`; null if the content is not needed
-   *   again
-   */
+  /** Closes the table, making it durable for `openLive` with `lsn` as its last batch. If `lsn` is null, nothing is kept. */
   close(lsn: number | null, settled: Settled): void;
 }
 

@@ -10,16 +10,11 @@ import type { Mutation, WriteBatch } from '../core/codec/log-record.js';
 
 export type { Mutation, WriteBatch };
 
-/**
- * When a write settles. 'commit': once it is on disk. 'periodic': once the OS has it, to be synced later (see EngineSettings).
- */
+/** A write settles once it is on disk ('commit'), or once the OS has it ('periodic'; EngineSettings schedules the sync). */
 export type Durability = 'commit' | 'periodic';
 
 export interface StorageEngine {
-  /**
-   * Returns a copy of the value, or undefined if the key does not exist.
-   * @throws TriptychError STORE_RECORD_CORRUPT if the record fails its checksum
-   */
+  /** Returns a copy of the value, or undefined if there is none. Throws STORE_RECORD_CORRUPT if its checksum fails. */
   get(key: Uint8Array): Uint8Array | undefined;
   /**
    * Calls `visit` for each record with start <= key < end, in key order (descending with `reverse`), until it returns false. Key and value
@@ -54,10 +49,7 @@ export interface StorageEngine {
    * checkpoints can omit this method.
    */
   onDamage?(repair: (keys: readonly Uint8Array[]) => void): void;
-  /**
-   * Takes a checkpoint now. Used when a checkpoint or the log after it is damaged, to make recovery less dependent on those
-   * files.
-   */
+  /** Takes a checkpoint now, so that recovery depends less on a checkpoint or log segment that was found damaged. */
   takeCheckpoint(): void;
   /**
    * Closes the log's current segment for a backup. `closed` receives the file name once the file is immutable, and is not called
@@ -118,8 +110,6 @@ export interface Recovery {
   readonly tornBytes: number;
   /** Recovery discarded complete batches after a gap, which `periodic` durability allows. Acknowledged writes may be missing. */
   readonly isCut: boolean;
-  /**
-   * Some tables have been periodic since the last clean stop. They may lack acknowledged writes, whatever their current setting.
-   */
+  /** Some tables were periodic since the last clean stop. They may lack acknowledged writes, whatever their setting now. */
   readonly wasPeriodic: boolean;
 }

@@ -136,9 +136,7 @@ export interface PeerTransport {
    * synchronously.
    */
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply>;
-  /**
-   * Returns whether the connection state suggests that the node is down. This is only a hint for choosing which nodes to query.
-   */
+  /** Returns whether the connection state suggests that the node is down. Only a hint for choosing nodes to query. */
   isDown(node: NodeId): boolean;
   /** Makes a non-member callable until the returned function is called. Omitted by transports that can call any node. */
   connectTo?(member: RingMember): Cancel;

@@ -1,6 +1,4 @@
-/**
- * Counts the requests received since startup, by peer and kind. Shows which nodes repair this one, and whether a write arrived.
- */
+/** Counts requests since startup by peer and kind, to show which nodes repair this one and whether a write arrived. */
 import type { PeerRequest } from '../ports/transport.js';
 
 export class PeerMessageCounts {

@@ -92,9 +92,7 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly release?: string;
   /** Number of copies of each row, fixed at bootstrap. Defaults to 3, or to the number of members if that is lower. */
   readonly replicationFactor?: number;
-  /**
-   * The loss that the cluster must survive with a quorum. Checked at startup and on membership changes. Defaults to 'nothing'.
-   */
+  /** The loss that a quorum must survive, checked at startup and on membership changes. Defaults to 'nothing'. */
   readonly survive?: Survival;
   /** An engine that the caller has already opened, for example with custom settings or by `openOrSetAside`. `stop` closes it. */
   readonly opened?: { readonly engine: StorageEngine; readonly recovery: Recovery };

@@ -39,10 +39,7 @@ export type HoldRule = (message: SimMessage) => boolean;
 export class SimNetwork {
   quality: LinkQuality = GOOD_LINK;
   hold: HoldRule | null = null;
-  /**
-   * Called for each message on arrival; if it returns false, the message is lost. Tests use it to count messages, compare runs and
-   * inject faults.
-   */
+  /** Called as each message arrives; returning false drops it. Used to count messages, compare runs and inject faults. */
   onDelivery: ((message: SimMessage) => boolean | void) | null = null;
   readonly #handlers = new Map<string, CallHandler>();
   readonly #cut = new Set<string>();

@@ -187,10 +187,7 @@ export class TestBackup {
 
 const numberOf = (mark: string): number => Number(mark.slice('mark-'.length));
 
-/**
- * Stops an empty cluster, fills it with the rows of the archived nodes, and restarts it.
- * @throws the errors of `replayToMark`, leaving the cluster stopped
- */
+/** Stops an empty cluster, fills it from the chains, and restarts it. If `replayToMark` throws, it stays stopped. */
 export function restoreInto(into: TestCluster, chains: readonly MemoryChain[]): void {
   const { clock } = into;
   for (const name of into.nodes) into.shutDown(name);

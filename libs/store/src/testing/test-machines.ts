@@ -219,9 +219,7 @@ export class TestMachines {
     return this.disk(name).snapshot();
   }
 
-  /**
-   * Kills the process and restores old content, as a copy on another device or as an in-place rollback. Call `start` afterwards.
-   */
+  /** Kills the process and restores old content, as a copy or as an in-place rollback. Call `start` afterwards. */
   restoreDisk(name: string, snapshot: SimDiskSnapshot, as: 'copy' | 'rollback' = 'rollback'): void {
     this.crash(name);
     this.disk(name).restore(snapshot, as);

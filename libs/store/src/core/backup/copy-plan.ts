@@ -49,10 +49,7 @@ const CHAIN_LENGTH_MAX = 3;
 /** A chain below this size replays in seconds, so its length is no reason to replace it. */
 const SHORT_CHAIN_BYTES = 256 * 1024 * 1024;
 
-/**
- * Returns the files to copy, or null if the offer has a gap because the node trimmed its log during the listing.
- * @param chain the chain to continue, or null if there is none
- */
+/** Plans a copy that continues `chain`, if any. Returns null if the node trimmed its log while it was being listed. */
 export function planCopy(chain: ChainState | null, { checkpoints, segments }: Offer): CopyPlan | null {
   const next = chain === null ? -1 : segments.findIndex(({ firstLsn }) => firstLsn === chain.throughLsn + 1);
   if (chain !== null && next >= 0) {

@@ -26,10 +26,7 @@ const NOTHING: ItemRepair = { writes: [], isOutdated: false };
 export class LostWrites {
   readonly #applied: CausalContext;
 
-  /**
-   * @param versionsOf returns the live versions of an item in the backup
-   * @param seen the `seen` field returned by a quorum read of the row in the cluster
-   */
+  /** `versionsOf` returns an item's live versions in the backup. `seen` comes from a quorum read in the cluster. */
   constructor(
     private readonly backup: RowKnowledge,
     private readonly versionsOf: (item: string) => readonly LiveDelta[],
@@ -55,10 +52,7 @@ export class LostWrites {
     return { writes: isProbablyRemoved ? [] : writes, isOutdated: false, isDoubtful: true };
   }
 
-  /**
-   * Returns the repair for an item that is present in the cluster.
-   * @param removal a removal of the item prepared in the cluster, which lists the item's live dots there
-   */
+  /** Returns the repair for an item that the cluster has. `removal`, prepared there, lists the item's live dots. */
   ofPresent(item: string, removal: Uint8Array): ItemRepair {
     const dots = decodeDelta(removal).supersedes;
     if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;

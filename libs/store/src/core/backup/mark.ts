@@ -36,10 +36,7 @@ export function markBatch({ id, sentAtMs }: Mark): WriteBatch {
   ];
 }
 
-/**
- * Decodes a log mutation, whose value is sealed, as a mark. Returns null if it is not a mark.
- * @throws TriptychError STORE_RECORD_CORRUPT
- */
+/** Decodes a sealed log mutation as a mark, or returns null if it is not one. May throw STORE_RECORD_CORRUPT. */
 export function markIn({ key, value }: Mutation): Mark | null {
   if (value === null || Buffer.compare(key, MARK_KEY) !== 0) return null;
   return ByteReader.decode(unseal(key, value) ?? new Uint8Array(0), (reader) => {

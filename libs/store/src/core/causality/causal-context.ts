@@ -16,10 +16,7 @@ export class CausalContext {
   #bytes: Uint8Array | null = null;
   #wasEncoded = false;
 
-  /**
-   * @param actors sorted; the array may be shared with the context that this one was derived from
-   * @param ranges the intervals of each actor, never empty
-   */
+  /** `actors` is sorted, and may be shared between contexts. `ranges` holds at least one interval for each actor. */
   private constructor(
     private readonly actors: readonly ActorId[],
     private readonly ranges: readonly Intervals[],
@@ -134,9 +131,7 @@ export class CausalContext {
     }
   }
 
-  /**
-   * Layout: actor count; for each actor in order, its 8-byte id and interval count; for each interval, the gap and the length.
-   */
+  /** Layout: actor count; per actor, sorted: 8-byte id and interval count; per interval: preceding gap and length. */
   encode(writer: ByteWriter): void {
     if (this.actors.length < 2 || !this.#wasEncoded) {
       this.#wasEncoded = true;

@@ -57,9 +57,7 @@ export class HybridLogicalClock {
     return true;
   }
 
-  /**
-   * Like `observe`, for a reading in a peer's reply. Also adopts a reading that is too far ahead if most of `peers` are ahead.
-   */
+  /** Like `observe`, for a peer's reply. Adopts even a reading that is too far ahead if most of `peers` are ahead. */
   observePeer(peer: string, peers: readonly string[], remote: number, wallMs: number): boolean {
     const isAhead = Number.isSafeInteger(remote) && physicalMs(remote) > wallMs + this.maxAheadMs;
     if (!isAhead) this.#ahead.delete(peer);

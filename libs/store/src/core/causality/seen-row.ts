@@ -44,9 +44,7 @@ export const NOTHING_SEEN: SeenRow = {
   forgotten: 'nothing',
 };
 
-/**
- * Updates the session after a read. `row` covers everything that the session had seen, unless all replicas have lost part of it.
- */
+/** Updates the session after a read. `row` covers all that the session had seen, unless every replica lost part of it. */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
   const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
   // A dot that only one replica has seen remains pending for as long as a write that may supersede it is pending.

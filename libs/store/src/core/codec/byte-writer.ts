@@ -1,6 +1,4 @@
-/**
- * Writes the binary disk and wire formats. Unlike msgpack, it guarantees that equal values have equal bytes, and so equal hashes.
- */
+/** Writes the binary disk and wire formats. Unlike with msgpack, equal values always have equal bytes and hashes. */
 import { assert, InvariantViolation, TriptychError } from '@app/contracts';
 
 /** HEX_VALUES maps character codes to digit values. A non-digit maps to NO_DIGIT, which pushes the byte out of range. */
@@ -117,10 +115,7 @@ export class ByteWriter {
     this.fixed(bytes);
   }
 
-  /**
-   * Writes the byte count as a varint, then the text as UTF-8.
-   * @throws TriptychError REQUEST_INVALID on an unpaired surrogate, which UTF-8 cannot encode
-   */
+  /** Writes length-prefixed UTF-8. Throws REQUEST_INVALID on an unpaired surrogate, which UTF-8 cannot encode. */
   string(text: string): void {
     const { length } = text; // read once: V8 cannot cache the property, since strings have many shapes
     if (length < 0x80 && this.#shortAscii(text, length)) return;
@@ -144,10 +139,7 @@ export class ByteWriter {
     this.#at = start + length;
   }
 
-  /**
-   * Writes NUL-terminated ASCII, so that composite keys sort like tuples of their strings.
-   * @throws TriptychError REQUEST_INVALID if the text contains NUL or a non-ASCII character
-   */
+  /** Writes NUL-terminated ASCII, so that keys sort like tuples of strings. Throws REQUEST_INVALID on NUL or non-ASCII. */
   ordered(text: string): void {
     this.#reserve(text.length + 1);
     for (let i = 0; i < text.length; i++) {

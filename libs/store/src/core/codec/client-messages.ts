@@ -190,10 +190,7 @@ const CODECS: Readonly<Record<string, Pick<MessageCodec<never, unknown>, 'encode
   [PATTERNS.list]: LIST,
 };
 
-/**
- * Returns the payload of a request: bytes for the three patterns above, otherwise the request itself, to be sent as msgpack.
- * @param version the connection's protocol version, or null if not yet negotiated
- */
+/** Encodes the three patterns above; other requests go as msgpack. The protocol `version` is null until negotiated. */
 export function encodeClientRequest(pattern: string, request: unknown, version: number | null = null): unknown {
   return CODECS[pattern]?.encodeRequest(request as never, version) ?? request;
 }

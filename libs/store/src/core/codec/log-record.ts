@@ -57,10 +57,7 @@ export function encodeFileHeader(kind: keyof typeof MAGIC, lsn: number): Uint8Ar
   return writer.finish();
 }
 
-/**
- * Returns the LSN in a file's header, or null if the header is missing or damaged.
- * @throws TriptychError STORE_FAILED if the version is not supported
- */
+/** Returns the header's LSN, or null if the header is missing or damaged. Throws STORE_FAILED on an unknown version. */
 export function decodeFileHeader(kind: keyof typeof MAGIC, bytes: Uint8Array): number | null {
   if (bytes.length < FILE_HEADER_BYTES) return null;
   const reader = new ByteReader(bytes.subarray(0, FILE_HEADER_BYTES));

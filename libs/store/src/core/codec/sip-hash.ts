@@ -6,9 +6,7 @@
  */
 import { assert } from '@app/contracts';
 
-/**
- * Hashes bytes[start, end) with a 16-byte key into four 32-bit words. Word 0 holds the first four output bytes, little-endian.
- */
+/** Hashes bytes[start, end) with a 16-byte key, and writes the output to `target` as four little-endian 32-bit words. */
 export function sipHashWords(key: Uint8Array, bytes: Uint8Array, target: Uint32Array, start = 0, end = bytes.length): void {
   assert(key.length === 16, 'a SipHash key must have 16 bytes');
   const k0l = word(key, 0);
@@ -109,9 +107,7 @@ export function sipHash128(key: Uint8Array, bytes: Uint8Array, target = new Uint
   return target;
 }
 
-/**
- * Returns the first eight output bytes, big-endian. This differs from standard 64-bit SipHash, which has another initial state.
- */
+/** Returns the first eight output bytes, big-endian. Standard 64-bit SipHash differs: it has another initial state. */
 export function sipHash64(key: Uint8Array, bytes: Uint8Array, start = 0, end = bytes.length): bigint {
   sipHashWords(key, bytes, scratch, start, end);
   view.setUint32(0, scratch[0]!, true);

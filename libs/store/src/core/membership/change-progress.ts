@@ -14,14 +14,9 @@ export interface ChangeStatus {
    * tolerates one failure fewer than usual.
    */
   readonly waitingFor: readonly NodeId[];
-  /**
-   * Estimated remaining time in ms, extrapolated from the progress so far. Null if there is no progress or the change is stuck.
-   */
+  /** Remaining time in ms, extrapolated from the progress so far. Null if there is none or the change is stuck. */
   readonly estimatedLeftMs: number | null;
-  /**
-   * The longest time in ms that a node in `waitingFor` has gone without progress. If all are done, the time since the last
-   * finished.
-   */
+  /** Longest time without progress among `waitingFor`, in ms. If all are done, the time since the last one finished. */
   readonly stalledForMs: number;
   readonly isStuck: boolean;
 }

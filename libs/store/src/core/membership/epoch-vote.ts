@@ -34,9 +34,7 @@ export interface Vote {
 
 export const NO_VOTE: Vote = { promised: null, accepted: null };
 
-/**
- * Identifies an epoch across clusters. The number is not enough, because two clusters may be bootstrapped under the same name.
- */
+/** Identifies an epoch across clusters. Two clusters bootstrapped under one name use the same epoch numbers. */
 export interface EpochName {
   readonly epoch: number;
   readonly hash: string;
@@ -69,10 +67,7 @@ export class Proposal {
   readonly #refusals = new Set<NodeId>();
   #highest: Acceptance | null = null;
 
-  /**
-   * @param electorates the sets of voters; a majority of each is required
-   * @param value the value to propose, or null to only complete a decision that another proposer may have started
-   */
+  /** A majority of each electorate is required. A null `value` only completes a decision that is already in progress. */
   constructor(
     readonly ballot: Ballot,
     private readonly electorates: readonly (readonly NodeId[])[],
@@ -103,9 +98,7 @@ export class Proposal {
     return isMajorityOfEach(this.electorates, possible) ? 'waiting' : 'lost';
   }
 
-  /**
-   * The value to propose after a majority of promises: the accepted value with the highest ballot, or else the proposer's own.
-   */
+  /** The value to propose after phase 1: the accepted value with the highest ballot, or else the proposer's own. */
   get choice(): Uint8Array | null {
     return this.#highest?.value ?? this.value;
   }

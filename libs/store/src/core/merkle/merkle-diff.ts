@@ -70,10 +70,7 @@ export class MerkleDiff {
   }
 }
 
-/**
- * Responds to a request with the child hashes of the queried tree nodes, or with no bytes if the roots match.
- * @throws TriptychError STORE_RECORD_CORRUPT
- */
+/** Returns the child hashes of the queried nodes, or no bytes if the roots match. May throw STORE_RECORD_CORRUPT. */
 export function answerDiff(tree: SharedTree, question: Uint8Array): Uint8Array {
   const reader = new ByteReader(question);
   const level = reader.u8();

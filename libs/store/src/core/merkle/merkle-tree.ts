@@ -57,10 +57,7 @@ export class MerkleTree {
     this.toggle(leaf, change);
   }
 
-  /**
-   * Overwrites a leaf corrupted in memory, without touching its slot, which may still be correct. Call `recomputeSlot`
-   * afterwards.
-   */
+  /** Overwrites a leaf corrupted in memory. Its slot may be correct and is left alone: call `recomputeSlot` next. */
   overwriteLeaf(leaf: number, hash: Uint8Array): void {
     this.#leaves.at(leaf).set(hash);
   }
@@ -80,9 +77,7 @@ export class MerkleTree {
     return this.#leaves.at(leaf);
   }
 
-  /**
-   * Returns the hash of tree node `index` (0 to 16^level - 1) at `level` (0 to 4), over the slots whose entry in `slots` is 1.
-   */
+  /** Returns the hash of node `index` (below 16^level) at `level` (0 to 4), over the slots marked 1 in `slots`. */
   hash(level: number, index: number, slots: Uint8Array): Uint8Array {
     if (level === LEAF_LEVEL) return slots[slotOfLeaf(index)] === 1 ? this.leaf(index) : EMPTY_HASH;
     const width = FAN_OUT ** (SLOT_LEVEL - level);

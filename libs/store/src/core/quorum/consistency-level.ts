@@ -31,9 +31,7 @@ const REQUIRED: Readonly<Record<ConsistencyLevel, Count>> = {
 
 const FORGOTTEN: Readonly<Record<SeenRow['forgotten'], Count>> = { nothing: () => 0, 'on-quorum': majority, anywhere: all };
 
-/**
- * Returns the number of replicas that a level requires. For TWO, this can exceed `replicationFactor`, which must be at least 1.
- */
+/** Returns the number of replicas that a level requires. For TWO, this can exceed `replicationFactor` (at least 1). */
 export function replicasRequired(level: ConsistencyLevel, replicationFactor: number): number {
   assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'the replication factor must be at least 1');
   return REQUIRED[level](replicationFactor);
@@ -57,10 +55,7 @@ export function escalatedVotes(votes: number, replicationFactor: number): number
 /** Levels that require regions, which are not implemented yet. */
 const REGIONAL_LEVELS = ['LOCAL_ONE', 'LOCAL_QUORUM', 'EACH_QUORUM'];
 
-/**
- * Parses a level name, ignoring case.
- * @throws TriptychError LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS
- */
+/** Parses a level name, ignoring case. Throws LEVEL_UNKNOWN or LEVEL_NEEDS_REGIONS. */
 export function parseLevel(name: string): ConsistencyLevel {
   const upper = name.toUpperCase();
   const level = CONSISTENCY_LEVELS.find((each) => each === upper);

@@ -1,6 +1,4 @@
-/**
- * Counts the votes of a row's replicas for a read or write. Only a response counts as a vote, never a failure detector verdict.
- */
+/** Counts the votes of a row's replicas for a read or write. Only a response is a vote, never a failure detector verdict. */
 import { assert, InvariantViolation, type NodeId } from '@app/contracts';
 
 /** 'unreachable' lets a coordinator fail before its deadline. */
@@ -44,9 +42,7 @@ export class VoteCount {
     return this.#votes;
   }
 
-  /**
-   * The number of replicas that have voted or still may, taking the minimum over the sets. Reported when a quorum is unreachable.
-   */
+  /** The number of replicas that have voted or still may (minimum over the sets). Reported if a quorum is unreachable. */
   get alive(): number {
     return this.#alive;
   }

@@ -15,10 +15,7 @@ export class WriteQuorum extends VoteCount {
   /** The replicas for which a stand-in holds the write. Allocated on first use. */
   #stoodInFor: Set<NodeId> | null = null;
 
-  /**
-   * Returns all replicas not known to be down, or none if the quorum is already unreachable, so that a rejected write has no
-   * effect.
-   */
+  /** Returns the replicas not known to be down, or none if the quorum is unreachable, so a rejected write has no effect. */
   toSend(): NodeId[] {
     if (this.outcome === 'unreachable') return [];
     const sending: NodeId[] = [];

@@ -1,6 +1,4 @@
-/**
- * Groups a ring's slots by their replicas. Any node of a set can report for the whole set, and per-set counts sum to the total.
- */
+/** Groups a ring's slots by their replicas. Any node can report for its set, and per-set counts sum to the total. */
 import type { NodeId } from '@app/contracts';
 import { sipHash128 } from '../codec/sip-hash.js';
 import { firstTokenOfSlot, SLOT_COUNT } from './token-allocator.js';

@@ -13,10 +13,7 @@ export type Token = bigint & { readonly __brand: 'Token' };
 const RING_KEY = Buffer.from('triptych ring v1', 'latin1');
 const writer = new ByteWriter(256);
 
-/**
- * Returns the first 64 bits of SipHash-2-4-128 over the length-prefixed table and row names.
- * @throws TriptychError REQUEST_INVALID if a name is not well-formed Unicode
- */
+/** Returns 64 bits of SipHash-2-4-128 over the length-prefixed names. Throws REQUEST_INVALID on malformed Unicode. */
 export function tokenOf(table: string, row: string): Token {
   if (row === last.row && table === last.table) return last.token;
   writer.clear();

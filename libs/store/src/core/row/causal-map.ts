@@ -27,9 +27,7 @@ export interface DeltaEffect {
   readonly versions: readonly LiveDelta[];
 }
 
-/**
- * Applies a delta to its item's live `versions`. Idempotent, commutative and associative. Returns null if it was already applied.
- */
+/** Applies a delta to its item's live `versions`; null if already applied. Idempotent, commutative and associative. */
 export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], delta: Delta): DeltaEffect | null {
   if (row.context.has(delta.dot)) return null;
   let voided = row.voided;
@@ -60,10 +58,7 @@ export const coversKnowledge = (mine: RowKnowledge, other: RowKnowledge): boolea
 export const sameKnowledge = (a: RowKnowledge, b: RowKnowledge): boolean =>
   a === b || (a.context.equals(b.context) && a.voided.equals(b.voided));
 
-/**
- * Merges the knowledge of a whole-row snapshot. A partial row must not extend the context: it says nothing about other items
- * (F6).
- */
+/** Merges a whole-row snapshot's knowledge. A partial row says nothing about other items, so it must not be merged (F6). */
 export function mergeKnowledge(mine: RowKnowledge, theirs: RowKnowledge): RowKnowledge {
   const context = mine.context.union(theirs.context);
   return { context, voided: mine.voided.union(theirs.voided).minus(context) };

@@ -46,10 +46,7 @@ export function encodeVersions(
   }
 }
 
-/**
- * Decodes an item's record. `item` is the name from the record's key.
- * @throws TriptychError STORE_RECORD_CORRUPT
- */
+/** Decodes an item's record. `item` is the name from the record's key. May throw STORE_RECORD_CORRUPT. */
 export function decodeItem(bytes: Uint8Array, item: string): readonly LiveDelta[] {
   return ByteReader.decode(bytes, (reader) => {
     const format = reader.format('item record', ITEM_FORMAT, WHOLE_DELTAS);
@@ -57,10 +54,7 @@ export function decodeItem(bytes: Uint8Array, item: string): readonly LiveDelta[
   });
 }
 
-/**
- * The inverse of `encodeVersions`. `readValue` returns the value of each cell, as a view.
- * @throws TriptychError STORE_RECORD_CORRUPT
- */
+/** The inverse of `encodeVersions`. `readValue` returns a view of each cell's value. May throw STORE_RECORD_CORRUPT. */
 export function decodeVersions(reader: ByteReader, item: string, readValue: () => Uint8Array): readonly LiveDelta[] {
   return reader.list(() => decodeVersion(reader, item, readValue));
 }

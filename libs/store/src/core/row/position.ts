@@ -75,9 +75,7 @@ export function positionBetween(a: string, b: string | null, hlc: number, dot: D
   return isBetween && position.length <= MAX_POSITION_LENGTH ? position : null;
 }
 
-/**
- * Encodes a dot as its counter, 6 digits of its actor, and the counter's length. Read from the end, this suffix is unambiguous.
- */
+/** Encodes a dot's counter, 6 digits of its actor, and the counter's length: an unambiguous suffix, read from the end. */
 export function dotDigits(dot: Dot): string {
   return latin1Of(spelled, 0, spellDot(dot, 0));
 }

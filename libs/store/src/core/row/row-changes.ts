@@ -22,10 +22,7 @@ export interface KnownOperations {
   versionsOf(item: string): readonly LiveDelta[];
 }
 
-/**
- * @param seen the context of the earlier state
- * @param missing all operations of the later state that are not in `seen`
- */
+/** `seen` is the context of the earlier state, and `missing` holds all later operations that are not in `seen`. */
 export function rowChanges(
   seen: CausalContext,
   missing: readonly Delta[],
@@ -50,9 +47,7 @@ export function rowChanges(
   return changes;
 }
 
-/**
- * Returns the item as it appeared in the earlier state, or 'unknown' if a version that may have been visible is no longer known.
- */
+/** Returns the item as the earlier state showed it, or 'unknown' if a version that may have been shown is forgotten. */
 function visibleBefore(
   seen: CausalContext,
   missing: readonly Delta[],

@@ -12,9 +12,7 @@ import { isCell, isPlace, type Delta, type LiveDelta } from './delta.js';
 
 /** A session's earlier writes to one item whose outcome is unknown. */
 export interface PendingWrites {
-  /**
-   * Taken from the retry token and from the session token, which also lists the dots that these writes supersede (seen-row.ts).
-   */
+  /** From the retry token and the session token, which also lists the dots that these writes supersede (seen-row.ts). */
   readonly dots: readonly Dot[];
   /** The delta in the retry token, or null if there is no retry token. */
   readonly delta: Delta | null;

@@ -18,17 +18,11 @@ export interface TableSchema {
   readonly attributes?: boolean;
   /** Whether nodes count the rows that contain each item (item-counts.ts). */
   readonly counted?: boolean;
-  /**
-   * When a write counts as stored: once synced (`commit`, the default), or once handed to the OS (`periodic`, synced within 10
-   * s).
-   */
+  /** A write is stored once synced (`commit`, the default), or once the OS has it (`periodic`, synced within 10 s). */
   readonly durability?: 'commit' | 'periodic';
   /** The level for requests that do not specify one. Defaults to QUORUM. */
   readonly level?: Exclude<ConsistencyLevel, 'ANY'>;
-  /**
-   * Allows sloppy quorums: other nodes may stand in for replicas, which voids the level's guarantees. Does not apply at SESSION,
-   * ALL or LINEARIZABLE.
-   */
+  /** Lets other nodes stand in for replicas, voiding the level's guarantees. Ignored at SESSION, ALL and LINEARIZABLE. */
   readonly sloppy?: boolean;
   /**
    * Set this when adding a table to a running cluster. Requests for the table are then rejected until every member has it
@@ -38,7 +32,5 @@ export interface TableSchema {
   readonly addedLater?: boolean;
 }
 
-/**
- * Lets an item's record hold over 100 concurrent versions. Replicas that had to reject different versions would never converge.
- */
+/** Leaves room in a record for over 100 concurrent versions. Replicas that rejected different ones would never converge. */
 export const VALUE_MAX_BYTES = 8 * 1024;

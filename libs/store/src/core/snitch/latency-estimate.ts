@@ -37,9 +37,7 @@ export class LatencyEstimate {
     if (this.#averageMs === null || waitedMs > this.#averageMs) this.#average(waitedMs, nowMs);
   }
 
-  /**
-   * Returns the `fraction` quantile (0 to 1) of the latencies of the last 5 to 10 s, in ms, or null if there are too few samples.
-   */
+  /** Returns the `fraction` quantile (0 to 1) of the last 5 to 10 s, in ms, or null if there are too few samples. */
   quantileMs(fraction: number, nowMs: number): number | null {
     this.#turn(nowMs);
     let total = 0;

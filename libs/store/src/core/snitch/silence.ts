@@ -67,9 +67,7 @@ export class Silence {
     this.#probedSinceMs = null;
   }
 
-  /**
-   * Records that this process was stalled for the last `forMs`. Safe to call for every late timer: overlapping stalls count once.
-   */
+  /** Records that this process stalled for the last `forMs`. Overlapping stalls, as from several late timers, count once. */
   stoodStill(forMs: number, nowMs: number): void {
     this.#turn(nowMs);
     this.#usual(TIMES_OWN_STALL * forMs);

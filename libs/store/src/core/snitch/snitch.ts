@@ -10,9 +10,7 @@ export interface Vantage {
   readonly zone: ZoneId;
 }
 
-/**
- * Sorts `replicas`, given in preference list order, by distance. Replicas known to be down come last, also sorted by distance.
- */
+/** Sorts `replicas`, given in preference list order, by distance. Replicas known to be down come last. */
 export function nearestFirst(replicas: readonly RingMember[], from: Vantage, down: ReadonlySet<NodeId>): RingMember[] {
   const rank = ({ node, zone }: RingMember): number =>
     (down.has(node) ? 3 : 0) + (node === from.node ? 0 : zone === from.zone ? 1 : 2);

@@ -1,7 +1,4 @@
-/**
- * Records the ring slots in which this node may lack acknowledged writes: one bitmap for all tables, one for periodic tables
- * only.
- */
+/** Records the slots in which this node may lack acknowledged writes: one bitmap for all tables, one for periodic ones. */
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
