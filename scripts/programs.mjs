@@ -28,7 +28,6 @@ export const PROGRAMS = {
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
     'drill/main': 'apps/drill/src/main.ts',
     'cluster/machines': 'apps/cluster/src/machines.ts',
-    'migrate/main': 'apps/migrate/src/main.ts',
   },
   client: { client: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },

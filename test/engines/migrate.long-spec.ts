@@ -61,15 +61,15 @@ describe.skipIf(!isTurn(0) || lacks('cassandra', NO_CASSANDRA))('migrate, betwee
   });
 
   const begin = (...words: string[]): Command => {
-    const program = path.resolve('dist/apps/migrate/main.js');
-    const child = spawn(process.execPath, [program, ...words, '--data', cluster.dataDirectory], {
+    const program = path.resolve('dist/apps/cli/main.js');
+    const child = spawn(process.execPath, [program, 'migrate', ...words, '--data', cluster.dataDirectory], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER },
     });
     const said: string[] = [];
     for (const stream of [child.stdout!, child.stderr!])
       stream.on('data', (bytes: Buffer) => void said.push(...String(bytes).trim().split('\n')));
-    return { child, said, ended: once(child, 'exit').then(([code]) => code as number | null) };
+    return { child, said, ended: once(child, 'close').then(([code]) => code as number | null) };
   };
   const ends = async (code: number, ...words: string[]): Promise<string> => {
     const { said, ended } = begin(...words);
@@ -176,7 +176,7 @@ describe.skipIf(!isTurn(0) || lacks('cassandra', NO_CASSANDRA))('migrate, betwee
       const random = new SeededRandom(26);
       await copyAndKill(random);
       const copying = begin('copy');
-      await eventually(() => copying.said.some((line) => /^\d+ lists.*[^y]$/.test(line)), SOON_MS, 'everything is copied');
+      await eventually(() => copying.said.some((line) => /^\d+ lists, /.test(line)), SOON_MS, 'the first round has ended');
       await run('shadow', '--writes', '100%', '--reads', '20%');
       await run('both', 'on');
       await end(copying, 'SIGTERM');
@@ -195,7 +195,7 @@ describe.skipIf(!isTurn(0) || lacks('cassandra', NO_CASSANDRA))('migrate, betwee
       expect(new Map(found.map(({ row, ...difference }) => [row, difference]))).toEqual(
         new Map([...planted].map(([row, difference]) => [row, { table: 'favorites', ...difference }])),
       );
-      expect(await run('check', '--mend', '--report', report)).toBe('all are mended');
+      expect(await run('check', '--repair', '--report', report)).toBe('all lists are repaired');
       // What devices write at this moment may be in one store only.
       await eventually(async () => (await begin('check', '--report', report).ended) === 0, SOON_MS, 'all are equal');
       await cluster.kill('zone-b');

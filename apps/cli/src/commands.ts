@@ -12,6 +12,8 @@ import { status } from './commands/status.js';
 import { tls } from './commands/tls.js';
 import { token } from './commands/token.js';
 import { upgrade } from './commands/upgrade.js';
+import { importCommand } from './commands/import.js';
+import { migrate } from './commands/migrate.js';
 import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
@@ -24,7 +26,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Backup and restore': [],
 
-  'Import and migration': [],
+  'Import and migration': [importCommand, migrate],
 
   'Testing and development': [generate, node, completion],
 };

@@ -1,8 +1,9 @@
-/** `migrate from`, for a table in Cassandra that devices go on using, in virtual time. */
+/** Imports a Cassandra table that devices continue to use, in virtual time. */
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { aFilm, catalogWrites } from '@app/services/testing';
+import { plainOutput } from '@app/terminal';
 import { type Clock, SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -49,20 +50,14 @@ function begin(
   follows: boolean,
   { perSecond = Infinity, shown = clock }: { readonly perSecond?: number; readonly shown?: Clock } = {},
 ): void {
-  const pace = { perSecond, between: null };
-  running = importLists(
-    'cassandra://db/shop/favorites',
-    {},
-    {
-      target,
-      follows,
-      clock: shown,
-      context,
-      openCql: async () => table,
-      pace,
-      workers: 2,
-      ending: ending.signal,
-      print: (line) => said.push(line),
+  const pace = { listsPerSecond: perSecond, workers: 2 };
+  const output = plainOutput((line) => said.push(line));
+  const ports = { target, clock: shown, openCql: async () => table, pace, signal: ending.signal, output };
+  running = importLists('cassandra://db/shop/favorites', { follow: follows }, ports).then(
+    ({ isComplete }) => (isComplete ? 0 : 1),
+    (error: unknown) => {
+      if (error !== ending.signal.reason) throw error;
+      return 1;
     },
   );
 }
@@ -99,7 +94,7 @@ describe('lists that devices go on using', () => {
     begin(false);
     await pass(60_000);
     expect(await running).toBe(1);
-    expect(said.at(-1)).toBe('one that was left: favorites of 2 (a list holds at most 1 items)');
+    expect(said.at(-1)).toBe('could not copy the favorites of 2: a list holds at most 1 items');
   });
 
   it.each([
@@ -170,7 +165,7 @@ describe('lists that devices go on using', () => {
     for (const [member] of lost) table.lists.delete(member);
     await pass(HOUR_MS, MINUTE_MS);
     expect(await Promise.all(MEMBERS.map(films))).toEqual(MEMBERS.map(() => ['alien']));
-    expect(said.at(-1)).toMatch(new RegExp(`^nothing is copied: ${left} of 4 lists are left in the table "favorites"`));
+    expect(said.at(-1)).toMatch(new RegExp(`^copying is paused: only ${left} of 4 lists remain in the table "favorites"`));
     for (const [member, list] of lost) table.lists.set(member, list);
     add(1, 'heat');
     await pass(20_000);

@@ -1,90 +1,88 @@
-/** `migrate from SOURCE`: adds the lists of a file, a Redis server or a table in Cassandra to the store that serves. */
+/** Adds the lists of a file, a Redis server or a Cassandra table to the serving store. */
 import { cassandraDriverIn, type OpenCqlSession } from '@app/cassandra-store';
-import { unlessAborted } from '@app/runtime';
 import type { ListStore } from '@app/list-store';
-import { repeat, systemClock } from '@app/time';
+import { type Checkpoints, isComplete, partsOf } from '@app/migration';
+import { callContext, copyRounds, type JobPorts } from '@app/migration-control';
+import { unlessAborted } from '@app/runtime';
+import { repeat } from '@app/time';
 import { lastValueFrom } from 'rxjs';
-import { BUILD, context as ownContext, copyLists, type CopyRequest, type CopyState } from '@app/migration-control';
 import { catalogGenres } from './sources/catalog-genres.js';
-import { isServer, type OpenedSource, openSource } from './sources/open-source.js';
-import { SourceError } from './sources/source-error.js';
+import { type OpenedSource, openSource, type SourceOptions } from './sources/open-source.js';
 
 const PARTS = 16;
-const TRIES = 5;
-/** Between two rounds that follow a source, since each of them reads all of its lists. */
-const REST_MS = 5_000;
-/** A copy can go on for days, and get films that are new in the catalog. */
-const GENRES_EVERY_MS = 60_000;
+/** Without `follow`, the import fails after this many incomplete rounds. */
+const ROUNDS_MAX = 5;
+/** Longer than in a migration, because each round reads every list of the source in full. */
+const ROUND_PAUSE_MS = 5_000;
+/** An import can run for days, during which films are added to the catalog. */
+const GENRE_REFRESH_MS = 60_000;
 
-export interface ImportRequest extends Pick<CopyRequest, 'clock' | 'context' | 'pace' | 'workers' | 'ending' | 'print'> {
+export interface ImportPorts extends JobPorts {
   readonly target: ListStore;
-  /** Copies what devices change, too, until `ending`. */
-  readonly follows: boolean;
-  /** Default: the driver of this build. */
+  readonly build?: string;
+  /** Default: the Cassandra driver. */
   readonly openCql?: OpenCqlSession;
 }
 
-/**
- * @param values of the options of the source
- * @returns the exit code: 0 if the last round that ended had copied everything
- * @throws SourceError
- */
-export async function importLists(
-  from: string,
-  values: Parameters<typeof openSource>[1],
-  { target, follows, openCql = (options) => cassandraDriverIn(BUILD)(options), ...request }: ImportRequest,
-): Promise<number> {
-  const { clock = systemClock, context = ownContext } = request;
-  if (follows && !isServer(from)) throw new SourceError('--follow is for Redis and Cassandra: a file is copied once');
-  const genres$ = catalogGenres(target, context);
-  let opened: OpenedSource;
+/** `triptych import --json` prints these fields. */
+export interface ImportSummary {
+  readonly table: string;
+  /** Whether the last finished round copied everything. */
+  readonly isComplete: boolean;
+  /** The number of lists in the source, and of those that could not be copied, in the last finished round. */
+  readonly lists: number;
+  readonly failedLists: number;
+  /** Totals over all finished rounds: the lists that were written to, and the items added, removed, rewritten or moved. */
+  readonly copiedLists: number;
+  readonly copiedItems: number;
+}
+
+/** @throws SourceError; UsageError as in `checkSource`; the abort reason if the signal is aborted before the source is open */
+export async function importLists(from: string, options: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
+  const { target, clock, output, signal, openCql = (terms) => cassandraDriverIn(ports.build!)(terms) } = ports;
+  const genres$ = catalogGenres(target, () => callContext(clock));
+  const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
+  const progress = output.progress({ label: 'reading the source' });
+  const opening = openSource(from, options, { clock, genreOf, openCql, signal, print: output.print });
+  const opened = await unlessAborted(opening, signal).finally(progress.end);
+  // A failed refresh keeps the previous genres.
+  const refreshGenres = (): void => void genres$.subscribe({ error: () => {} });
+  const stopRefreshing = repeat(clock, () => GENRE_REFRESH_MS, refreshGenres);
   try {
-    const { ending: signal, print } = request;
-    const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
-    opened = await unlessAborted(openSource(from, values, { clock, genreOf, openCql, signal, print }), signal);
-  } catch (error) {
-    if (request.ending.aborted) return 1;
-    throw error;
-  }
-  const { source, table, keepsExtra, reading } = opened;
-  // If this fails, the next time will do.
-  const stop = repeat(
-    clock,
-    () => GENRES_EVERY_MS,
-    () => void genres$.subscribe({ error: () => {} }),
-  );
-  try {
-    reading.forEach(request.print);
-    const isComplete = await copyLists({
-      ...request,
-      source,
-      target,
-      keepsExtra,
-      progress: inMemory(),
-      tables: [table],
-      partsOfEach: PARTS,
-      restMs: REST_MS,
-      triesMax: follows ? Infinity : TRIES,
-      isOnce: !follows,
-      printsAge: follows,
-    });
-    return isComplete ? 0 : 1;
+    opened.reading.forEach(output.print);
+    return await copyFrom(opened, options.follow ?? false, ports);
   } finally {
-    stop();
-    source.close();
+    stopRefreshing();
+    opened.source.close();
   }
 }
 
-/** Files and Redis have no versions that would hold for longer than the source is open. */
-function inMemory(): CopyRequest['progress'] {
-  const known = new Map<string, Uint8Array>();
-  let state: CopyState = { coveredMs: null };
-  return {
-    parts: {
-      load: ({ part }) => known.get(String(part)) ?? null,
-      save: ({ part }, bytes) => void known.set(String(part), bytes),
-    },
-    state: () => state,
-    saveState: (next) => void (state = next),
-  };
+async function copyFrom(
+  { source, table, keepsExtra }: OpenedSource,
+  follow: boolean,
+  ports: ImportPorts,
+): Promise<ImportSummary> {
+  const { target, clock, output } = ports;
+  const parts = partsOf([table], PARTS);
+  const job = { source, target, keepsExtra, parts, checkpoints: memoryCheckpoints(), pauseMs: ROUND_PAUSE_MS };
+  const summary = { table, isComplete: false, lists: 0, failedLists: 0, copiedLists: 0, copiedItems: 0 };
+  let rounds = 0;
+  for await (const round of copyRounds(job, ports)) {
+    summary.isComplete = isComplete(round);
+    summary.lists = round.lists;
+    summary.failedLists = round.left;
+    summary.copiedLists += round.copied;
+    summary.copiedItems += round.items;
+    if (!follow && (summary.isComplete || ++rounds === ROUNDS_MAX)) break;
+    // Print an age, not a time of day, because the clocks of the source's writers may differ from this one.
+    const ageSeconds = Math.ceil((clock.monotonicMs() - round.beganMs) / 1_000);
+    if (summary.isComplete) output.print(`copied: everything up to ${ageSeconds} s ago`);
+  }
+  return summary;
+}
+
+/** The versions of a source's lists are valid only while the source is open, so they are not saved. */
+function memoryCheckpoints(): Checkpoints {
+  const saved = new Map<number, Uint8Array>();
+  return { load: ({ part }) => saved.get(part) ?? null, save: ({ part }, bytes) => void saved.set(part, bytes) };
 }

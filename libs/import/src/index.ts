@@ -1,3 +1,5 @@
+/** Imports lists from a file, a Redis server or a Cassandra table. */
 export { importLists } from './import-lists.js';
-export { SOURCE_OPTIONS, SOURCE_USAGE } from './sources/open-source.js';
-export { quoted, SourceError } from './sources/source-error.js';
+export { FIELDS, type NamedColumns } from './sources/columns.js';
+export { DAY_ORDERS } from './sources/date-text.js';
+export { checkSource } from './sources/open-source.js';

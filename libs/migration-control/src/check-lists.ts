@@ -1,114 +1,84 @@
-/** `migrate check`: compares every list of both stores, writes down what differs, and mends it if asked to. */
+/** Compares every list in both stores, writes the differences to a report, and optionally repairs them. */
 import { appendFileSync, writeFileSync } from 'node:fs';
-import { FILM_TABLES } from '@app/contracts';
-import { checkPart, type CheckPorts, type ComparedList, ComparedRows, mendLists, partsOf } from '@app/migration';
-import { systemClock } from '@app/time';
-import { from, fromEvent, lastValueFrom, mergeMap, type Observable, reduce, takeUntil, tap } from 'rxjs';
-import { context } from './connection.js';
-import { copied } from './copy-lists.js';
-import { type Pace, turnsOf } from './pace.js';
+import { checkPart, type ComparedList, ComparedRows, repairLists } from '@app/migration';
+import { counted } from '@app/terminal';
+import { from, mergeMap, tap, toArray } from 'rxjs';
+import {
+  type JobPorts,
+  lastUnlessAborted,
+  type ListSource,
+  type ListTarget,
+  MIGRATED_PARTS,
+  pacedPorts,
+  withoutLocalRows,
+} from './job.js';
 
-const PARTS = 64;
-const PROGRESS_MS = 5_000;
-
-export interface CheckRequest {
-  readonly source: CheckPorts['target'];
-  readonly target: CheckPorts['target'];
-  readonly pace: Pace;
-  readonly workers: number;
-  /** Where the differences go, a JSON object a line. */
+export interface CheckOptions {
+  /** The file to which the differences are written, as one JSON object per list. */
   readonly report: string;
-  readonly isMending: boolean;
-  readonly ending: AbortSignal;
-  readonly print: (line: string) => void;
+  readonly repair: boolean;
 }
 
-/**
- * @returns the number of lists that differ or could not be compared, and were not repaired
- * @throws the abort reason of `ending`
- */
-export async function checkLists({
-  source,
-  target,
-  pace,
-  workers,
-  report,
-  isMending,
-  ending,
-  print,
-}: CheckRequest): Promise<number> {
-  const unlessEnded = async <T>(work$: Observable<T>): Promise<T> => {
-    ending.throwIfAborted();
-    const result = await lastValueFrom(work$.pipe(takeUntil(fromEvent(ending, 'abort'))), { defaultValue: null });
-    ending.throwIfAborted();
-    return result!;
-  };
-  const ports: CheckPorts = {
-    source: copied(source),
-    target: comparedCopy(target),
-    context,
-    clock: systemClock,
-    turn: turnsOf(pace, systemClock),
-    atOnce: workers,
-  };
+export interface CheckResult {
+  readonly lists: number;
+  /** The number of lists that differed or could not be compared. */
+  readonly differentLists: number;
+  readonly differentItems: number;
+  /** The number of those lists that have not been repaired. */
+  readonly unrepairedLists: number;
+  readonly report: string;
+}
+
+/** @throws the abort reason of the signal */
+export async function checkLists(
+  source: ListSource,
+  target: ListTarget,
+  { report, repair }: CheckOptions,
+  ports: JobPorts,
+): Promise<CheckResult> {
+  const { print } = ports.output;
   writeFileSync(report, '');
-  let [partsDone, printedMs] = [0, systemClock.monotonicMs()];
-  const parts = partsOf(
-    FILM_TABLES.map(({ name }) => name),
-    PARTS,
-  );
-  const compared = new ComparedRows();
-  const found = await unlessEnded(
-    from(parts).pipe(
-      mergeMap((part) => checkPart(ports, part, compared), workers),
-      tap(() => {
-        partsDone++;
-        if (systemClock.monotonicMs() - printedMs < PROGRESS_MS) return;
-        printedMs = systemClock.monotonicMs();
-        print(`${partsDone} of ${parts.length} parts`);
-      }),
-      reduce((all, { lists, different }) => ({ lists: all.lists + lists, different: [...all.different, ...different] }), {
-        lists: 0,
-        different: [] as ComparedList[],
-      }),
-    ),
-  );
-  const { lists, different } = found;
-  for (const { key, difference } of different) {
-    const { missing = [], extra = [], changed = [], misplaced = [] } = difference ?? {};
-    appendFileSync(
-      report,
-      `${JSON.stringify({ ...key, ...(difference === null ? { error: 'not compared' } : { missing, extra, changed, misplaced }) })}\n`,
-    );
-  }
-  const items = different.reduce(
-    (sum, { difference }) =>
-      sum +
-      (difference === null
-        ? 0
-        : difference.missing.length + difference.extra.length + difference.changed.length + difference.misplaced.length),
-    0,
-  );
-  print(
-    `${lists} lists compared: ${different.length === 0 ? 'all are equal' : `${different.length} differ, in ${items} items: see ${report}`}`,
-  );
-  if (!isMending || different.length === 0) return different.length;
-  const left = await unlessEnded(
-    mendLists(
-      { source, target, context, clock: systemClock, atOnce: workers },
-      different.map(({ key }) => key),
-    ),
-  );
-  print(
-    left === 0
-      ? 'all are mended'
-      : `${left} are still different: their users change them, or a store did not answer. Check again`,
-  );
-  return left;
+  const { lists, different } = await compareAll(source, target, ports);
+  const entries = different.map(reportEntryOf);
+  for (const { entry } of entries) appendFileSync(report, `${JSON.stringify(entry)}\n`);
+  const differentLists = different.length;
+  const differentItems = entries.reduce((sum, { items }) => sum + items, 0);
+  const result = { lists, differentLists, differentItems, unrepairedLists: differentLists, report };
+  const verdict = `${differentLists} different, in ${counted(differentItems, 'item')}; see ${report}`;
+  print(`${counted(lists, 'list')} compared: ${differentLists === 0 ? 'all are equal' : verdict}`);
+  if (!repair || differentLists === 0) return result;
+
+  const progress = ports.output.progress({ label: `repairing ${counted(differentLists, 'list')}` });
+  const keys = different.map(({ key }) => key);
+  const repair$ = repairLists({ ...pacedPorts(ports), source, target }, keys);
+  const left = await lastUnlessAborted(repair$, ports.signal).finally(progress.end);
+  if (left === null) throw ports.signal.reason;
+  const remedy = 'users kept changing them, or a store did not respond; run the check again';
+  print(left === 0 ? 'all lists are repaired' : `could not repair ${left} of the lists: ${remedy}`);
+  return { ...result, unrepairedLists: left };
 }
 
-const comparedCopy = (store: CheckPorts['target']): CheckPorts['target'] => ({
-  ...copied(store),
-  write: (request, call) => store.write(request, call),
-  addAll: (request, call) => store.addAll(request, call),
-});
+async function compareAll(
+  source: ListSource,
+  target: ListSource,
+  ports: JobPorts,
+): Promise<{ readonly lists: number; readonly different: readonly ComparedList[] }> {
+  const checkPorts = { ...pacedPorts(ports), source: withoutLocalRows(source), target: withoutLocalRows(target) };
+  const compared = new ComparedRows();
+  const progress = ports.output.progress({ label: 'comparing lists', unit: 'parts', total: MIGRATED_PARTS.length });
+  let done = 0;
+  const parts$ = from(MIGRATED_PARTS).pipe(
+    mergeMap((part) => checkPart(checkPorts, part, compared), ports.pace.workers),
+    tap(() => progress.update({ done: ++done })),
+    toArray(),
+  );
+  const parts = await lastUnlessAborted(parts$, ports.signal).finally(progress.end);
+  if (parts === null) throw ports.signal.reason;
+  return { lists: parts.reduce((sum, { lists }) => sum + lists, 0), different: parts.flatMap(({ different }) => different) };
+}
+
+function reportEntryOf({ key, difference }: ComparedList): { readonly entry: object; readonly items: number } {
+  if (difference === null) return { entry: { ...key, error: 'not compared' }, items: 0 };
+  const { missing, extra, changed, misplaced } = difference;
+  return { entry: { ...key, missing, extra, changed, misplaced }, items: [missing, extra, changed, misplaced].flat().length };
+}

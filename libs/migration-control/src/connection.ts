@@ -1,147 +1,82 @@
-/** Connects the command to the stores of a cluster, as a gateway does, and follows its settings. */
-import path from 'node:path';
+/** Connects a command to the stores of a cluster in the same way as a gateway, and follows the cluster's settings. */
 import { pause } from '@app/circuit';
-import type { MigrateConfiguration } from '@app/environment';
-import { releaseIn } from '@app/runtime';
-import type { CallContext } from '@app/contracts';
-import { type ConfiguredEngine, configuredEngine, type ListEngine } from '@app/engines';
-import { type GatewayReport, type MigrationPlan, NOT_MIGRATING, otherSide, PlanChanges, readReports } from '@app/migration';
+import type { ClusterConnection } from '@app/cluster-admin';
+import { type ConfiguredEngine, configuredEngine } from '@app/engines';
+import { type MigrateConfiguration, migrateConfiguration } from '@app/environment';
+import { releaseIn, unlessAborted } from '@app/runtime';
 import { followSettings, LiveSettings, type MigrationSettings, readLatestSettings, readSettings } from '@app/settings';
 import { whenReady } from '@app/store-client';
-import { systemClock } from '@app/time';
-import { tcpNetwork, tlsNetwork } from '@app/wire';
-import { catchError, EMPTY, forkJoin, lastValueFrom, map, type Observable, of, retry } from 'rxjs';
 import { CommandError } from '@app/terminal';
-import { COPYING } from './copy-mark.js';
+import { systemClock as clock } from '@app/time';
+import { EMPTY, lastValueFrom, onErrorResumeNext, retry } from 'rxjs';
+import { recordEngines } from './record-engines.js';
 
-/** Gateways warn about the configuration of Cassandra; repeating that at every command would be noise. */
-const leftToGateways = (): void => {};
+const CONNECT_TIMEOUT_MS = 15_000;
+/** Retry policy for reading the settings: about 15 s in total if the stores do not respond. */
+const SETTINGS_RETRY = { count: 12, delay: () => pause(clock, 250) };
 
-/** This file is apps/migrate/main.js of a build. */
-export const BUILD = path.join(import.meta.dirname, '../..');
-const CONNECT_MS = 15_000;
-/** Of reading the settings: for some 15 s if the stores do not answer. */
-const RETRIES = 12;
-const RETRY_MS = 250;
-const CALL_MS = 10_000;
-const OTHER_STORE_MS = 1_000;
-
-export const context = (timeoutMs = CALL_MS): CallContext => ({
-  deadlineMs: systemClock.monotonicMs() + timeoutMs,
-  traceId: 'migrate',
-  priority: 'background',
-  principal: { kind: 'service', name: 'migrate' },
-});
+export interface ConnectOptions {
+  readonly cluster: ClusterConnection;
+  /** The directory for the command's files. For a local cluster, this is its data directory. */
+  readonly directory: string;
+  /** The directory that contains build.json. */
+  readonly build: string;
+  /** If set, the command reports under this name like a gateway, so that migration steps wait for its writes. */
+  readonly reportsAs: string | null;
+  readonly signal: AbortSignal;
+}
 
 export interface Connection {
-  readonly engine: ConfiguredEngine;
-  readonly plan: () => MigrationPlan;
-  /** The plan as the settings have it, with the names of engines. */
-  readonly settings: () => MigrationSettings;
-  /** Of the settings, as read last. */
-  readonly version: () => number;
-  readonly steps: PlanChanges;
-  /** Both, by what they are for. @throws CommandError if the cluster has only one */
-  readonly sides: () => { readonly old: ListEngine; readonly new: ListEngine };
-  /** Of all gateways, as both stores have them. */
-  readonly reports: () => Observable<readonly GatewayReport[]>;
-  /** Why the other store cannot serve: since this version of the settings, some writes may have gone to one store only. Null: none did. */
-  readonly objectionSince: (version: number) => CommandError | null;
-  close(): Promise<void>;
+  readonly engine: Pick<ConfiguredEngine, 'store' | 'migration' | 'sides'>;
+  readonly settings: Pick<LiveSettings, 'current' | 'version' | 'changes'>;
+  readonly replicationFactor: number;
+  readonly directory: string;
+  /** Calls `recordEngines` with the current settings, overridden by `change`. */
+  readonly record: (change?: Partial<MigrationSettings>) => void;
 }
 
 /**
- * @param by who changes the plan, for the history   @param writesAs the name under which others wait for the writes of this command, as for those of a
- * gateway; null: it writes by no plan   @throws CommandError if the stores do not answer
+ * Opens a connection, calls `use`, and closes the connection.
+ * @throws CommandError if the stores do not respond
  */
-export async function connect(configuration: MigrateConfiguration, by: string, writesAs: string | null): Promise<Connection> {
-  const { tls } = configuration;
-  const network = tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
-  const release = releaseIn(BUILD);
+export async function withConnection<T>(options: ConnectOptions, use: (connection: Connection) => Promise<T>): Promise<T> {
+  const { cluster, directory, build, reportsAs, signal } = options;
+  const configuration: MigrateConfiguration = migrateConfiguration(cluster.variables());
+  const release = releaseIn(build);
   const settings = new LiveSettings(undefined, () => engine.migration?.settingsChanged());
-  const engine: ConfiguredEngine = configuredEngine(
-    configuration,
-    { network, ...(release !== null && { release }), warn: leftToGateways },
-    BUILD,
-    settings,
-    writesAs,
-  );
+  // The gateways already warn about Cassandra's configuration.
+  const ports = { network: cluster.network(), ...(release !== null && { release }), warn: () => {} };
+  const engine: ConfiguredEngine = configuredEngine(configuration, ports, build, settings, reportsAs);
   engine.begin();
-  const store = engine.migration?.unheld ?? engine.store;
-  const { old, new: next } = engine.sides;
-  const plan = (): MigrationPlan => engine.migration?.plan ?? NOT_MIGRATING;
-  /** It is enough if this one can be reached: the command may be needed because the other one has failed. */
-  const serving = (): ListEngine => (plan().serving === 'old' ? old : next!);
-  const following = followSettings(settings, { store: engine.store, clock: systemClock }).subscribe();
-  const close = async (): Promise<void> => {
-    await lastValueFrom((engine.migration?.leave() ?? EMPTY).pipe(catchError(() => EMPTY)), { defaultValue: null });
+  const following = followSettings(settings, { store: engine.store, clock }).subscribe();
+  const record: Connection['record'] = (change) =>
+    recordEngines(directory, configuration.clusterId, { ...settings.current.migration, ...change });
+  try {
+    await unlessAborted(loadSettings(engine, settings), signal);
+    // An older release, or a command that was killed, may have left a step unrecorded.
+    record();
+    return await use({ engine, settings, replicationFactor: configuration.replicationFactor, directory, record });
+  } finally {
+    await lastValueFrom(onErrorResumeNext(engine.migration?.leave() ?? EMPTY), { defaultValue: null });
     following.unsubscribe();
     engine.close();
-  };
-  try {
-    await whenReady({ obstacle: () => serving().obstacle() }, CONNECT_MS).catch(async (error: unknown) => {
-      // The settings are read from the old store first. If it has failed since the lists moved, the new one knows that it serves.
-      if (next !== undefined)
-        await lastValueFrom(readSettings(settings, { store: next.store, clock: systemClock }).pipe(catchError(() => EMPTY)), {
-          defaultValue: null,
-        });
-      if (plan().serving === 'old') throw error;
-    });
-    const read$ = readLatestSettings(settings, { store, clock: systemClock }).pipe(
-      retry({ count: RETRIES, delay: () => pause(systemClock, RETRY_MS) }),
-    );
-    await lastValueFrom(read$, { defaultValue: null });
-  } catch (error) {
-    await close();
-    throw new CommandError(`the lists cannot be reached: ${(error as Error).message}`, { cause: error });
   }
-  const sides = (): { readonly old: ListEngine; readonly new: ListEngine } => {
-    if (next === undefined)
-      throw new CommandError(
-        'the gateways know only one store: start them with TRIPTYCH_MIGRATE_TO and TRIPTYCH_MIGRATE_SEEDS, or a cluster of npm start with --migrate-to',
-      );
-    return { old, new: next };
-  };
-  const reports = (): Observable<GatewayReport[]> => {
-    const others$ =
-      next === undefined
-        ? of([])
-        : readReports(sides()[otherSide(plan().serving)], context(OTHER_STORE_MS)).pipe(catchError(() => of([])));
-    return forkJoin([readReports(serving(), context()), others$]).pipe(map((all) => all.flat()));
-  };
-  // This command follows the plan too: it writes the next change as the last one demands.
-  const own = (): GatewayReport => ({
-    gateway: 'this command',
-    at: old.engine,
-    version: settings.version,
-    isSettled: true,
-    beat: systemClock.monotonicMs(),
-  });
-  const change = (changed: Partial<MigrationPlan>) =>
-    engine.migration!.changePlan(changed, { by, copies: configuration.replicationFactor });
-  const objectionSince = (version: number): CommandError | null => {
-    const wrong = settings.changes.find(
-      ({ version: at, set }) => at > version && ('migration.writes-both' in set || 'migration.serving' in set),
-    );
-    return wrong === undefined
-      ? null
-      : new CommandError(
-          `${wrong.by} has changed which store gets the writes while this command was running: check the status, then repeat this step`,
-        );
-  };
-  return {
-    engine,
-    plan,
-    settings: () => settings.current.migration,
-    version: () => settings.version ?? 0,
-    steps: new PlanChanges({
-      clock: systemClock,
-      change,
-      reports: () => reports().pipe(map((all) => [...all.filter(({ gateway }) => gateway !== COPYING), own()])),
-    }),
-    sides,
-    reports,
-    objectionSince,
-    close,
-  };
+}
+
+/** Requires only the serving store, because the operator may be running the command to deal with a failure of the other. */
+async function loadSettings({ migration, sides, store }: ConfiguredEngine, settings: LiveSettings): Promise<void> {
+  const isNewServing = (): boolean => migration?.plan.serving === 'new';
+  const obstacle = () => (isNewServing() ? sides.new! : sides.old).obstacle();
+  try {
+    await whenReady({ obstacle }, CONNECT_TIMEOUT_MS).catch(async (error: unknown) => {
+      // Settings are first read from the old store. If it failed after the cutover, the new store's settings show the cutover.
+      const read$ = sides.new === undefined ? EMPTY : readSettings(settings, { store: sides.new.store, clock });
+      await lastValueFrom(onErrorResumeNext(read$), { defaultValue: null });
+      if (!isNewServing()) throw error;
+    });
+    const latest$ = readLatestSettings(settings, { store: migration?.unheld ?? store, clock });
+    await lastValueFrom(latest$.pipe(retry(SETTINGS_RETRY)), { defaultValue: null });
+  } catch (error) {
+    throw new CommandError(`cannot reach the store: ${(error as Error).message}`, { cause: error });
+  }
 }

@@ -1,11 +1,8 @@
-export { checkLists } from './check-lists.js';
-export { BUILD, connect, type Connection, context } from './connection.js';
-export { copyLists, type CopyRequest } from './copy-lists.js';
-export { guarded, isCopying, markCopying } from './copy-mark.js';
-export { paceOf } from './pace.js';
-export { type CopyState, ProgressFiles } from './progress-files.js';
-export { recordEngines } from './record-engines.js';
-export { runUntilStopped } from './run-until-stopped.js';
-export { laggingLines, standingLines } from './status.js';
-export { storeId } from './store-id.js';
+/** Runs the steps of `triptych migrate`, and provides the parts that `triptych import` shares with it. */
+export { type Connection, withConnection } from './connection.js';
+export { copyRounds } from './copy-rounds.js';
+export { callContext, type JobPorts } from './job.js';
 export { ListsGone } from './lists-gone.js';
+export { Migration } from './migration.js';
+export type { Pace } from './pace.js';
+export { nextStep, statusLines } from './status.js';

@@ -1,9 +1,9 @@
-/** So many lists have disappeared that the source has probably lost them. */
+/** So many lists have disappeared from a source that data loss is more likely than removals by users. */
 export class ListsGone extends Error {
-  /** @param before the most that were there */
-  constructor(left: number, before: number, place: string) {
+  /** @param peak the highest number of lists that the source has had */
+  constructor(left: number, peak: number, place: string) {
     super(
-      `${left} of ${before} lists are left in ${place}. Copying goes on when they are back. If this is intended, start this command again: what it has copied stays in the new store`,
+      `only ${left} of ${peak} lists remain in ${place}. Copying resumes when they return. If you removed them on purpose, restart this command; lists that were already copied stay in the new store`,
     );
   }
 }

@@ -12,7 +12,8 @@ beforeEach(() => {
   directory = mkdtempSync(path.join(tmpdir(), 'triptych-engines-'));
 });
 afterEach(() => rmSync(directory, { recursive: true, force: true }));
-const writeCluster = (record: object): void => writeFileSync(path.join(directory, 'cluster.json'), JSON.stringify(record));
+const writeCluster = (record: object): void =>
+  writeFileSync(path.join(directory, 'cluster.json'), JSON.stringify({ format: 1, processes: [], ...record }));
 
 it('records the first engine as serving, until the settings name one', () => {
   writeCluster(MIGRATING);

@@ -1,72 +1,65 @@
-/** Says where a migration stands, and which step is safe next. */
-import type { GatewayReport, MigrationPlan, Side } from '@app/migration';
+/** Describes the state of a migration, and recommends the next safe step. */
+import { type GatewayReport, type MigrationPlan, otherSide, type Side } from '@app/migration';
+import { commandTo } from '@app/terminal';
 
-export interface Standing {
-  readonly plan: MigrationPlan;
-  /** Names of the engines. */
-  readonly names: Readonly<Record<Side, string>>;
-  /** What was acknowledged before this time is in the other store, ms since 1970; null: not everything has been copied. */
-  readonly coveredMs: number | null;
+/** `triptych migrate status --json` prints these fields. */
+export interface MigrationStatus extends MigrationPlan {
+  readonly engines: Readonly<Record<Side, string>>;
+  /** Every write acknowledged before this time has been copied, in ms since 1970. Null until the backfill is complete. */
+  readonly copiedUpToMs: number | null;
+  /** The error, if the store that is not serving cannot be reached. */
+  readonly unreachable: string | null;
   readonly isCopying: boolean;
-  readonly nowMs: number;
+  readonly settingsVersion: number;
+  readonly laggingGateways: readonly { readonly gateway: string; readonly version: number }[];
 }
 
 const percent = (share: number): string => `${Number((100 * share).toFixed(2))}%`;
+const migrate = (...args: string[]): string => commandTo('migrate', ...args);
 
-/** @param command how the user types `migrate`, with words */
-export function standingLines(
-  { plan, names, coveredMs, isCopying, nowMs }: Standing,
-  command: (...words: string[]) => string,
-): string[] {
-  const { serving, writesBoth, holdsWrites, shadowReads, shadowWrites } = plan;
-  const other: Side = serving === 'old' ? 'new' : 'old';
-  // Nobody needs the old store any more, unless lists are copied back.
-  const isOver = serving === 'new' && !writesBoth && !isCopying;
-  const age =
-    coveredMs === null
-      ? 'not everything has been copied yet'
-      : `has everything from before ${new Date(coveredMs).toISOString()} (${Math.max(0, Math.round((nowMs - coveredMs) / 1_000))} s ago)`;
+/** The old store is no longer in use, and no rollback has been started. */
+const isFinished = ({ serving, writesBoth, isCopying }: MigrationStatus): boolean =>
+  serving === 'new' && !writesBoth && !isCopying;
+
+export function statusLines(status: MigrationStatus, nowMs: number): string[] {
+  const { engines, serving, writesBoth, shadowReads, shadowWrites, copiedUpToMs, unreachable } = status;
+  const standby = otherSide(serving);
+  const copy =
+    copiedUpToMs === null
+      ? 'the backfill is incomplete'
+      : `complete up to ${new Date(copiedUpToMs).toISOString()} (${Math.max(0, Math.round((nowMs - copiedUpToMs) / 1_000))} s ago)`;
   return [
-    `devices are served by ${names[serving]} (${serving})${isOver ? '' : `, and lists move to ${names[other]} (${other})`}`,
-    ...(isOver
-      ? []
-      : [
-          writesBoth
-            ? 'each write is acknowledged once both stores have it'
-            : `copy: ${age}${isCopying ? ', and copying goes on' : ''}`,
-        ]),
-    ...(shadowWrites > 0 || shadowReads > 0
-      ? [
-          `repeated at ${names[other]}: the writes of ${percent(shadowWrites)} and the reads of ${percent(shadowReads)} of the users`,
-        ]
-      : []),
-    ...(holdsWrites ? ['writes wait while the stores are changed'] : []),
-    `next: ${isOver ? `start the gateways with ${names.new} alone, or go back to ${names.old}, which begins with ${command('copy')}` : nextStep({ plan, coveredMs, isCopying }, command)}`,
-  ];
+    unreachable !== null && `cannot reach ${engines[standby]}: ${unreachable}`,
+    `devices are served by ${engines[serving]} (${serving})${isFinished(status) ? '' : `; migrating to ${engines[standby]} (${standby})`}`,
+    writesBoth && 'dual writes are on: a write is acknowledged once both stores have it',
+    !writesBoth && !isFinished(status) && `copy: ${copy}${status.isCopying ? ', still running' : ''}`,
+    (shadowWrites > 0 || shadowReads > 0) &&
+      `shadow traffic to ${engines[standby]}: writes of ${percent(shadowWrites)} of users, reads of ${percent(shadowReads)}`,
+    status.holdsWrites && 'writes are held for a cutover',
+    `next: ${nextStep(status)}`,
+    ...status.laggingGateways.map(
+      ({ gateway, version }) =>
+        `${gateway} last reported settings version ${version}, not ${status.settingsVersion}: it has stopped or is unreachable`,
+    ),
+  ].filter((line) => line !== false);
 }
 
-function nextStep(
-  { plan, coveredMs, isCopying }: Pick<Standing, 'plan' | 'coveredMs' | 'isCopying'>,
-  command: (...words: string[]) => string,
-): string {
-  const { serving, writesBoth, shadowWrites } = plan;
+export function nextStep(status: MigrationStatus): string {
+  const { engines, serving, writesBoth, shadowWrites, copiedUpToMs, isCopying } = status;
+  if (isFinished(status))
+    return `restart the gateways with only ${engines.new}, or begin a rollback to ${engines.old} with ${migrate('copy')}`;
   if (writesBoth)
-    return `${command('serve', serving === 'old' ? 'new' : 'old')} is safe; ${command('both', 'off')} ends the double writes, and leaves devices where they are`;
-  if (coveredMs === null || !isCopying) return `${command('copy')}, and leave it running`;
-  if (shadowWrites < 1) return `${command('shadow', '--writes', '100%')}, in steps as large as you like, and ${command('check')}`;
-  return command('both', 'on');
+    return `${migrate('serve', otherSide(serving))} is safe; ${migrate('both', 'off')} ends dual writes without a cutover`;
+  if (copiedUpToMs === null || !isCopying) return `${migrate('copy')}, and leave it running`;
+  if (shadowWrites < 1) return `${migrate('shadow', '--writes', '100%')}, gradually if you prefer, and ${migrate('check')}`;
+  return migrate('both', 'on');
 }
 
-/** A line for each gateway that does not follow the settings. @param latest the version that this command has read */
-export function laggingLines(reports: readonly GatewayReport[], latest: number): string[] {
-  // A store that no longer gets the writes keeps older reports.
+/** Returns the gateways that have not reported version `latest` of the settings. */
+export function laggingGateways(reports: readonly GatewayReport[], latest: number): MigrationStatus['laggingGateways'] {
+  // Use each gateway's highest version, because a store that no longer receives writes keeps old reports.
   const versions = new Map<string, number>();
   for (const { gateway, version } of reports)
     if (version !== null) versions.set(gateway, Math.max(version, versions.get(gateway) ?? 0));
-  return [...versions]
-    .filter(([, version]) => version < latest)
-    .map(
-      ([gateway, version]) =>
-        `${gateway} last reported version ${version} of the settings, not ${latest}: it has ended, or is cut off`,
-    );
+  return [...versions].flatMap(([gateway, version]) => (version < latest ? [{ gateway, version }] : []));
 }

@@ -1,24 +1,21 @@
-/**
- * Gives each store a random name, which is kept in the store itself. The progress of a copy belongs to one pair of stores: a store that was
- * created anew has a new name, so everything is copied to it again.
- */
 import { randomUUID } from 'node:crypto';
 import type { ListStore } from '@app/list-store';
 import { STORE_ROW } from '@app/migration';
+import type { Clock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
-import { context } from './connection.js';
+import { callContext } from './job.js';
 
-/** Two commands that name a store at the same moment agree on the first of both names. */
-export async function storeId(store: Pick<ListStore, 'list' | 'write'>): Promise<string> {
+/**
+ * Returns the random id that is kept in the store, and creates it on first use. Checkpoints belong to a pair of ids, so a store
+ * that has been recreated gets a full backfill. If two commands each create an id, both use the first one in the list.
+ */
+export async function storeId(store: Pick<ListStore, 'list' | 'write'>, clock: Clock): Promise<string> {
+  const row = { ...STORE_ROW, level: 'QUORUM' } as const;
   const read = async (): Promise<string | undefined> =>
-    (await firstValueFrom(store.list({ ...STORE_ROW, limit: 1, level: 'QUORUM' }, context()))).items[0]?.item;
+    (await firstValueFrom(store.list({ ...row, limit: 1 }, callContext(clock)))).items[0]?.item;
   const known = await read();
   if (known !== undefined) return known;
-  await firstValueFrom(
-    store.write(
-      { ...STORE_ROW, item: randomUUID(), operation: { kind: 'add', value: new Uint8Array(0) }, level: 'QUORUM' },
-      context(),
-    ),
-  );
+  const operation = { kind: 'add', value: new Uint8Array(0) } as const;
+  await firstValueFrom(store.write({ ...row, item: randomUUID(), operation }, callContext(clock)));
   return (await read())!;
 }

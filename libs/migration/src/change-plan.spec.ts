@@ -81,12 +81,12 @@ function run(step$: Observable<never>): { readonly tookMs: number; readonly erro
 
 describe('a change of the plan', () => {
   it('is over once all gateways follow it and have no earlier write under way', () => {
-    expect(run(changes.follow({ writesBoth: true })).error).toBeNull();
+    expect(run(changes.apply({ writesBoth: true })).error).toBeNull();
     expect(gateways.map(({ plan, isSettled }) => plan.writesBoth && isSettled)).toEqual([true, true, true]);
   });
 
   it('lets the other store serve while writes are held for less than a second, step after step', () => {
-    run(changes.follow({ writesBoth: true }));
+    run(changes.apply({ writesBoth: true }));
     const seen = new Set<string>();
     const watch = (): void => {
       seen.add(gateways.map(({ plan: { serving, holdsWrites } }) => `${serving}${holdsWrites ? '-held' : ''}`).join(' '));
@@ -100,7 +100,7 @@ describe('a change of the plan', () => {
   });
 
   it('goes back, and writes go on, if a gateway does not follow in time', () => {
-    run(changes.follow({ writesBoth: true }));
+    run(changes.apply({ writesBoth: true }));
     const slow = new Gateway('d', store, clock, 2_000);
     gateways.push(slow);
     const { error } = run(changes.serveFrom('new'));
@@ -109,7 +109,7 @@ describe('a change of the plan', () => {
   });
 
   it('can tell a gateway that has just died from one that is alive, before writes are held', () => {
-    run(changes.follow({ writesBoth: true }));
+    run(changes.apply({ writesBoth: true }));
     const [, dead] = gateways;
     dead!.isReached = false;
     dead!.reporter.stop();
@@ -122,13 +122,13 @@ describe('a change of the plan', () => {
   it('leaves out a gateway that is gone, which knows by then that others may not wait for it', () => {
     const [, lost] = gateways;
     lost!.isReached = false;
-    const { tookMs, error } = run(changes.follow({ writesBoth: true }));
+    const { tookMs, error } = run(changes.apply({ writesBoth: true }));
     expect(error).toBeNull();
     expect(tookMs).toBeGreaterThan(10_000);
-    expect(lost!.reporter.isHeard).toBe(false);
+    expect(lost!.reporter.hasLease).toBe(false);
     expect(run(changes.serveFrom('new')).error).toBeNull();
     lost!.isReached = true;
     clock.advance(5_000);
-    expect(lost!.reporter.isHeard).toBe(true);
+    expect(lost!.reporter.hasLease).toBe(true);
   });
 });

@@ -36,7 +36,7 @@ export class PlanChanges {
   constructor(private readonly ports: PlanPorts) {}
 
   /** Completes when all follow it. Errors: GatewaysBehind after `withinMs`; the change stays in force then. */
-  follow(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
+  apply(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
     return defer(() => this.ports.change(change)).pipe(
       concatMap((version) => this.#followed(version, this.ports.clock.monotonicMs() + withinMs)),
     );
@@ -65,12 +65,12 @@ export class PlanChanges {
    * @param objection says why not, once writes are held; null: go on
    */
   serveFrom(serving: Side, objection: () => Error | null = () => null): Observable<never> {
-    const release$ = this.follow({ holdsWrites: false });
+    const release$ = this.apply({ holdsWrites: false });
     const checked$ = defer(() => {
       const error = objection();
       return error === null ? EMPTY : throwError(() => error);
     });
-    return concat(this.follow({ holdsWrites: true }, HELD_STEP_MS), checked$, this.follow({ serving }, HELD_STEP_MS)).pipe(
+    return concat(this.apply({ holdsWrites: true }, HELD_STEP_MS), checked$, this.apply({ serving }, HELD_STEP_MS)).pipe(
       catchError((error: unknown) =>
         concat(
           release$,

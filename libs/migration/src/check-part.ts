@@ -4,15 +4,15 @@
  */
 import { pause } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
-import type { ListStore, TableScan } from '@app/list-store';
+import type { TableScan } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { catchError, concatMap, filter, forkJoin, from, map, mergeMap, type Observable, of, retry, toArray } from 'rxjs';
 import { type CopyPorts, scanPart, type TablePart } from './copy-part.js';
 import type { ListDifference } from './list-difference.js';
-import { compareLists } from './mend-list.js';
+import { compareLists } from './repair-list.js';
 
 export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'keepsExtra' | 'turn' | 'atOnce'> {
-  readonly target: Pick<ListStore, 'list' | 'write' | 'addAll'> & TableScan;
+  readonly target: CopyPorts['source'];
   readonly clock: Clock;
 }
 

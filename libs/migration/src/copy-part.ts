@@ -3,7 +3,7 @@ import type { CallContext, RowKey } from '@app/contracts';
 import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
 import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, reduce } from 'rxjs';
 import { KnownVersions } from './known-versions.js';
-import { type ListCopyPorts, type MendedList, mendList } from './mend-list.js';
+import { type ListCopyPorts, type RepairedList, repairList } from './repair-list.js';
 
 export interface TablePart {
   readonly table: string;
@@ -12,10 +12,15 @@ export interface TablePart {
   readonly parts: number;
 }
 
+/** Stores the versions of the lists that have been copied, for each part. */
+export interface Checkpoints {
+  load(part: TablePart): Uint8Array | null;
+  save(part: TablePart, bytes: Uint8Array): void;
+}
+
 export interface CopyPorts extends ListCopyPorts {
   readonly source: Pick<ListStore, 'list'> & TableScan;
-  /** What is known of a part, across restarts. */
-  readonly progress: { load(part: TablePart): Uint8Array | null; save(part: TablePart, bytes: Uint8Array): void };
+  readonly checkpoints: Checkpoints;
   /** Emits once the next list may be read, and completes. */
   readonly turn: () => Observable<unknown>;
   /** Lists to copy at the same time. */
@@ -26,7 +31,7 @@ export interface CopyCounts {
   /** Lists in the part. */
   readonly lists: number;
   /** Those that had changed since the last time. */
-  readonly looked: number;
+  readonly changed: number;
   /** Of these, the ones that differed in the other store. */
   readonly copied: number;
   /** Items added, removed, rewritten or moved there. */
@@ -34,24 +39,24 @@ export interface CopyCounts {
   /** Lists left for the next time, since a store failed or their users were changing them all the time. */
   readonly left: number;
   /** One that a store has refused, or at which it failed. */
-  readonly refused: { readonly key: RowKey; readonly error: unknown } | null;
+  readonly failedList: { readonly key: RowKey; readonly error: unknown } | null;
 }
 
-export const NO_COPIES: CopyCounts = { lists: 0, looked: 0, copied: 0, items: 0, left: 0, refused: null };
+export const NO_COPIES: CopyCounts = { lists: 0, changed: 0, copied: 0, items: 0, left: 0, failedList: null };
 
 export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   lists: a.lists + b.lists,
-  looked: a.looked + b.looked,
+  changed: a.changed + b.changed,
   copied: a.copied + b.copied,
   items: a.items + b.items,
   left: a.left + b.left,
-  refused: a.refused ?? b.refused,
+  failedList: a.failedList ?? b.failedList,
 });
 
 /** One value at the end. Errors: those of the scan. Lists that fail are counted, and copied the next time. */
 export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCounts> {
   return defer(() => {
-    const saved = ports.progress.load(part);
+    const saved = ports.checkpoints.load(part);
     const known = saved === null ? new KnownVersions() : KnownVersions.decode(saved);
     return scanPart(ports.source, part, ports.context).pipe(
       concatMap(({ rows }) =>
@@ -62,7 +67,7 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
       ),
       reduce(addCounts, NO_COPIES),
       map((counts) => {
-        if (counts.looked > 0) ports.progress.save(part, known.encode());
+        if (counts.changed > 0) ports.checkpoints.save(part, known.encode());
         return counts;
       }),
     );
@@ -77,14 +82,14 @@ export function scanPart(scan: TableScan, part: TablePart, context: () => CallCo
 }
 
 function copyList(ports: CopyPorts, table: string, row: ScannedRow, known: KnownVersions): Observable<CopyCounts> {
-  const looked = { ...NO_COPIES, looked: 1 };
+  const changed = { ...NO_COPIES, changed: 1 };
   const key = { table, row: row.row };
-  return mendList(ports, key).pipe(
-    map(({ found, isEqual }: MendedList) => {
+  return repairList(ports, key).pipe(
+    map(({ found, isEqual }: RepairedList) => {
       // The version is from before the copying: a change since then gives the list another one.
       if (isEqual) known.set(row);
-      return { ...looked, copied: found.steps.length > 0 ? 1 : 0, items: found.steps.length, left: isEqual ? 0 : 1 };
+      return { ...changed, copied: found.steps.length > 0 ? 1 : 0, items: found.steps.length, left: isEqual ? 0 : 1 };
     }),
-    catchError((error: unknown) => of({ ...looked, left: 1, refused: { key, error } })),
+    catchError((error: unknown) => of({ ...changed, left: 1, failedList: { key, error } })),
   );
 }

@@ -6,7 +6,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { checkPart, type CheckPorts, type ComparedList, ComparedRows } from './check-part.js';
 import type { CopyPorts, TablePart } from './copy-part.js';
 import { copyRound, type CopyRound, isComplete, partsOf } from './copy-table.js';
-import { mendLists } from './mend-lists.js';
+import { repairLists } from './repair-lists.js';
 
 const USERS = Array.from({ length: 40 }, (_, user) => `user-${user}`);
 const parts = partsOf(['favorites', 'bookmarks'], 4);
@@ -37,7 +37,7 @@ beforeEach(async () => {
         priority: 'background',
         principal: { kind: 'service', name: 'test' },
       }) satisfies CallContext,
-    progress: { load: (part) => saved.get(nameOf(part)) ?? null, save: (part, bytes) => void saved.set(nameOf(part), bytes) },
+    checkpoints: { load: (part) => saved.get(nameOf(part)) ?? null, save: (part, bytes) => void saved.set(nameOf(part), bytes) },
     turn: () => defer(() => of(++turns)),
     atOnce: 3,
   };
@@ -61,8 +61,6 @@ async function check(): Promise<{ lists: number; different: readonly ComparedLis
   // Stores divide their rows into parts in ways of their own.
   const divided: CheckPorts['target'] = {
     list: (request, call) => target.list(request, call),
-    write: (request, call) => target.write(request, call),
-    addAll: (request, call) => target.addAll(request, call),
     scan: (request) => target.scan({ ...request, part: (request.part + 1) % request.parts }),
   };
   const compared = new ComparedRows();
@@ -85,7 +83,7 @@ describe('copying tables', () => {
     const first = await round();
     expect(first).toMatchObject({
       lists: 41,
-      looked: 41,
+      changed: 41,
       copied: 41,
       items: 81,
       left: 0,
@@ -95,10 +93,10 @@ describe('copying tables', () => {
     });
     expect(turns).toBe(41);
     expect(isComplete(first)).toBe(true);
-    expect(await round()).toMatchObject({ lists: 41, looked: 0 });
+    expect(await round()).toMatchObject({ lists: 41, changed: 0 });
     await remove(source, 'user-3', 'alien');
     await add(source, 'favorites', 'new-user', 'contact');
-    expect(await round()).toMatchObject({ lists: 42, looked: 2, copied: 2, items: 2 });
+    expect(await round()).toMatchObject({ lists: 42, changed: 2, copied: 2, items: 2 });
     expect([await listOf(target, 'user-3'), await listOf(target, 'new-user')]).toEqual([['brazil'], ['contact']]);
   });
 
@@ -111,11 +109,11 @@ describe('copying tables', () => {
   it('tries lists and parts again that failed', async () => {
     target.failNext(unavailable, unavailable);
     const first = await round();
-    expect(first).toMatchObject({ looked: 41, left: 2 });
+    expect(first).toMatchObject({ changed: 41, left: 2 });
     expect(isComplete(first)).toBe(false);
     source.failNext(unavailable);
     const second = await round();
-    expect(second.failures).toMatchObject([{ error: unavailable }]);
+    expect(second.failedParts).toMatchObject([{ error: unavailable }]);
     expect(isComplete(second)).toBe(false);
     expect(isComplete(await round())).toBe(true);
     expect((await check()).different).toEqual([]);
@@ -163,9 +161,9 @@ describe('checking a copy', () => {
   it('is followed by mending, which asks a busy store again and counts what it could not mend', async () => {
     const keys = USERS.map((row) => ({ table: 'favorites', row }));
     target.failNext(...Array.from({ length: 10 }, () => unavailable));
-    expect(await after20Seconds(lastValueFrom(mendLists(ports, keys)))).toBe(0);
+    expect(await after20Seconds(lastValueFrom(repairLists(ports, keys)))).toBe(0);
     expect((await check()).different).toMatchObject([{ key: { table: 'bookmarks', row: 'user-1' } }]);
     source.failNext(...Array.from({ length: 1_000 }, () => unavailable));
-    expect(await after20Seconds(lastValueFrom(mendLists(ports, keys.slice(0, 3))))).toBe(3);
+    expect(await after20Seconds(lastValueFrom(repairLists(ports, keys.slice(0, 3))))).toBe(3);
   });
 });

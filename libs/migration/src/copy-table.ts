@@ -7,9 +7,11 @@ export interface CopyRound extends CopyCounts {
   readonly partsDone: number;
   readonly parts: number;
   /** Parts that could not be scanned, and why. They are tried again in the next round. */
-  readonly failures: readonly { readonly part: TablePart; readonly error: unknown }[];
-  /** When the round began, by the monotonic clock: what was acknowledged before is in the other store after a round without failures. */
+  readonly failedParts: readonly { readonly part: TablePart; readonly error: unknown }[];
+  /** When the round began, by the monotonic clock: what was acknowledged before is in the other store after a round without failedParts. */
   readonly beganMs: number;
+  /** The same time, in ms since 1970. */
+  readonly beganWallMs: number;
 }
 
 /** All parts of some tables. @param parts of each */
@@ -23,22 +25,29 @@ export function copyRound(
   workers: number,
 ): Observable<CopyRound> {
   return defer(() => {
-    const none: CopyRound = { ...NO_COPIES, partsDone: 0, parts: parts.length, failures: [], beganMs: ports.clock.monotonicMs() };
+    const none: CopyRound = {
+      ...NO_COPIES,
+      partsDone: 0,
+      parts: parts.length,
+      failedParts: [],
+      beganMs: ports.clock.monotonicMs(),
+      beganWallMs: ports.clock.wallMs(),
+    };
     return from(parts).pipe(
       mergeMap(
         (part) =>
           copyPart(ports, part).pipe(
-            map((counts) => ({ counts, failures: [] as CopyRound['failures'] })),
-            catchError((error: unknown) => of({ counts: NO_COPIES, failures: [{ part, error }] })),
+            map((counts) => ({ counts, failedParts: [] as CopyRound['failedParts'] })),
+            catchError((error: unknown) => of({ counts: NO_COPIES, failedParts: [{ part, error }] })),
           ),
         workers,
       ),
       scan(
-        (round, { counts, failures }) => ({
+        (round, { counts, failedParts }) => ({
           ...round,
           ...addCounts(round, counts),
           partsDone: round.partsDone + 1,
-          failures: [...round.failures, ...failures],
+          failedParts: [...round.failedParts, ...failedParts],
         }),
         none,
       ),
@@ -48,5 +57,5 @@ export function copyRound(
 }
 
 /** Whether the other store has all that was acknowledged before the round began. */
-export const isComplete = ({ partsDone, parts, failures, left }: CopyRound): boolean =>
-  partsDone === parts && failures.length === 0 && left === 0;
+export const isComplete = ({ partsDone, parts, failedParts, left }: CopyRound): boolean =>
+  partsDone === parts && failedParts.length === 0 && left === 0;

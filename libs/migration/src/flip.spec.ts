@@ -11,7 +11,7 @@ function migrate(devices: MigratingDevices, without?: Step): void {
   devices.clock.advance(500);
   devices.copy();
   devices.clock.advance(200);
-  if (without !== 'both stores have each write') devices.follow({ writesBoth: true });
+  if (without !== 'both stores have each write') devices.apply({ writesBoth: true });
   while (!devices.copy().isEqual);
   devices.clock.advance(500);
   changeStore(devices, 'new', without);
@@ -19,9 +19,9 @@ function migrate(devices: MigratingDevices, without?: Step): void {
 
 function changeStore(devices: MigratingDevices, serving: Side, without?: Step): void {
   const holdsWrites = without !== 'writes are held while the gateways change stores';
-  devices.follow({ holdsWrites });
-  devices.follow({ serving });
-  devices.follow({ holdsWrites: false });
+  devices.apply({ holdsWrites });
+  devices.apply({ serving });
+  devices.apply({ holdsWrites: false });
   devices.clock.advance(500);
 }
 
@@ -33,12 +33,12 @@ describe('a migration, while devices add, remove and read through two gateways t
         migrate(devices);
         changeStore(devices, 'old');
         changeStore(devices, 'new');
-        devices.follow({ writesBoth: false });
+        devices.apply({ writesBoth: false });
         devices.clock.advance(500);
-        devices.follow({ writesBoth: true });
+        devices.apply({ writesBoth: true });
         while (!devices.copy('new').isEqual);
         changeStore(devices, 'old');
-        devices.follow({ writesBoth: false });
+        devices.apply({ writesBoth: false });
         devices.clock.advance(500);
         devices.end();
         expect(devices.history.length).toBeGreaterThan(300);

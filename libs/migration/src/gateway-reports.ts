@@ -52,7 +52,7 @@ export class GatewayReporter {
   constructor(private readonly ports: ReportingPorts) {}
 
   /** Whether others still wait for this gateway. */
-  get isHeard(): boolean {
+  get hasLease(): boolean {
     return this.ports.clock.monotonicMs() - this.#lastMs <= LEASE_MS;
   }
 

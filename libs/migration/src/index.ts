@@ -1,9 +1,9 @@
 /** Moves lists from one store to another while devices use them. */
-export { type CopyCounts, type CopyPorts, type TablePart } from './copy-part.js';
+export { type Checkpoints, type CopyCounts, type CopyPorts, type TablePart } from './copy-part.js';
 export { copyRound, type CopyRound, isComplete, partsOf } from './copy-table.js';
 export { type ListDifference, listDifference, type ListStep } from './list-difference.js';
-export { compareLists, type ListCopyPorts, type MendedList, mendList, readList } from './mend-list.js';
-export { mendLists, type MendPorts } from './mend-lists.js';
+export { compareLists, type ListCopyPorts, type RepairedList, repairList, readList } from './repair-list.js';
+export { repairLists, type RepairPorts } from './repair-lists.js';
 export { GatewaysBehind, PlanChanges, type PlanPorts } from './change-plan.js';
 export { checkPart, type CheckPorts, type ComparedList, ComparedRows } from './check-part.js';
 export { GatewayReporter, type GatewayReport, readReports, REPORTS, SILENT_MS } from './gateway-reports.js';

@@ -107,7 +107,7 @@ export class MigratingStore {
   }
 
   #checkMembership(): void {
-    if (!this.#isMember || this.ports.isReporting === false || this.#reporter.isHeard) return;
+    if (!this.#isMember || this.ports.isReporting === false || this.#reporter.hasLease) return;
     this.#leave();
     this.#reporter.report();
   }
@@ -126,7 +126,7 @@ export class MigratingStore {
     this.#joining?.unsubscribe();
     this.#joining = readSettings(settings, { store: this.unheld, clock }).subscribe({
       complete: () => {
-        if (settings.version !== version || !this.#reporter.isHeard) return;
+        if (settings.version !== version || !this.#reporter.hasLease) return;
         this.#isMember = true;
         this.#follow();
       },

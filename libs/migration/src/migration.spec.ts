@@ -3,7 +3,7 @@ import { checkHistory } from '@app/history';
 import { LiveSettings, readLatestSettings, readSettings } from '@app/settings';
 import { describe, expect, it } from 'vitest';
 import { isComplete } from './copy-table.js';
-import { readList } from './mend-list.js';
+import { readList } from './repair-list.js';
 import { MigratingStore } from './migrating-store.js';
 import { type MigrationSide, otherSide, type Side } from './migration-plan.js';
 import { Devices, KEY } from './testing/devices.js';
@@ -26,17 +26,17 @@ describe('a migration', () => {
       const steps = migration.steps();
       const go = (serving: Side): void => {
         const from = serving === 'new' ? 'old' : 'new';
-        migration.run(steps.follow({ shadowWrites: 1, shadowReads: 0.5 }));
+        migration.run(steps.apply({ shadowWrites: 1, shadowReads: 0.5 }));
         migration.copy(from);
         clock.advance(500);
-        migration.run(steps.follow({ writesBoth: true }));
+        migration.run(steps.apply({ writesBoth: true }));
         while (!isComplete(migration.copy(from)));
         migration.run(steps.ready());
         const startMs = clock.monotonicMs();
         migration.run(steps.serveFrom(serving));
         expect(clock.monotonicMs() - startMs).toBeLessThan(1_000);
         clock.advance(500);
-        migration.run(steps.follow({ writesBoth: false, shadowWrites: 0, shadowReads: 0 }));
+        migration.run(steps.apply({ writesBoth: false, shadowWrites: 0, shadowReads: 0 }));
         clock.advance(500);
         expect(gateways.map(({ migrating }) => migrating.plan)).toEqual(
           gateways.map(() => ({ serving, writesBoth: false, holdsWrites: false, shadowReads: 0, shadowWrites: 0 })),
@@ -55,7 +55,7 @@ describe('a migration', () => {
   it('goes on if the command dies while writes are held', () => {
     const migration = new Migration(7);
     const { gateways, clock } = migration;
-    migration.steps().follow({ holdsWrites: true }).subscribe();
+    migration.steps().apply({ holdsWrites: true }).subscribe();
     clock.advance(500);
     expect(gateways.map(({ migrating }) => migrating.plan.holdsWrites)).toEqual([true, true]);
     clock.advance(4_000);
@@ -67,11 +67,11 @@ describe('a migration', () => {
     (serving) => {
       const migration = new Migration(10);
       const { gateways, clock } = migration;
-      migration.run(migration.steps().follow({ writesBoth: true }));
+      migration.run(migration.steps().apply({ writesBoth: true }));
       if (serving === 'new') migration.serve('new');
       migration.reach[otherSide(serving)].cut();
       clock.advance(20_000);
-      migration.run(migration.steps().follow({ writesBoth: false }));
+      migration.run(migration.steps().apply({ writesBoth: false }));
       clock.advance(5_000);
       const added = gateways.map(({ migrating }) =>
         migration.run(
@@ -88,7 +88,7 @@ describe('a migration', () => {
   it('goes back although a gateway was killed and replaced', () => {
     const migration = new Migration(8);
     migration.serve('new');
-    migration.run(migration.steps().follow({ writesBoth: false }));
+    migration.run(migration.steps().apply({ writesBoth: false }));
     migration.gateways[1]!.kill();
     migration.open('gateway-c');
     migration.clock.advance(60_000);
@@ -99,7 +99,7 @@ describe('a migration', () => {
   it('that is over leaves the next one, in the other direction, at the store that has the lists', () => {
     const migration = new Migration(9);
     migration.serve('new');
-    migration.run(migration.steps().follow({ writesBoth: false }));
+    migration.run(migration.steps().apply({ writesBoth: false }));
     migration.gateways.forEach(({ kill }) => kill());
     const { migrating } = migration.open('gateway-a', { sides: { old: migration.sides.new, new: migration.sides.old } });
     migration.clock.advance(500);
@@ -125,7 +125,7 @@ describe('a gateway that was cut off', () => {
     const { migrating, reach } = migration.gateways[1]!;
     reach.cut();
     clock.advance(1_000);
-    migration.run(migration.steps().follow({ writesBoth: true }));
+    migration.run(migration.steps().apply({ writesBoth: true }));
     while (!isComplete(migration.copy('old')));
     const acknowledged: string[] = [];
     let count = 0;
@@ -163,7 +163,7 @@ it('a command that starts follows the latest step, although the store that serve
   const migration = new Migration(1);
   const { clock, random, sides } = migration;
   migration.serve('new');
-  migration.run(migration.steps().follow({ writesBoth: false }));
+  migration.run(migration.steps().apply({ writesBoth: false }));
   const settings = new LiveSettings(undefined, () => command.settingsChanged());
   const command: MigratingStore = new MigratingStore({ gateway: 'migrate', sides, settings, clock, random, isReporting: false });
   const ports = { store: command.unheld, clock };

@@ -5,7 +5,7 @@ import { SimClock } from '@app/time';
 import { BehaviorSubject, lastValueFrom, of } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { copyRound, partsOf } from './copy-table.js';
-import { readList } from './mend-list.js';
+import { readList } from './repair-list.js';
 import { type MigrationPlan, NOT_MIGRATING } from './migration-plan.js';
 import { ShadowCalls } from './shadow-calls.js';
 import { markedStore } from './testing/marked-store.js';
@@ -111,13 +111,13 @@ it('a repeated write that is late delays the step to double writes, and cannot b
   clock.runUntil(() => gateway.isSettled, 10_000);
   write(REMOVE);
   const saved = new Map<number, Uint8Array>();
-  const progress = {
+  const checkpoints = {
     load: ({ part }: { part: number }) => saved.get(part) ?? null,
     save: ({ part }: { part: number }, bytes: Uint8Array) => void saved.set(part, bytes),
   };
   const copied = lastValueFrom(
     copyRound(
-      { source: stores.old, target: stores.new, context, clock, progress, turn: () => of(null), atOnce: 4 },
+      { source: stores.old, target: stores.new, context, clock, checkpoints, turn: () => of(null), atOnce: 4 },
       partsOf(['favorites'], 1),
       1,
     ),

@@ -6,7 +6,7 @@ export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 const SAME_PRESS_MS = 500;
 
 /** @param again called at each later press, to stop at once */
-export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: () => void): void {
+export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: () => void): () => void {
   let firstMs: number | null = null;
   const asked = (signal: NodeJS.Signals): void => {
     if (firstMs === null) {
@@ -15,4 +15,5 @@ export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: ()
     } else if (performance.now() - firstMs > SAME_PRESS_MS) again();
   };
   for (const signal of STOP_SIGNALS) process.on(signal, asked);
+  return () => STOP_SIGNALS.forEach((signal) => process.off(signal, asked));
 }

@@ -217,7 +217,7 @@ describe('a record past a limit is rejected quickly:', () => {
 it.each([' redis://u:secret@h', 'jdbc:cassandra://u:secret@h/k.t', 'redis://h?password=a&secret'])(
   'the password in the malformed URL "%s" is not printed',
   async (url) => {
-    const message = await imported(url, url.startsWith('redis') ? '--key f:{user}' : '').catch(String);
+    const message = await imported(url, url.startsWith('redis') ? '--key-pattern f:{user}' : '').catch(String);
     expect(message).toMatch(/expected/);
     expect(message).not.toContain('secret');
   },

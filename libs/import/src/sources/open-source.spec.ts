@@ -1,15 +1,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import type { CallContext } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
 import { aFilm, catalogWrites } from '@app/services/testing';
 import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterAll, describe, expect, it } from 'vitest';
+import { sourceOptions } from '../testing/imported.js';
 import { catalogGenres } from './catalog-genres.js';
-import { type OpenedSource, openSource, SOURCE_OPTIONS, SOURCE_USAGE } from './open-source.js';
+import { type OpenedSource, openSource } from './open-source.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-sources-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -28,18 +28,13 @@ const open = async (
 ): Promise<OpenedSource> => {
   const file = path.join(directory, 'lists.csv');
   writeFileSync(file, content);
-  const { values, positionals } = parseArgs({
-    args: line.replace('FILE', file).split(' '),
-    options: SOURCE_OPTIONS,
-    allowPositionals: true,
-  });
-  return openSource(positionals[0]!, values, ports);
+  return openSource(file, sourceOptions(line), ports);
 };
 
 describe('a source on the command line', () => {
   it('is a file with options', async () => {
     const line =
-      'FILE --column user=Kunde --column film=Nr --dates month-first --time-zone Europe/Berlin --order dates --undated 2024-01-01';
+      '--column user=Kunde --column film=Nr --dates month-first --time-zone Europe/Berlin --order dates --undated 2024-01-01';
     const { source, ...about } = await open('Kunde;Nr;Datum;Date\nann;a;;1/2/2024\nann;b;;\nann;c;;1/1/2023', line);
     expect(about).toEqual({
       table: 'favorites',
@@ -65,29 +60,11 @@ describe('a source on the command line', () => {
     for (const request of catalogWrites([aFilm('emma-1996', { genre: 'Romantic Comedy' })]))
       await firstValueFrom(store.write(request, context));
     const genreOf = await firstValueFrom(catalogGenres(store, () => context));
-    const { source } = await open('user,film\nann,emma-1996\nann,new', 'FILE', { clock, genreOf });
+    const { source } = await open('user,film\nann,emma-1996\nann,new', '', { clock, genreOf });
     const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));
     expect(items.map(({ value }) => Buffer.from(value).toString())).toEqual([
       '\u0001{"zone":null,"device":null,"genre":"romantic-comedy"}',
       '\u0001{"zone":null,"device":null}',
     ]);
-  });
-
-  it.each([
-    ['FILE --table films', '--table "films" is unknown: expected favorites or bookmarks or ratings'],
-    ['FILE --dates european', '--dates "european" is unknown: expected day-first or month-first'],
-    [
-      'FILE --column customer=a',
-      '--column "customer=a": expected FIELD=NAME, where FIELD is user, film, date, order, device, seconds, stars',
-    ],
-    ['FILE --undated yesterday', '--undated "yesterday" is no date: expected one like 2024-12-31'],
-    ['postgres://ann:secret@db/shop', 'postgres:// is not supported: expected a file, redis://, rediss:// or cassandra://'],
-    ['FILE --key x', '--key is for Redis only'],
-    ['redis://127.0.0.1 --order dates', '--order is for files only'],
-    ['redis://127.0.0.1', 'say which keys hold the lists, with {user} in the place of the user: --key favorites:{user}'],
-  ])('refuses %s', async (line, message) => expect(open('user,film\nann,a', line)).rejects.toThrow(message));
-
-  it('has all options in the help', () => {
-    for (const name of Object.keys(SOURCE_OPTIONS)) expect(SOURCE_USAGE).toContain(`  --${name}`);
   });
 });

@@ -13,7 +13,7 @@ import { imported } from '../testing/imported.js';
 import { NO_REDIS, type RedisServer, startRedis } from '../testing/redis-server.js';
 import { connectRedis } from './redis-connection.js';
 
-const KEY = '--key f:{user}';
+const KEY = '--key-pattern f:{user}';
 const UNDATED = `${KEY} --undated 2020-01-01`;
 const COMMANDS = ['+info', '+scan', '+type', '+lrange', '+zrange', '+smembers', '+hgetall'];
 

@@ -10,7 +10,7 @@ import { type RedisOptions, redisSource } from './redis-source.js';
 
 const PASSWORD = 'p@ss/word#1?%';
 const UNDATED_MS = Date.parse('2020-01-01T00:00:00Z');
-const DEFAULTS: RedisOptions = { key: 'favorites:{user}', table: 'favorites', nowMs: NOW_MS };
+const DEFAULTS: RedisOptions = { keyPattern: 'favorites:{user}', table: 'favorites', nowMs: NOW_MS };
 /** As the services write a favorite without a device. */
 const plain = (film: string, date: string): string => `${film} ${date}T00:00:00Z {"zone":null,"device":null}`;
 const seconds = (date: string): number => Date.parse(`${date}T00:00:00Z`) / 1_000;
@@ -85,10 +85,12 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     await redis.hset('marks:[ann]:watched', { b: '75.5', a: '{"seconds":10,"at":"2022-02-01"}' });
     await redis.zadd('marks:[ann]:stars', 5, 'b', 3, 'a');
     const marks = { undatedMs: UNDATED_MS };
-    expect(await copiedLists(await open({ ...marks, table: 'bookmarks', key: 'marks:[{user}]:watched' }), 'bookmarks')).toEqual({
+    expect(
+      await copiedLists(await open({ ...marks, table: 'bookmarks', keyPattern: 'marks:[{user}]:watched' }), 'bookmarks'),
+    ).toEqual({
       ann: ['b 2020-01-01T00:00:00Z {"secondsWatched":75,"last":1}', 'a 2022-02-01T00:00:00Z {"secondsWatched":10,"last":1}'],
     });
-    expect(await copiedLists(await open({ ...marks, table: 'ratings', key: 'marks:[{user}]:stars' }), 'ratings')).toEqual({
+    expect(await copiedLists(await open({ ...marks, table: 'ratings', keyPattern: 'marks:[{user}]:stars' }), 'ratings')).toEqual({
       ann: ['a 2020-01-01T00:00:00Z {"stars":3}', 'b 2020-01-01T00:00:00Z {"stars":5}'],
     });
   });
@@ -148,7 +150,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       (to) => to.rpush('favorites:ann:old', 'a'),
       /^the key "favorites:ann:old" has "ann:old" in the place of the user.* --skip-other-keys$/,
     ],
-    ['a key without a user', async () => {}, /--key needs \{user\} once/, { key: 'favorites' }],
+    ['a key without a user', async () => {}, /--key-pattern needs \{user\} once/, { keyPattern: 'favorites' }],
   ])('refuses %s', async (_, fill, message, options) => {
     await fill(redis);
     expect(await refusal(options)).toMatch(message);
@@ -157,7 +159,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
   it('passes over other keys if asked to', async () => {
     await redis.zadd('favorites:ann', seconds('2022-01-01'), 'a');
     await redis.set('favorites:ann:count', '1');
-    expect(await copiedLists(await open({ skipsOthers: true }))).toEqual({ ann: [plain('a', '2022-01-01')] });
+    expect(await copiedLists(await open({ skipOtherKeys: true }))).toEqual({ ann: [plain('a', '2022-01-01')] });
   });
 
   it('fails while the server is gone, and goes on when it is back', async () => {
@@ -181,7 +183,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       );
     await expect
       .poll(problem, { timeout: 20_000 })
-      .toMatch(/^0 of 1 lists are left in this database under keys like "favorites:\{user\}"/);
+      .toMatch(/^only 0 of 1 lists remain in this database under keys like "favorites:\{user\}"/);
     await add();
     expect(await scan()).toEqual(before);
   });

@@ -17,9 +17,9 @@ import { TimeZone } from './time-zone.js';
 
 export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
   /** With `{user}` in the place of the user, such as `favorites:{user}`. */
-  readonly key: string;
+  readonly keyPattern: string;
   /** Passes over keys whose user cannot be an id: they are no lists. Default: refuse them. */
-  readonly skipsOthers?: boolean | undefined;
+  readonly skipOtherKeys?: boolean | undefined;
   /** Receives notices about skipped keys, and about a database that can no longer be selected. */
   readonly print?: ((line: string) => void) | undefined;
   /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
@@ -37,7 +37,7 @@ export async function redisSource(url: string, options: RedisOptions): Promise<L
     ...options,
     timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
   });
-  const pattern = new KeyPattern(options.key);
+  const pattern = new KeyPattern(options.keyPattern);
   const redis = await connectRedis(url, options.print);
   try {
     return await liveSource(new KeptInRedis(redis, pattern, lists, options));
@@ -64,7 +64,7 @@ class KeptInRedis implements LiveLists {
   }
 
   get place(): string {
-    return `this database under keys like ${quoted(this.options.key)}`;
+    return `this database under keys like ${quoted(this.options.keyPattern)}`;
   }
 
   close(): void {
@@ -78,7 +78,7 @@ class KeptInRedis implements LiveLists {
       const [next, keys] = await answered(this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT));
       const users = keys.map((key) => this.pattern.userOf(key));
       const other = users.find((user) => !ID_PATTERN.test(user));
-      if (other !== undefined && this.options.skipsOthers !== true) {
+      if (other !== undefined && this.options.skipOtherKeys !== true) {
         throw new SourceError(
           `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`,
         );

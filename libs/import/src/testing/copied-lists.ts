@@ -46,12 +46,12 @@ export async function copied(
     clock,
     context,
     keepsExtra,
-    progress: { load: () => null, save: () => {} },
+    checkpoints: { load: () => null, save: () => {} },
     turn: () => of(null),
     atOnce: 2,
   };
   const round = await inVirtualTime(clock, copyRound(ports, partsOf([table], PARTS), 2));
-  expect(round.failures).toEqual([]);
+  expect(round.failedParts).toEqual([]);
   expect(isComplete(round)).toBe(true);
   return await listsIn(target, clock, context, table);
 }

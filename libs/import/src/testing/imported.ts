@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import { firstValueFrom } from 'rxjs';
-import { openSource, SOURCE_OPTIONS, type SourcePorts } from '../sources/open-source.js';
+import { importSyntax } from '../../../../apps/cli/src/commands/import.js';
+import { openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
 
 export interface Imported {
   /** By user: `film date value` for each film, where the value is the device, the seconds or the stars. */
@@ -14,10 +14,16 @@ export interface Imported {
 
 const clock = { wallMs: (): number => Date.parse('2025-06-01') };
 
+/** Parses the options of `triptych import`, separated by spaces. */
+export const sourceOptions = (options: string): SourceOptions =>
+  importSyntax()
+    .exitOverride()
+    .parse(['source', ...options.split(' ').filter(Boolean)], { from: 'user' })
+    .opts();
+
 /** @param options as on the command line, separated by spaces   @throws SourceError */
 export async function imported(from: string, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
-  const { values } = parseArgs({ args: options.split(' ').filter(Boolean), options: SOURCE_OPTIONS });
-  const { source, table, reading } = await openSource(from, values, { clock, ...ports });
+  const { source, table, reading } = await openSource(from, sourceOptions(options), { clock, ...ports });
   try {
     const lists: [string, string[]][] = [];
     let after: string | null | undefined;

@@ -3,7 +3,7 @@ import type { Operation } from '@app/history';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
 import { BehaviorSubject } from 'rxjs';
-import { type MendedList, mendList } from '../mend-list.js';
+import { type RepairedList, repairList } from '../repair-list.js';
 import { type MigrationPlan, type MigrationPorts, NOT_MIGRATING, type Side } from '../migration-plan.js';
 import { ShadowCalls } from '../shadow-calls.js';
 import { TwoStores } from '../two-stores.js';
@@ -36,7 +36,7 @@ export class MigratingDevices {
   }
 
   /** Tells both gateways, one after the other, and waits until the writes of the former plan are over. */
-  follow(change: Partial<MigrationPlan>): void {
+  apply(change: Partial<MigrationPlan>): void {
     for (const plan of this.plans) {
       plan.next({ ...plan.value, ...change });
       this.clock.advance(this.#random.below(100));
@@ -45,12 +45,12 @@ export class MigratingDevices {
   }
 
   /** Copies the list while devices go on. */
-  copy(from: Side = 'old'): MendedList {
-    let mended: MendedList | undefined;
+  copy(from: Side = 'old'): RepairedList {
+    let mended: RepairedList | undefined;
     const target = this.#sides[from === 'old' ? 'new' : 'old'].store;
     const context = () =>
       ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'copy' } }) as const;
-    mendList({ source: this.#sides[from].store, target, context }, KEY).subscribe((result) => (mended = result));
+    repairList({ source: this.#sides[from].store, target, context }, KEY).subscribe((result) => (mended = result));
     while (mended === undefined) this.clock.advance(CALL_MAX_MS);
     return mended;
   }

@@ -108,7 +108,7 @@ export class Migration {
   /** All tables, the settings too. */
   copy(from: Side): CopyRound {
     const { clock, sides } = this;
-    const progress: Pick<Parameters<typeof copyRound>[0], 'progress'>['progress'] = {
+    const checkpoints: Pick<Parameters<typeof copyRound>[0], 'checkpoints'>['checkpoints'] = {
       load: ({ table, part }) => this.#saved.get(`${from} ${table} ${part}`) ?? null,
       save: ({ table, part }, bytes) => void this.#saved.set(`${from} ${table} ${part}`, bytes),
     };
@@ -125,7 +125,7 @@ export class Migration {
       target: sides[from === 'old' ? 'new' : 'old'].store,
       context,
       clock,
-      progress,
+      checkpoints,
       turn: () => of(null),
       atOnce: 4,
     };
@@ -135,7 +135,7 @@ export class Migration {
   /** All steps of the command `serve`, with those before it. */
   serve(serving: Side): void {
     const from = serving === 'new' ? 'old' : 'new';
-    this.run(this.steps().follow({ writesBoth: true }));
+    this.run(this.steps().apply({ writesBoth: true }));
     while (!isComplete(this.copy(from)));
     const steps = this.steps();
     this.run(steps.ready());

@@ -3,9 +3,9 @@ import { pause } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { catchError, concatMap, filter, from, map, mergeMap, type Observable, of, toArray } from 'rxjs';
-import { type ListCopyPorts, mendList } from './mend-list.js';
+import { type ListCopyPorts, repairList } from './repair-list.js';
 
-export interface MendPorts extends ListCopyPorts {
+export interface RepairPorts extends ListCopyPorts {
   readonly clock: Clock;
   /** Lists at the same time. */
   readonly atOnce: number;
@@ -16,9 +16,9 @@ const ROUNDS_MAX = 5;
 const PAUSE_MS = 2_000;
 
 /** The number of lists that are still different, because their users change them all the time or a store keeps failing. */
-export function mendLists(ports: MendPorts, keys: readonly RowKey[], roundsLeft = ROUNDS_MAX): Observable<number> {
+export function repairLists(ports: RepairPorts, keys: readonly RowKey[], roundsLeft = ROUNDS_MAX): Observable<number> {
   const leftOver = (key: RowKey): Observable<RowKey> =>
-    mendList(ports, key).pipe(
+    repairList(ports, key).pipe(
       map(({ isEqual }) => isEqual),
       catchError(() => of(false)),
       filter((isEqual) => !isEqual),
@@ -30,7 +30,7 @@ export function mendLists(ports: MendPorts, keys: readonly RowKey[], roundsLeft 
     concatMap((left) =>
       left.length === 0 || roundsLeft === 1
         ? of(left.length)
-        : pause(ports.clock, PAUSE_MS).pipe(concatMap(() => mendLists(ports, left, roundsLeft - 1))),
+        : pause(ports.clock, PAUSE_MS).pipe(concatMap(() => repairLists(ports, left, roundsLeft - 1))),
     ),
   );
 }

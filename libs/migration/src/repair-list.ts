@@ -40,7 +40,7 @@ const PASSES_MAX = 10;
 /** After so many passes, items may differ in their dates. */
 const DATES_PASSES = 2;
 
-export interface MendedList {
+export interface RepairedList {
   /** What differed at first. */
   readonly found: ListDifference;
   /** False if users changed the list all the time, so that it has to be tried again later. */
@@ -48,8 +48,8 @@ export interface MendedList {
 }
 
 /** Errors: those of the stores. Nothing is lost then: trying again goes on with what still differs. */
-export function mendList(ports: ListCopyPorts, key: RowKey): Observable<MendedList> {
-  const pass = (number: number, first?: ListDifference): Observable<MendedList> =>
+export function repairList(ports: ListCopyPorts, key: RowKey): Observable<RepairedList> {
+  const pass = (number: number, first?: ListDifference): Observable<RepairedList> =>
     compareLists(ports, key).pipe(
       concatMap((difference) => {
         const found = first ?? difference;
@@ -63,7 +63,10 @@ export function mendList(ports: ListCopyPorts, key: RowKey): Observable<MendedLi
 }
 
 /** How the target differs from the source now. Items that it may keep are no difference. */
-export function compareLists({ source, target, context, keepsExtra }: ListCopyPorts, key: RowKey): Observable<ListDifference> {
+export function compareLists(
+  { source, target, context, keepsExtra }: Omit<ListCopyPorts, 'target'> & { readonly target: Pick<ListStore, 'list'> },
+  key: RowKey,
+): Observable<ListDifference> {
   return readList(source, key, context).pipe(
     concatMap((wanted) =>
       readList(target, key, context).pipe(

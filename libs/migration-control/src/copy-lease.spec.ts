@@ -4,7 +4,7 @@ import { type MigrationPlan, NOT_MIGRATING, readReports } from '@app/migration';
 import { SimClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
-import { type CopyMark, guarded, isCopying, markCopying } from './copy-mark.js';
+import { acquireCopyLease, type CopyLease, isCopying } from './copy-lease.js';
 
 const context = {
   deadlineMs: Infinity,
@@ -16,20 +16,19 @@ const context = {
 let clock: SimClock;
 let store: MemoryListStore;
 let plan: MigrationPlan;
-let mark: CopyMark;
+let lease: CopyLease;
 let refused: string[];
 beforeEach(async () => {
   [clock, plan, refused] = [new SimClock(), NOT_MIGRATING, []];
   store = new MemoryListStore(clock);
-  mark = await markCopying({ store, plan: () => plan, clock });
+  lease = await acquireCopyLease(store, () => plan, clock);
 });
 
 const write = () =>
   firstValueFrom(
-    guarded(store, mark.objection, ({ message }) => refused.push(message)).write(
-      { table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'remove' } },
-      context,
-    ),
+    lease
+      .guard(store, ({ message }) => refused.push(message))
+      .write({ table: 'favorites', row: 'ann', item: 'x', operation: { kind: 'remove' } }, context),
   ).then(
     () => 'written',
     () => 'refused',
@@ -51,7 +50,7 @@ it('a copy is seen by others, and writes, for as long as it goes on', async () =
   clock.advance(60_000);
   expect(await write()).toBe('written');
   expect(await until(isCopying(reports, clock))).toBe(true);
-  await mark.end();
+  await lease.release();
   expect(await isCopying(reports, clock)).toBe(false);
 });
 

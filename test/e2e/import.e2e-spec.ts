@@ -1,4 +1,4 @@
-/** `migrate from`, as it is called: lists of a file and of a Redis server arrive in a cluster, and what devices change in Redis follows. */
+/** Runs `triptych import` against a local cluster, from a file and from a Redis server that devices continue to use. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
@@ -9,7 +9,7 @@ import { NO_REDIS, startRedis } from '../../libs/import/src/testing/redis-server
 import { lacks } from '../support/capability.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
-describe('migrate from', () => {
+describe('import', () => {
   let cluster: LocalCluster;
   beforeAll(async () => {
     cluster = await localCluster({ zones: 1, nodesPerZone: 1 });
@@ -19,7 +19,7 @@ describe('migrate from', () => {
   const begin = (...words: string[]) => {
     const child = spawn(
       process.execPath,
-      [path.resolve('dist/apps/migrate/main.js'), 'from', ...words, '--data', cluster.dataDirectory],
+      [path.resolve('dist/apps/cli/main.js'), 'import', ...words, '--data', cluster.dataDirectory],
       { stdio: ['ignore', 'pipe', 'pipe'] },
     );
     const said: string[] = [];
@@ -35,12 +35,23 @@ describe('migrate from', () => {
       'Member ID;Movie;Added At\nann;alien-1979;05.01.2024 13:04\nann;heat-1995;06.01.2024 20:15\nbob;heat-1995;16.01.2024 20:15\n',
     );
     const refused = begin(file, '--follow');
-    expect(await refused.ended).toBe(1);
-    expect(refused.said).toEqual(['triptych: --follow is for Redis and Cassandra: a file is copied once']);
+    expect(await refused.ended).toBe(2);
+    expect(refused.said).toEqual(['triptych: --follow applies only to Redis and Cassandra']);
     const { said, ended } = begin(file);
     expect(await ended, said.join('\n')).toBe(0);
     expect(said.at(-1)).toBe('2 lists, 2 changed, 2 copied with 3 differences');
     expect(await cluster.films('a', 'ann')).toEqual(['alien-1979', 'heat-1995']);
+  });
+
+  it('prints only the summary on standard output with --json', async () => {
+    const file = path.join(cluster.dataDirectory, 'more.csv');
+    writeFileSync(file, 'user,film\neve,alien-1979\neve,heat-1995\n');
+    const { child, ended } = begin(file, '--json');
+    let json = '';
+    child.stdout.on('data', (bytes: Buffer) => void (json += String(bytes)));
+    expect(await ended).toBe(0);
+    const counts = { lists: 1, failedLists: 0, copiedLists: 1, copiedItems: 2 };
+    expect(JSON.parse(json)).toEqual({ table: 'favorites', isComplete: true, ...counts });
   });
 
   it.skipIf(lacks('redis', NO_REDIS))('follows what devices change in Redis', async () => {
@@ -51,7 +62,7 @@ describe('migrate from', () => {
       await redis.rpush('favorites:dan', 'alien-1979', 'heat-1995');
       const { child, said, ended } = begin(
         `redis://127.0.0.1:${server.port}`,
-        '--key',
+        '--key-pattern',
         'favorites:{user}',
         '--undated',
         '2024-12-31',

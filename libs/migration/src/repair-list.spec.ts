@@ -5,7 +5,7 @@ import { SeededRandom, SimClock } from '@app/time';
 import fc from 'fast-check';
 import { concatMap, defer, firstValueFrom, lastValueFrom } from 'rxjs';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type ListCopyPorts, mendList, readList } from './mend-list.js';
+import { type ListCopyPorts, repairList, readList } from './repair-list.js';
 
 const key = { table: 'favorites', row: 'ann' };
 const context = (): CallContext => ({
@@ -40,7 +40,7 @@ const contents = async (store: ListStore) =>
     String(Buffer.from(value)),
     writtenAtMs,
   ]);
-const mend = () => lastValueFrom(mendList(ports, key));
+const mend = () => lastValueFrom(repairList(ports, key));
 
 describe('mending a list', () => {
   it('copies one that is not there, with order and dates, in few writes', async () => {

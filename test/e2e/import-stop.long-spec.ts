@@ -1,4 +1,4 @@
-/** `migrate` stops promptly on a signal, whatever it waits for, and runs as a user without a name. */
+/** `import` and `migrate` stop promptly on a signal, whatever they are waiting for, and run as a user without a name. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readlinkSync, writeFileSync } from 'node:fs';
@@ -15,7 +15,7 @@ const NAMELESS = `data:text/javascript,import os from 'node:os'; import { syncBu
 
 const stoppedBy = (signal: string): unknown[] => [1, `triptych: stopped by ${signal} before the command was complete`];
 
-describe('migrate', () => {
+describe('import and migrate', () => {
   let cluster: LocalCluster;
   beforeAll(async () => {
     cluster = await localCluster({ zones: 1, nodesPerZone: 1 });
@@ -27,7 +27,7 @@ describe('migrate', () => {
     env: NodeJS.ProcessEnv = { TRIPTYCH_DATA: cluster.dataDirectory },
     nodeArgs: string[] = [],
   ) {
-    const child = spawn(process.execPath, [...nodeArgs, path.resolve('dist/apps/migrate/main.js'), ...args], { env });
+    const child = spawn(process.execPath, [...nodeArgs, path.resolve('dist/apps/cli/main.js'), ...args], { env });
     onTestFinished(() => void child.kill('SIGKILL'));
     let said = '';
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (bytes: Buffer) => void (said += String(bytes)));
@@ -61,7 +61,7 @@ describe('migrate', () => {
       'large.csv.gz',
       Buffer.concat([gzipSync('user,film\nann,a\n'), ...Array<Buffer>(2_000).fill(emptyRows)]),
     );
-    const { pid, stop } = begin(['from', file]);
+    const { pid, stop } = begin(['import', file]);
     const isOpen = (): boolean => {
       try {
         return readdirSync(`/proc/${pid}/fd`).some((fd) => readlinkSync(`/proc/${pid}/fd/${fd}`).endsWith('large.csv.gz'));
@@ -74,33 +74,33 @@ describe('migrate', () => {
   });
 
   it('stops while it copies', async () => {
-    const { said, stop } = begin(['from', fileWith('slow.csv', 'user,film\nann,a\nbob,a\n'), '--rate', '0.001']);
+    const { said, stop } = begin(['import', fileWith('slow.csv', 'user,film\nann,a\nbob,a\n'), '--lists-per-second', '0.001']);
     await eventually(() => said().includes('2 films'), 30_000, 'the file is checked');
     expect(await stop('SIGINT')).toEqual(stoppedBy('SIGINT'));
   });
 
   it('stops while Redis does not respond', async () => {
     const { at, contacted } = await silentServer();
-    const { stop } = begin(['from', `redis://${at}`, '--key', 'f:{user}', '--follow']);
+    const { stop } = begin(['import', `redis://${at}`, '--key-pattern', 'f:{user}', '--follow']);
     await contacted;
     expect(await stop('SIGINT')).toEqual(stoppedBy('SIGINT'));
   });
 
   it('stops while the store does not respond', async () => {
     const { at, contacted } = await silentServer();
-    const { stop } = begin(['check'], { TRIPTYCH_CLUSTER_ID: 'c', TRIPTYCH_ZONE: 'zone-a', TRIPTYCH_SEEDS: at });
+    const { stop } = begin(['migrate', 'check'], { TRIPTYCH_CLUSTER_ID: 'c', TRIPTYCH_ZONE: 'zone-a', TRIPTYCH_SEEDS: at });
     await contacted;
     expect(await stop('SIGTERM')).toEqual(stoppedBy('SIGTERM'));
   });
 
   it('runs as a uid without a passwd entry', async () => {
-    const { said, ended } = begin(['from', fileWith('one.csv', 'user,film\ncleo,a\n')], undefined, ['--import', NAMELESS]);
+    const { said, ended } = begin(['import', fileWith('one.csv', 'user,film\ncleo,a\n')], undefined, ['--import', NAMELESS]);
     expect(await ended, said()).toBe(0);
     expect(await cluster.films('a', 'cleo')).toEqual(['a']);
   });
 
   it('rejects an option of another command before it copies', async () => {
-    const { said, ended } = begin(['from', fileWith('other.csv', 'user,film\ndan,a\n'), '--mend']);
-    expect([await ended, said()]).toEqual([1, 'triptych: --mend is not an option of from; it applies to check\n']);
+    const { said, ended } = begin(['import', fileWith('other.csv', 'user,film\ndan,a\n'), '--repair']);
+    expect([await ended, said()]).toEqual([2, expect.stringMatching(/^triptych: unknown option '--repair'/)]);
   });
 });

@@ -1,0 +1,80 @@
+/**
+ * A running copy holds a lease, which it renews by reporting like a gateway. The lease blocks a cutover, after which the copy could
+ * overwrite changes that users make in the new store. A copy whose lease has lapsed never writes again.
+ */
+import { pause } from '@app/circuit';
+import type { ListStore } from '@app/list-store';
+import { GatewayReporter, type GatewayReport, type MigrationPlan, SILENT_MS } from '@app/migration';
+import type { CommandError } from '@app/terminal';
+import type { Clock } from '@app/time';
+import { defer, firstValueFrom, lastValueFrom, type Observable, onErrorResumeNext } from 'rxjs';
+import type { ListTarget } from './job.js';
+import { requireServingSource } from './safety-rules.js';
+
+/** The gateway name under which a copy reports. */
+export const COPYING = 'copying';
+const POLL_INTERVAL_MS = 500;
+
+export interface CopyLease {
+  /** Wraps the target so that its writes fail once copying is unsafe. `onRejection` is called for each such write. */
+  readonly guard: (target: ListTarget, onRejection?: (error: CommandError) => void) => ListTarget;
+  readonly release: () => Promise<unknown>;
+}
+
+/**
+ * Resolves once other commands can see the lease. Choose the direction of the copy only after that.
+ * @param store must not wait while writes are held
+ */
+export async function acquireCopyLease(
+  store: Pick<ListStore, 'write'>,
+  plan: () => MigrationPlan,
+  clock: Clock,
+): Promise<CopyLease> {
+  const visible = Promise.withResolvers<null>();
+  let acquisitions = 0;
+  let hasLapsed = false;
+  const reporter = new GatewayReporter({
+    gateway: COPYING,
+    store,
+    clock,
+    state: () => ({ version: null, isSettled: true }),
+    onArrival: (isAfterLapse) => {
+      if (isAfterLapse && acquisitions++ > 0) hasLapsed = true;
+      visible.resolve(null);
+    },
+  });
+  reporter.report();
+  await visible.promise;
+  const source = plan().serving;
+  const guard: CopyLease['guard'] = (target, onRejection) => {
+    const ifSafe = <T>(write: () => Observable<T>): Observable<T> =>
+      defer(() => {
+        hasLapsed ||= !reporter.hasLease;
+        const error = requireServingSource(source, plan(), hasLapsed);
+        if (error === null) return write();
+        onRejection?.(error);
+        throw error;
+      });
+    return {
+      list: (request, context) => target.list(request, context),
+      scan: (request, context) => target.scan(request, context),
+      write: (request, context) => ifSafe(() => target.write(request, context)),
+      addAll: (request, context) => ifSafe(() => target.addAll(request, context)),
+    };
+  };
+  return { guard, release: () => lastValueFrom(onErrorResumeNext(reporter.leave()), { defaultValue: null }) };
+}
+
+/** Returns whether a copy is renewing its lease. Takes `SILENT_MS` if a copy ended without releasing the lease. */
+export async function isCopying(reports: () => Observable<readonly GatewayReport[]>, clock: Clock): Promise<boolean> {
+  const heartbeats = async (): Promise<string> =>
+    (await firstValueFrom(reports())).flatMap(({ gateway, at, beat }) => (gateway === COPYING ? `${at} ${beat}` : [])).join();
+  const first = await heartbeats();
+  const deadlineMs = clock.monotonicMs() + SILENT_MS;
+  let latest = first;
+  while (latest !== '' && latest === first && clock.monotonicMs() < deadlineMs) {
+    await firstValueFrom(pause(clock, POLL_INTERVAL_MS));
+    latest = await heartbeats();
+  }
+  return latest !== '' && latest !== first;
+}

@@ -1,0 +1,44 @@
+/** Copies lists in rounds. The first round is the backfill, and each later round copies the lists that have changed since. */
+import { pause } from '@app/circuit';
+import { type CopyCounts, type CopyPorts, copyRound, type CopyRound, isComplete, type TablePart } from '@app/migration';
+import { counted } from '@app/terminal';
+import { tap } from 'rxjs';
+import { type JobPorts, lastUnlessAborted, pacedPorts, withoutLocalRows } from './job.js';
+import { ListsGone } from './lists-gone.js';
+
+export interface CopyJob extends Pick<CopyPorts, 'source' | 'target' | 'checkpoints' | 'keepsExtra'> {
+  readonly parts: readonly TablePart[];
+  /** The pause between two rounds, which limits the load: every round scans the whole source. */
+  readonly pauseMs: number;
+}
+
+/** Prints and yields each finished round, until the caller leaves the loop or the signal is aborted. */
+export async function* copyRounds({ parts, pauseMs, ...job }: CopyJob, ports: JobPorts): AsyncGenerator<CopyRound> {
+  const { clock, output, pace, signal } = ports;
+  const copyPorts = { ...job, ...pacedPorts(ports), source: withoutLocalRows(job.source) };
+  for (let isFirst = true; ; isFirst = false) {
+    const progress = output.progress({ label: 'copying lists', unit: 'parts', total: parts.length });
+    const round$ = copyRound(copyPorts, parts, pace.workers).pipe(
+      tap((round) => progress.update({ done: round.partsDone, detail: countsText(round) })),
+    );
+    const round = await lastUnlessAborted(round$, signal).finally(progress.end);
+    if (round === null) return;
+    if (isFirst || round.copied > 0 || !isComplete(round)) roundLines(round).forEach(output.print);
+    yield round;
+    await lastUnlessAborted(pause(clock, pauseMs), signal);
+  }
+}
+
+function roundLines(round: CopyRound): string[] {
+  const { failedParts, failedList } = round;
+  const [failedPart] = failedParts;
+  if (failedPart?.error instanceof ListsGone) return [`copying is paused: ${failedPart.error.message}`];
+  return [
+    failedPart && `could not read all of ${failedPart.part.table}: ${(failedPart.error as Error).message}`,
+    `${countsText(round)}${isComplete(round) ? '' : '; the copy is incomplete'}`,
+    failedList && `could not copy the ${failedList.key.table} of ${failedList.key.row}: ${(failedList.error as Error).message}`,
+  ].filter((line) => typeof line === 'string');
+}
+
+const countsText = ({ lists, changed, copied, items, left }: CopyCounts): string =>
+  `${counted(lists, 'list')}, ${changed} changed, ${copied} copied with ${counted(items, 'difference')}${left === 0 ? '' : `, ${left} left for later`}`;
