@@ -1,13 +1,14 @@
 /**
- * The bundler configuration of `npm run build` (scripts/build.mjs: all programs) and `nest build <app>` (nest-cli.json: one at a time).
- * Both make the same files in dist/.
+ * The bundler configuration of `npm run build` (all programs) and `nest build <app>` (one program). Both write the same files to
+ * dist/.
  *
- * Each program is one file with all its packages, and all modules share one scope. It starts in half the time, uses less memory, and calls
- * between modules cost nothing extra. Packages with native code or files of their own stay in node_modules.
+ * Each program is one file that includes its packages, and all modules share one scope. A bundle starts in half the time, uses
+ * less memory, and has no overhead for calls between modules. Packages with native code or their own data files stay in
+ * node_modules.
  *
- * It is not minified, so a stack names functions and lines of dist/apps/<program>/main.js. Source maps are not loaded, since they take 40
- * to 80 MB of each process: `NODE_OPTIONS=--enable-source-maps npm start` shows lines of the sources. An import whose name is made at run time
- * finds nothing in a bundle, so Nest's optional packages must be passed in.
+ * Bundles are not minified, so stack traces name functions. Source maps are not loaded by default, because they take 40 to 80 MB
+ * per process; `NODE_OPTIONS=--enable-source-maps npm start` enables them. A bundle cannot resolve an import whose name is
+ * computed at run time, so Nest's optional packages must be passed in explicitly.
  */
 import { existsSync } from 'node:fs';
 import { builtinModules } from 'node:module';
@@ -18,30 +19,30 @@ import { LAZY_IMPORTS } from './scripts/programs.mjs';
 
 export const root = path.dirname(fileURLToPath(import.meta.url));
 
-/** Native code: lmdb, msgpackr. Files of their own: pino's workers, the pages of the API docs. */
+/** lmdb and msgpackr have native code. pino and the API documentation load their own files. */
 const OUTSIDE = new Set(['lmdb', 'msgpackr', 'pino', '@fastify/static', 'swagger-ui-dist']);
-/** Nest imports these for its Redis transport and for uploads. No program uses those, but every process would parse them at its start. */
+/** Nest imports these for its Redis transport and for uploads. They are unused, but every process would parse them at startup. */
 const UNUSED_BY_NEST = new Set(['ioredis', 'file-type']);
 const BUILTIN = new Set(builtinModules);
 const rxjs = path.join(root, 'node_modules/rxjs/dist/esm');
 const PACKAGE = /^(@[^/]+\/)?[^/]+/;
 
 /**
- * V8 keeps the source text in memory. Without comments it is a sixth smaller, and in ASCII it takes one byte a character: a single dash
- * in a comment of a package would double that.
+ * V8 keeps the source text in memory. Removing comments makes it a sixth smaller. ASCII text takes one byte per character, and a
+ * single non-ASCII character would double that.
  */
 const LEAN = { minify: { compress: false, mangle: false, format: { comments: false } }, output: { charset: 'ascii' } };
 
-/** Node defines these globals as getters, and a store node uses them more than a hundred times for each film that is added. */
+/** Node defines these globals as getters, and a store node reads them more than a hundred times per write. */
 const GLOBALS = 'const { Buffer, performance, process } = globalThis;';
 
 /**
- * Decides which imports stay outside of the bundle; Nest imports many packages that are not installed. Node's own modules are required and
- * not imported, because an import reads every export, and those of `node:http` load all of undici.
+ * Decides which imports stay outside the bundle; Nest imports many packages that are not installed. Built-in modules are loaded
+ * with `require`, because `import` reads every export, and the exports of `node:http` load all of undici.
  */
 function outside({ request, dependencyType, context }, callback) {
   if (Object.hasOwn(LAZY_IMPORTS, request)) return callback(null, `../${LAZY_IMPORTS[request]}.js`, 'import');
-  // `#name` is a package's name for a file of its own.
+  // `#name` is an import that is internal to a package.
   if (/^[.#]/.test(request) || request.startsWith('@app/') || path.isAbsolute(request)) return callback();
   const type = dependencyType === 'commonjs' ? 'node-commonjs' : 'module-import';
   if (request.startsWith('node:')) return callback(null, request, 'node-commonjs');
@@ -81,15 +82,15 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
       tsConfig: path.join(root, 'tsconfig.json'),
       conditionNames: ['import', 'require', 'node'],
       alias: {
-        // The ES2015 modules of rxjs, with real classes. Its package.json would choose ES5 for Node.
+        // Use the ES2015 build of rxjs, which has real classes. Its package.json would select ES5 for Node.
         rxjs$: path.join(rxjs, 'index.js'),
         'rxjs/operators$': path.join(rxjs, 'operators/index.js'),
-        // For cassandra-driver, which requires it, and would get a module with a default export.
+        // cassandra-driver loads this package with `require`, and would otherwise get a module with a default export.
         long$: path.join(root, 'node_modules/long/umd/index.js'),
       },
     },
     module: {
-      // `import.meta.url` must mean the file in dist/, not the source. Dynamic imports are bundled too, and run only when needed.
+      // `import.meta.url` must refer to the file in dist/. Dynamic imports are bundled too, but evaluated only when needed.
       parser: { javascript: { importMeta: false, url: false, dynamicImportMode: 'eager' } },
       rules: [
         {
@@ -116,7 +117,7 @@ export function configurationOf(entry, outputPath = path.join(root, 'dist')) {
     // Nest's default plugins would leave out packages that it considers optional.
     plugins: [new rspack.BannerPlugin({ banner: GLOBALS, raw: true, test: /\.js$/ })],
     optimization: { nodeEnv: false, concatenateModules: true, providedExports: true, usedExports: true, sideEffects: true },
-    // About imports whose name is made at run time: they find nothing, as if the package were not installed.
+    // These warnings are about imports with computed names, which behave as if the package were not installed.
     ignoreWarnings: [{ module: /node_modules/ }],
     node: { __filename: false, __dirname: false },
   };
@@ -142,7 +143,7 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
       ],
     },
     plugins: [
-      // Typed by our own preact.d.ts, which says why.
+      // The types come from our own preact.d.ts, which explains why.
       new rspack.NormalModuleReplacementPlugin(/^\.\/preact\.js$/, 'preact'),
       new rspack.CopyRspackPlugin({ patterns: ['index.html', 'console.css'].map((name) => path.join(page, name)) }),
     ],
@@ -150,7 +151,7 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
 }
 
 /**
- * The device client as one module, in the JavaScript of Chromium 68, which many TVs have.
+ * The device client as one module, compiled for Chromium 68, which many TVs run.
  * @param {string} outputPath the folder of client.js
  */
 export function clientConfigurationOf(outputPath = path.join(root, 'dist/client')) {
@@ -177,7 +178,7 @@ export function clientConfigurationOf(outputPath = path.join(root, 'dist/client'
 }
 
 /**
- * The TV's page, in the JavaScript of Chromium 68: one script and its style sheet, which scripts/tv-page.mjs puts into the HTML.
+ * The TV's script and style sheet, compiled for Chromium 68. scripts/tv-page.mjs inlines both into the HTML.
  * @param {string} outputPath the folder of the programs
  */
 export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
@@ -208,7 +209,7 @@ export function tvConfigurationOf(outputPath = path.join(root, 'dist')) {
   };
 }
 
-/** Called by `nest build` with its defaults, of which only the entry and the output name are used. */
+/** `nest build` calls this with its default configuration. Only the entry point and the output name are used. */
 export default function forNest(defaults) {
   return configurationOf({ [defaults.output.filename.replace(/\.js$/, '')]: defaults.entry });
 }

@@ -1,4 +1,4 @@
-/** Writes the types of the device client beside its bundle, so that `import './client.js'` has them. */
+/** Writes the type declarations of the device client next to its bundle, where `import './client.js'` finds them. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import ts from 'typescript';

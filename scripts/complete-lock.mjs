@@ -1,9 +1,10 @@
 /**
- * Adds the optional packages of other platforms to package-lock.json. An install leaves them out, and then `npm ci` refuses the file on
- * those platforms, with some versions of npm on all. Run it after every change of the dependencies: `npm install --package-lock-only`,
- * then `node scripts/complete-lock.mjs`.
+ * Adds the optional packages of other platforms to package-lock.json. npm omits them, and `npm ci` then rejects the file on those
+ * platforms (in some npm versions, on all platforms). After changing dependencies, run `npm install --package-lock-only` and then
+ * this script.
  *
- * The platform comes from the name (`@rspack/binding-linux-x64-gnu`). There is no checksum, since that would need a download.
+ * The platform is derived from the package name, such as `@rspack/binding-linux-x64-gnu`. The entries have no checksum, because
+ * computing one would require a download.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 

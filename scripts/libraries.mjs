@@ -1,6 +1,6 @@
 /**
- * Writes the libraries of the package (libs/published, and those of apps/gateway) to dist/libraries, before it is packed: JavaScript that shares one copy of every
- * module, so that an error thrown through one library is recognised by another, and the types of all files behind them.
+ * Writes the package's libraries and their type declarations to dist/libraries before packing. The libraries share one copy of
+ * every module, so that `instanceof` recognizes an error from one library in another.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { root } from './setup.mjs';
 
 const source = path.join(root, 'libs/published/src');
 const folder = path.join(root, 'dist/libraries');
-/** Source files by the name of the library. */
+/** The entry point of each library, by name. */
 const libraries = {
   ...Object.fromEntries(
     readdirSync(source)
@@ -20,9 +20,9 @@ const libraries = {
   gateway: path.join(root, 'apps/gateway/src/library.ts'),
   'gateway-testing': path.join(root, 'apps/gateway/src/testing/library.ts'),
 };
-/** Dependencies of the package: what the types name, and what has native code or files of its own. */
+/** Packages that users install: those that appear in public types, and those with native code or their own data files. */
 const OUTSIDE = /^(rxjs|zod|lmdb|msgpackr|pino|@fastify\/static|swagger-ui-dist)(\/|$)/;
-/** Types of packages that are part of the bundles. Users need none of them. */
+/** Types from bundled packages. Users do not need them, so they are replaced with placeholders. */
 const BUNDLED_TYPES = {
   fastify: ['FastifyInstance', 'FastifyReply', 'FastifyRequest', 'RouteHandlerMethod'],
   '@nestjs/common': ['DynamicModule', 'OnApplicationShutdown', 'RpcExceptionFilter'],
@@ -44,7 +44,8 @@ async function writePrograms() {
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
     external: OUTSIDE,
-    // Else every library would load Fastify, which does not say that it may be left out. Nest needs reflect-metadata, for its effect.
+    // Fastify does not declare itself free of side effects, so every library would load it. Nest relies on the side effects of
+    // reflect-metadata.
     treeshake: {
       moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id),
     },
@@ -64,7 +65,9 @@ async function writePrograms() {
     writeFileSync(path.join(folder, `${name}.js`), `import './newer-node.js';\nexport * from './bundle/${name}.js';\n`);
 }
 
-/** An older Node lacks some exports of its modules, and would complain about that before newer-node.js can say what is needed. */
+/**
+ * Older Node versions lack some built-in exports. Importing one would fail before newer-node.js can report the required version.
+ */
 const builtinsWhenRun = {
   name: 'builtins-when-run',
   renderChunk: (code) =>

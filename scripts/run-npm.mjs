@@ -1,10 +1,10 @@
-/** Runs npm, and hears what it says. */
+/** Runs npm and captures its standard error. */
 import { spawn } from 'node:child_process';
 
 /**
  * @param {string[]} args
- * @param {{ cwd: string, quiet?: boolean }} options `quiet`: shows nothing of what npm prints
- * @returns {Promise<{ code: number, stderr: string }>} `code` is -1 if there is no npm; `stderr` is its standard error
+ * @param {{ cwd: string, quiet?: boolean }} options `quiet` hides npm's output
+ * @returns {Promise<{ code: number, stderr: string }>} `code` is -1 if npm was not found
  */
 export async function runNpm(args, { cwd, quiet = false }) {
   // Use npm's own Node: the one in node_modules may be about to be replaced.

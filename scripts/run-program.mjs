@@ -1,13 +1,16 @@
-/** Runs a program as a child that ends when this process does: it gets the same signals, and its exit code becomes ours. */
+/**
+ * Runs a program as a child process that ends with this one. Signals are forwarded to the child, and its exit code is returned.
+ */
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
 
 /**
- * @param {string} node the Node to run it with  @param {string[]} words the file and its arguments
- * @param {boolean} watchesUs the program ends by itself when its IPC channel closes, so even a SIGKILL of this process ends it
+ * @param {string} node the Node executable
+ * @param {string[]} args the file and its arguments
+ * @param {boolean} watchesUs whether the program exits when its IPC channel closes, which also covers a SIGKILL of this process
  */
-export function runProgram(node, words, environment, watchesUs = false) {
-  const child = spawn(node, words, { env: environment, stdio: ['inherit', 'inherit', 'inherit', ...(watchesUs ? ['ipc'] : [])] });
+export function runProgram(node, args, environment, watchesUs = false) {
+  const child = spawn(node, args, { env: environment, stdio: ['inherit', 'inherit', 'inherit', ...(watchesUs ? ['ipc'] : [])] });
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
     process.on(signal, () => {
       // Ctrl-C in a terminal reaches the whole process group, including the program.
@@ -28,7 +31,7 @@ export function runProgram(node, words, environment, watchesUs = false) {
       process.exitCode = code;
       return;
     }
-    // For the first process of a container, on which its own signals have no effect.
+    // The first process of a container cannot kill itself with a signal, so it needs an exit code.
     process.exitCode = 128 + constants.signals[signal];
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);

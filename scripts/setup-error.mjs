@@ -1,10 +1,10 @@
-/** What can go wrong before a program starts, each reported in one line. Uses no packages: an installed package runs this too. */
+/** Errors that occur before a program starts. This file imports no packages, because it runs before they are installed. */
 
 const OLDEST_NODE_MAJOR = 20;
 const NETWORK_FAILURE =
   /\b(ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|EHOSTUNREACH|ERR_SOCKET_TIMEOUT|ERR_INVALID_URL)\b/;
 
-/** A problem outside the program, reported in one line without a stack. */
+/** A problem with the machine, reported in one line without a stack trace. */
 export class SetupError extends Error {}
 
 /** @throws SetupError if this Node is too old for the setup itself */
@@ -13,7 +13,11 @@ export function requireSupportedNode(version = process.versions.node) {
   throw new SetupError(`This needs Node ${OLDEST_NODE_MAJOR} or newer, and this is Node ${version}.`);
 }
 
-/** Node needs libatomic since version 25. @param stderr the errors of a Node that did not start @throws SetupError if it is missing */
+/**
+ * Node 25 and later need libatomic.
+ * @param stderr the error output of a Node that failed to start
+ * @throws SetupError if libatomic is missing
+ */
 export function requireSystemLibrary(stderr) {
   if (!stderr.includes('libatomic')) return;
   throw new SetupError(
@@ -21,10 +25,10 @@ export function requireSystemLibrary(stderr) {
   );
 }
 
-/** The code of a network failure in npm's messages, or undefined. */
+/** Returns the code of a network failure in npm's error output, or undefined. */
 export const networkFailureIn = (stderr) => NETWORK_FAILURE.exec(stderr)?.[1];
 
-/** Runs `main` and reports a refusal in one line, with exit code 1. */
+/** Runs `main`. Reports a SetupError in one line, and sets exit code 1. */
 export async function reportSetupErrors(main) {
   try {
     await main();

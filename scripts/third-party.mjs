@@ -1,6 +1,6 @@
 /**
- * Writes dist/THIRD-PARTY.txt before a package is made: the licences of the packages whose code is part of the programs in dist/. Source
- * maps tell which packages those are.
+ * Writes dist/THIRD-PARTY.txt before packing: the licenses of all packages that are bundled into the programs in dist/. The
+ * source maps identify those packages.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import path from 'node:path';

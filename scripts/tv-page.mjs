@@ -1,4 +1,4 @@
-/** Puts the TV's style sheet, fonts and script into its HTML, so that one request brings all that the first picture needs. */
+/** Inlines the TV's style sheet, fonts and script into its HTML, so that the first screen needs only one request. */
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 
@@ -8,7 +8,7 @@ const FACES = [
   ['Barlow Semi Condensed', 500],
 ];
 
-/** @param {string} folder has index.html, tv.css and tv.js; only index.html remains */
+/** @param {string} folder contains index.html, tv.css and tv.js; only index.html remains */
 export function writeTvPage(folder) {
   const take = (name) => {
     const text = readFileSync(path.join(folder, name), 'utf8');
@@ -19,7 +19,7 @@ export function writeTvPage(folder) {
   const script = take('tv.js');
   for (const text of [style, script])
     if (/<\/(style|script)|<!--/i.test(text)) throw new Error('a tag in the style or script of the TV would end it early');
-  // Functions, because `$&` in a replacement has a meaning.
+  // The replacements are functions, because `$&` has a special meaning in a replacement string.
   const page = take('index.html')
     .replace('<style></style>', () => `<style>${style}</style>`)
     .replace('<script></script>', () => `<script>${script}</script>`);

@@ -1,8 +1,9 @@
 /**
- * Lets one process at a time install or build: `npm ci` first deletes what another one has just installed, and two builds write to the same
- * place. The second process waits and finds the work done.
- * The lock is a directory, which only one process can create. Its holder touches it every second, so one that was killed is noticed. A pid
- * would not do: after a restart, or in a container, another process may have the same.
+ * Allows only one process at a time to install or build. `npm ci` would delete what another process has just installed, and two
+ * builds would write to the same files. The second process waits, and then finds the work done.
+ *
+ * The lock is a directory, whose creation is atomic. The holder touches it every second, so the lock of a killed process expires.
+ * A pid file would not work: after a reboot, or in a container, another process may have the same pid.
  */
 import { mkdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -21,7 +22,7 @@ export async function withLock(lock, work, say = (line) => console.log(line)) {
     try {
       utimesSync(lock, new Date(), new Date());
     } catch {
-      // Somebody removed the lock on purpose.
+      // The user removed the lock.
     }
   }, TOUCH_EVERY_MS);
   try {

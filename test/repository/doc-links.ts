@@ -22,6 +22,13 @@ export const anchorOf = (heading: string): string =>
  * @returns one line for each broken link, missing heading, or source file that does not exist
  */
 export function brokenReferences(page: SourceFile, files: readonly string[], read: (at: string) => string): string[] {
+  const named = [...page.text.matchAll(NAMED_FILE)].map(([, name]) => name);
+  const missing = named.filter((name) => !files.some((each) => each === name || each.endsWith(`/${name}`)));
+  return [...brokenLinks(page, files, read), ...missing.map((name) => `${page.path}: \`${name}\``)];
+}
+
+/** Returns one line for each link to a file that is not among `files`, or to a missing heading. */
+export function brokenLinks(page: SourceFile, files: readonly string[], read: (at: string) => string): string[] {
   const broken: string[] = [];
   for (const [, target] of page.text.matchAll(LINK)) {
     if (/^[a-z]+:/.test(target!)) continue;
@@ -32,9 +39,6 @@ export function brokenReferences(page: SourceFile, files: readonly string[], rea
       anchor === undefined ||
       (files.includes(at) && [...read(at).matchAll(HEADING)].some(([, heading]) => anchorOf(heading!) === anchor));
     if (!isThere || !hasAnchor) broken.push(`${page.path}: ${target}`);
-  }
-  for (const [, name] of page.text.matchAll(NAMED_FILE)) {
-    if (!files.some((each) => each === name || each.endsWith(`/${name}`))) broken.push(`${page.path}: \`${name}\``);
   }
   return broken;
 }

@@ -47,7 +47,7 @@ describe('is refused in a message that names the cause, and leaves nothing behin
 
   it('if the registry has something else under its name', async () => {
     await expect(fetched()).rejects.toThrow(
-      `Triptych runs on Node ${NODE_VERSION}, but what the registry has under that name is something else`,
+      `Triptych runs on Node ${NODE_VERSION}, but the package in the registry has the wrong hash`,
     );
     expect(readdirSync(cache())).toEqual([]);
   });
