@@ -27,7 +27,6 @@ export const PROGRAMS = {
     'drill/generator': 'apps/drill/src/generator.ts',
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
     'drill/main': 'apps/drill/src/main.ts',
-    'cluster/machines': 'apps/cluster/src/machines.ts',
   },
   client: { client: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },

@@ -19,7 +19,7 @@ spec:
     spec:
       # The next one continues with what is missing.
       backoffLimit: 0
-      # Stops a stuck run. The deadline must be longer than a full copy takes. The default --rate copies about 55 GB an hour.
+      # Stops a stuck run. The deadline must be longer than a full copy takes. The default rate limit copies about 55 GB an hour.
       activeDeadlineSeconds: 10800
       template:
         metadata:

@@ -50,7 +50,7 @@ it('a cluster on several machines is backed up while it serves, and restored nod
     return response.headers.get('session-token')!;
   };
   const [command, settings] = [
-    ['backup', '--to', backup, '--key', key],
+    ['backup', '--to', backup, '--key-file', key],
     { ...before.shared, ...tlsOf(before, 'backup', 'backup') },
   ];
 
@@ -82,8 +82,8 @@ it('a cluster on several machines is backed up while it serves, and restored nod
 
   rmSync(after.in('secret'));
   for (const { node } of after.members) {
-    const { stdout } = await runMachinesProgram(['restore', '--from', backup, '--key', key], after.storeVariables(node));
-    expect(stdout).toContain(`${node} is restored. Start the store nodes when all of them are.`);
+    const { stdout } = await runMachinesProgram(['restore', '--from', backup, '--key-file', key], after.storeVariables(node));
+    expect(stdout).toContain(`${node} is restored. Start the store nodes once all of them are restored.`);
     expect(readdirSync(after.in('data', node))).not.toContain('restoring');
   }
   await after.start();
@@ -192,7 +192,7 @@ describe('while a node that has begun to join hangs', () => {
     mkdirSync(to);
     const filesIn = (): string[] =>
       readdirSync(to, { recursive: true, encoding: 'utf8' }).filter((name) => /\.part$|^moment/.test(name));
-    const slow = runMachinesProgram(['backup', '--to', to, '--rate', '0.1'], cluster.shared);
+    const slow = runMachinesProgram(['backup', '--to', to, '--mb-per-second', '0.1'], cluster.shared);
     const isCopying = (): boolean => filesIn().length > 0;
     expect(await stopped(slow, 'SIGTERM', isCopying)).toMatchObject({
       code: 1,

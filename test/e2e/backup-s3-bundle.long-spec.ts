@@ -27,13 +27,13 @@ async function run(program: string, ...words: string[]): Promise<string> {
 }
 
 it('backs up into a bucket, and exports from it', async () => {
-  await run('dist/apps/cluster/machines.js', 'backup', '--to', 's3://films/built');
+  await run('dist/apps/cli/main.js', 'backup', '--to', 's3://films/built');
   expect(await run('dist/apps/cli/main.js', 'export', 'favorites', '--from', 's3://films/built')).toContain('"alien"');
 });
 
 it('backs up into a directory without the SDK', async () => {
-  const program = cluster.in('build/apps/cluster/machines.js');
-  cpSync('dist/apps/cluster/machines.js', program);
+  const program = cluster.in('build/apps/cli/main.js');
+  cpSync('dist/apps/cli/main.js', program);
   writeFileSync(cluster.in('build/package.json'), '{ "type": "module" }');
   symlinkSync(path.resolve('node_modules'), cluster.in('build/node_modules'));
   expect(await run(program, 'backup', '--to', cluster.in('backup'))).toContain('can be restored');

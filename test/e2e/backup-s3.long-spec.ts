@@ -9,7 +9,7 @@ import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { BucketStorage } from '../../libs/backup/src/storage/bucket-storage.js';
 import { SdkBucket } from '../../libs/backup/src/storage/s3/sdk-bucket.js';
-import { OneNodeCluster } from '../../libs/backup/src/testing/one-node-cluster.js';
+import { WireCluster } from '../../libs/backup/src/testing/wire-cluster.js';
 import { isolatedAwsEnvironment } from '../../libs/backup/src/testing/s3-server.js';
 import { lacks } from '../support/capability.js';
 import { eventually } from '../support/local-cluster.js';
@@ -78,7 +78,7 @@ describe.skipIf(lacks('s3', PROGRAM === undefined ? 'versitygw is not installed'
     });
 
     it('has backups that are continued, pruned and restored', async () => {
-      const cluster = await OneNodeCluster.start();
+      const cluster = await WireCluster.startOne();
       const [to, keyFile] = [`s3://${BUCKET}/nightly`, cluster.in('key')];
       try {
         for (const film of ['alien', 'brazil', 'contact']) {
@@ -86,7 +86,7 @@ describe.skipIf(lacks('s3', PROGRAM === undefined ? 'versitygw is not installed'
           await cluster.backUp({ to, keyFile });
         }
         await cluster.backUp({ to, keyFile, keepMs: 1 });
-        expect(await cluster.films(to, keyFile)).toEqual(['alien', 'brazil', 'contact']);
+        expect(await cluster.films({ backup: to, keyFile })).toEqual(['alien', 'brazil', 'contact']);
         expect([...(await bucket.list('nightly/moment-')).keys()]).toEqual(
           [2, 3, 4].map((number) => `nightly/moment-00000${number}.json`),
         );

@@ -1,11 +1,10 @@
-/** `npm run cluster -- backup` while devices write, a bad deployment undone, the loss of everything, and `npm start -- --restore`. */
+/** Backs up a local cluster while devices write, undoes a bad deployment, and restores the cluster after the loss of all data. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
-import { restoreCluster } from '../../libs/local-cluster/src/data/restore-cluster.js';
-import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
+import { triptych } from '../../apps/cli/src/testing/triptych.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
@@ -54,9 +53,14 @@ class Writer {
   }
 }
 
-const backUp = async (): Promise<void> => {
-  expect(await runOn(cluster!.dataDirectory, ['backup', '--to', backup])).toBe(0);
-};
+/** Runs a command that must succeed, and returns its standard output. */
+async function run(...args: string[]): Promise<string[]> {
+  const result = await triptych(args, { TRIPTYCH_DATA: cluster!.dataDirectory });
+  expect(result).toMatchObject({ code: 0 });
+  return result.lines;
+}
+
+const backUp = (): Promise<string[]> => run('backup', '--to', backup);
 
 /** A bad deployment removes the first films of a list, while the user adds another one. */
 async function undoRemovals(user: string): Promise<void> {
@@ -68,27 +72,16 @@ async function undoRemovals(user: string): Promise<void> {
   const toTime = new Date().toISOString();
   await cluster!.at('c').put(`/v1/users/${user}/favorites/added-since`).expect(200);
   await backUp();
-  const said: string[] = [];
-  const command = [
-    'restore',
-    '--from',
-    backup,
-    '--undo-removals',
-    new Date(fromMs).toISOString(),
-    toTime,
-    '--data',
-    cluster!.dataDirectory,
-  ];
-  expect(await runOn(cluster!.dataDirectory, [...command, '--dry-run'], (line) => said.push(line))).toBe(0);
-  expect(said.at(-1)).toBe('10 items would be put back, in 1 list');
-  expect(await runOn(cluster!.dataDirectory, command, (line) => said.push(line))).toBe(0);
-  expect(said.at(-1)).toBe('10 items put back, in 1 list');
+  const command = ['restore', '--from', backup, '--undo-removals', new Date(fromMs).toISOString(), toTime];
+  expect((await run(...command, '--dry-run')).at(-1)).toBe('10 items would be put back, in 1 list');
+  expect((await run(...command)).at(-1)).toBe('10 items put back, in 1 list');
   expect(await cluster!.films('a', user)).toEqual([...before, 'added-since']);
 }
 
 async function restored(atMs: number | null, nodesPerZone: number): Promise<LocalCluster> {
   const dataDirectory = path.join(scratch, `restored-${nodesPerZone}`);
-  await restoreCluster({ backup, atMs, dataDirectory, layout: { nodesPerZone }, say: () => {} });
+  const at = atMs === null ? [] : ['--at', new Date(atMs).toISOString()];
+  await run('restore', '--from', backup, ...at, '--data', dataDirectory, '--nodes-per-zone', String(nodesPerZone));
   return localCluster({ dataDirectory, nodesPerZone });
 }
 
@@ -145,12 +138,11 @@ it(
 
     // The adds and removals that this cluster lacks since then are repeated, and what is removed from it now stays away.
     await cluster.at('a').delete('/v1/users/ann/favorites/film-0001').expect(204);
-    expect(await runOn(cluster.dataDirectory, ['restore', '--from', backup, '--table', 'favorites'])).toBe(0);
+    await run('restore', '--from', backup, '--table', 'favorites');
     expect(await cluster.films('b', 'ann')).toEqual(lists[0]!.filter((film) => film !== 'film-0001'));
     expect(await cluster.films('c', 'bob')).toEqual(lists[1]);
 
     // Backups continue while a membership change waits for a node that hangs.
-    const command = (...words: string[]): Promise<number> => runOn(cluster!.dataDirectory, words, () => {});
     const store = cluster.processes.find(({ name }) => name === 'a1')!;
     const phase = async (): Promise<string> =>
       (
@@ -160,16 +152,15 @@ it(
           timeoutMs: 5_000,
         })
       ).phase;
-    await command('process', 'pause', 'c2');
-    const draining = command('members', 'drain', 'c1');
+    await run('process', 'pause', 'c2');
+    const draining = run('members', 'drain', 'c1');
     await eventually(async () => (await phase()) === 'joint', 30_000, 'the change has begun');
     const during = path.join(scratch, 'during');
-    expect(await command('backup', '--to', during)).toBe(0);
+    await run('backup', '--to', during);
     expect(await phase()).toBe('joint');
-    await command('process', 'resume', 'c2');
+    await run('process', 'resume', 'c2');
     await draining;
-    const exported: string[] = [];
-    await runOn(cluster!.dataDirectory, ['export', 'favorites', '--from', during], (line) => exported.push(line));
+    const exported = await run('export', 'favorites', '--from', during);
     expect(exported).toHaveLength(lists[0]!.length - 1 + lists[1]!.length);
   },
 );

@@ -86,7 +86,7 @@ export const BACKUP_MUTANTS: readonly Mutant[] = [
     file: 'libs/store/src/core/backup/lost-writes.ts',
     find: 'if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;',
     replace: 'if (!dots.some((dot) => hasSeen(this.backup, dot))) return NOTHING;',
-    foundBy: 'libs/backup/src/restore/backup-commands.spec.ts',
+    foundBy: 'libs/backup/src/restore/restore-lists.spec.ts',
   },
   {
     name: 'clock-of-a-node-trusted',

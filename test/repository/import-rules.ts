@@ -18,6 +18,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   'admin-api': ['contracts', 'http', 'time', 'wire'],
   backup: [
     'admin-api',
+    'certificates',
     'cluster-admin',
     'contracts',
     'environment',
@@ -33,7 +34,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
   ],
   'cassandra-driver': ['cassandra-store'],
   'cassandra-store': ['contracts', 'list-store', 'terminal', 'time'],
-  certificates: ['contracts', 'terminal'],
+  certificates: ['contracts', 'files', 'terminal'],
   circuit: ['contracts', 'time'],
   client: [],
   'cluster-admin': [

@@ -5,11 +5,11 @@
 import { judgeMark, latestOf, markNode, type Mark, type MarkAnswer } from '@app/store';
 import type { TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
-import { chooseMoment } from '../../libs/backup/src/restore/choose-restore-point.js';
+import { chooseRestorePoint } from '../../libs/backup/src/restore/choose-restore-point.js';
 import { MemoryArchive, MemoryCopier, replayed, type MemoryChain } from '../../libs/store/src/testing/test-backup.js';
 import { between, isPresent } from './fault.js';
 
-type Moment = Parameters<typeof chooseMoment>[0][number];
+type Moment = Parameters<typeof chooseRestorePoint>[0][number];
 type ChainPart = Moment['nodes'][number];
 
 export interface BackupScene {
@@ -112,7 +112,7 @@ export class Backups {
   }
 
   #chainsAt(atMs: number): { readonly moment: Moment; readonly chains: readonly MemoryChain[] } {
-    const { moment, chains } = chooseMoment(this.#moments, atMs, 'the backup');
+    const { point: moment, chains } = chooseRestorePoint(this.#moments, atMs, 'the backup');
     return { moment, chains: chains.map(({ folder, ...chain }) => ({ ...chain, archive: this.#folders.get(folder)! })) };
   }
 

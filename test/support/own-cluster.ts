@@ -160,9 +160,7 @@ export function runMachinesProgram(
   words: readonly string[],
   variables: Variables,
 ): PromiseWithChild<{ readonly stdout: string }> {
-  return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cluster/machines.js'), ...words], {
-    env: environmentOf(variables),
-  });
+  return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cli/main.js'), ...words], { env: environmentOf(variables) });
 }
 
 const environmentOf = (variables: Variables): NodeJS.ProcessEnv => ({ PATH: process.env['PATH'], ...variables });

@@ -1,5 +1,6 @@
 /** The table of commands. Help, shell completion and docs/reference/cli.md are generated from it. */
 import type { CommandUnknownOpts } from '@commander-js/extra-typings';
+import { backup } from './commands/backup.js';
 import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
 import { generate } from './commands/new.js';
@@ -14,6 +15,8 @@ import { token } from './commands/token.js';
 import { upgrade } from './commands/upgrade.js';
 import { importCommand } from './commands/import.js';
 import { migrate } from './commands/migrate.js';
+import { exportCommand } from './commands/export.js';
+import { restore } from './commands/restore.js';
 import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
@@ -24,7 +27,7 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Production deployment': [gateway, store, certificates],
 
-  'Backup and restore': [],
+  'Backup and restore': [backup, restore, exportCommand],
 
   'Import and migration': [importCommand, migrate],
 

@@ -9,4 +9,8 @@ export interface Context {
   readonly build: string;
   /** A command sets this to 1 if it did less than it was asked, or its verdict is negative. To fail with a message, it throws. */
   exitCode: number;
+  /** Gives the process the lowest CPU priority. Absent if the command does not own its process. */
+  readonly lowerPriority?: () => void;
+  /** From now on, an error on standard output ends the process with this message and exit code 1. */
+  readonly failOnOutputError?: (message: string) => void;
 }

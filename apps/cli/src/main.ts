@@ -1,3 +1,4 @@
+import { constants, setPriority } from 'node:os';
 import path from 'node:path';
 import { streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
@@ -11,4 +12,10 @@ process.exitCode = await runCommand(process.argv.slice(2), {
   output: streamOutput(process.stdout, process.stderr, systemClock),
   // This file is built to apps/cli/main.js.
   build: path.join(import.meta.dirname, '../..'),
+  lowerPriority: () => setPriority(constants.priority.PRIORITY_LOW),
+  failOnOutputError: (message) =>
+    process.stdout.on('error', (error) => {
+      process.stderr.write(`triptych: ${message}: ${error.message}\n`);
+      process.exit(1);
+    }),
 });

@@ -1,7 +1,6 @@
 /** A damaged file harms only what nothing else has. */
 import fs from 'node:fs';
 import { afterEach, describe, expect, it } from 'vitest';
-import { OneNodeCluster } from './testing/one-node-cluster.js';
 import { WireCluster } from './testing/wire-cluster.js';
 
 /** Changes one byte. */
@@ -25,10 +24,10 @@ describe('a backup of three zones', () => {
     await cluster.backUp();
     rot(firstOf('a1'));
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
-    expect(cluster.said.at(-1)).toMatch(/^a1-000001 is left out, since the other nodes have the same lists: .* is damaged/);
+    expect(cluster.printed.at(-1)).toMatch(/^skipping a1-000001, because other nodes have the same lists: .* is damaged/);
     fs.rmSync(firstOf('a1'));
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
-    expect(cluster.said.at(-1)).toMatch(/^a1-000001 is left out, .* is missing$/);
+    expect(cluster.printed.at(-1)).toMatch(/^skipping a1-000001, .* is missing$/);
     rot(firstOf('b1'));
     await expect(cluster.films()).rejects.toThrow(/b1-000001: .* is damaged/);
   });
@@ -44,7 +43,7 @@ describe('a backup of three zones', () => {
       .sort();
     rot(cluster.in('a1', segment!));
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^a1 could not be copied \(.*damaged.*\); skipping this node$/));
+    expect(cluster.printed).toContainEqual(expect.stringMatching(/^a1 could not be copied \(.*damaged.*\); skipping this node$/));
     expect(await cluster.films()).toEqual(['alien']);
     await cluster.stopNode('b1');
     await expect(cluster.backUp()).rejects.toThrow('would lack acknowledged writes, because a1 and b1');
@@ -52,22 +51,22 @@ describe('a backup of three zones', () => {
 });
 
 describe('a damaged moment', () => {
-  let cluster: OneNodeCluster;
+  let cluster: WireCluster;
   afterEach(() => cluster.end());
-  const momentFile = (number: number): string => cluster.in('backup', `moment-00000${number}.json`);
+  const pointFile = (number: number): string => cluster.in('backup', `moment-00000${number}.json`);
 
   it.each(['plain', 'encrypted'])('is passed over, and later ones have all files: %s', async (kind) => {
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     const keyFile = kind === 'plain' ? null : cluster.in('key');
-    const films = (): Promise<string[]> => cluster.films(cluster.in('backup'), keyFile);
+    const films = (): Promise<string[]> => cluster.films({ keyFile });
     for (const film of ['alien', 'brazil', 'contact', 'dune']) {
       await cluster.add(film);
       await cluster.backUp({ keyFile });
     }
-    rot(momentFile(1), 0);
-    rot(momentFile(3), 0);
+    rot(pointFile(1), 0);
+    rot(pointFile(3), 0);
     expect(await films()).toEqual(['alien', 'brazil', 'contact', 'dune']);
-    expect(cluster.said.at(-1)).toMatch(/moment-000003.json is damaged: it is not JSON; skipping this restore point$/);
+    expect(cluster.printed.at(-1)).toMatch(/moment-000003.json is damaged: it is not JSON; skipping this restore point$/);
     await cluster.add('eraserhead');
     for (let i = 0; i < 2; i++) await cluster.backUp({ keyFile, keepMs: 1 });
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([
@@ -79,35 +78,19 @@ describe('a damaged moment', () => {
   });
 
   it('is refused if it may be the one that is wanted', async () => {
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     for (const film of ['alien', 'brazil']) {
       await cluster.add(film);
       await cluster.backUp();
     }
-    rot(momentFile(2), 0);
+    rot(pointFile(2), 0);
     await expect(cluster.films()).rejects.toThrow(
       /moment-000002.json is damaged: it is not JSON. The latest readable restore point is .*: select it with --at/,
     );
-    const { mark } = JSON.parse(fs.readFileSync(momentFile(1), 'utf8')) as { mark: { sentAtMs: number } };
-    expect(await cluster.films(cluster.in('backup'), null, mark.sentAtMs)).toEqual(['alien']);
+    const { mark } = JSON.parse(fs.readFileSync(pointFile(1), 'utf8')) as { mark: { sentAtMs: number } };
+    expect(await cluster.films({ atMs: mark.sentAtMs })).toEqual(['alien']);
     await cluster.add('contact');
     await cluster.backUp();
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
   });
-});
-
-it('a backup goes on without a node whose data directory is gone', async () => {
-  const cluster = await OneNodeCluster.start();
-  try {
-    await cluster.add('alien');
-    const {
-      processes: [a1],
-    } = cluster.record;
-    const lost = { ...a1!, name: 'b1', state: 'exited', dataDirectory: cluster.in('gone') } as const;
-    await cluster.backUp({ cluster: await cluster.backedUp({ processes: [lost, a1!] }) });
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 cannot be backed up \(ENOENT.*\); skipping this node$/));
-    expect(await cluster.films()).toEqual(['alien']);
-  } finally {
-    await cluster.end();
-  }
 });

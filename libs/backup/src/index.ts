@@ -1,12 +1,17 @@
-export { type BackupReport, BACKUPS_FILE, isBehind, readReport, reportLines, writeReport } from './create/backup-report.js';
+export {
+  backupMetrics,
+  type BackupReport,
+  BACKUPS_FILE,
+  isBehind,
+  readReport,
+  reportLines,
+  writeReport,
+} from './create/backup-report.js';
 export { runBackup } from './create/run-backup.js';
 export { Backup, readSecret } from './format/backup.js';
-export { runMachinesCommand } from './machines-command.js';
-export { BACKUP_USAGE, runBackupCommand } from './restore/backup-commands.js';
-export { openBackup, timeOf } from './restore/choose-restore-point.js';
+export { type BackupSource, openBackup } from './restore/choose-restore-point.js';
 export { exportTable } from './restore/export.js';
-export { withBackup } from './restore/read-backup.js';
-export { RESTORING, withRestoreScratch } from './restore/restore-scratch.js';
-export { type RestoreRequest } from './restore/restore-store.js';
-export { orRefuse } from './storage/backup-storage.js';
-export { backupMetrics } from './create/backup-metrics.js';
+export { restoreInto, RESTORING, withBackup } from './restore/read-backup.js';
+export { restoreLists, type RestoreScope } from './restore/restore-lists.js';
+export { restoreStore } from './restore/restore-store.js';
+export { orFail } from './storage/backup-storage.js';

@@ -2,17 +2,17 @@
 import fs from 'node:fs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DirectoryStorage } from './storage/directory-storage.js';
-import type { Moment } from './format/restore-point.js';
-import { OneNodeCluster } from './testing/one-node-cluster.js';
+import type { RestorePoint } from './format/restore-point.js';
+import { WireCluster } from './testing/wire-cluster.js';
 
 const MINUTE_MS = 60_000;
 const fileOf = (number: number): string => `moment-${String(number).padStart(6, '0')}.json`;
 const { list, read, write, remove } = Object.getOwnPropertyDescriptors(DirectoryStorage.prototype);
 
-let cluster: OneNodeCluster;
+let cluster: WireCluster;
 let work: { calls: number; bytes: number };
 beforeEach(async () => {
-  cluster = await OneNodeCluster.start();
+  cluster = await WireCluster.startOne();
 });
 afterEach(() => {
   vi.restoreAllMocks();
@@ -25,10 +25,14 @@ afterEach(() => {
  * calls to the storage, and the bytes of the names and contents that they move.
  * @param change rewrites a restore point
  */
-async function backupOf(count: number, to: string, change = (moment: Moment, _number: number): Moment => moment): Promise<void> {
+async function backupOf(
+  count: number,
+  to: string,
+  change = (point: RestorePoint, _number: number): RestorePoint => point,
+): Promise<void> {
   Object.defineProperties(DirectoryStorage.prototype, { list, read, write, remove });
   await cluster.backUp({ to });
-  const first = JSON.parse(fs.readFileSync(`${to}/${fileOf(1)}`, 'utf8')) as Moment;
+  const first = JSON.parse(fs.readFileSync(`${to}/${fileOf(1)}`, 'utf8')) as RestorePoint;
   fs.rmSync(`${to}/${fileOf(1)}`);
   const computed = new Map(Array.from({ length: count }, (_, index) => [fileOf(index + 1), index + 1]));
   const bytesOf = (number: number): Uint8Array => {
@@ -67,9 +71,9 @@ async function backupOf(count: number, to: string, change = (moment: Moment, _nu
 /** The work of one run, which adds a restore point and removes the oldest. */
 async function workOfRun(to: string, keepMinutes: number): Promise<typeof work> {
   work = { calls: 0, bytes: 0 };
-  cluster.said.length = 0;
+  cluster.printed.length = 0;
   await cluster.backUp({ to, keepMs: keepMinutes * MINUTE_MS });
-  expect(cluster.said).toContainEqual(expect.stringMatching(/^removed 1 /));
+  expect(cluster.printed).toContainEqual(expect.stringMatching(/^removed 1 /));
   return work;
 }
 
@@ -77,7 +81,7 @@ it('a run does no more work with 129,600 restore points than with 100, and the b
   const runs = new Map<number, (typeof work)[]>();
   for (const count of [100, 129_600]) {
     await cluster.end();
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     await cluster.add('alien');
     const to = cluster.in('backup');
     await backupOf(count, to);
@@ -115,10 +119,10 @@ it('keeps the chain of a node that missed many runs and then continued it, and r
   const to = cluster.in('backup');
   const fileAt = (lsn: number) => ({ name: `log-${String(lsn).padStart(16, '0')}`, sizeBytes: 1 });
   const runsOf = { b1: [1, 250], c1: [1] };
-  await backupOf(300, to, (moment, number) => {
+  await backupOf(300, to, (point, number) => {
     const others = Object.entries(runsOf).filter(([, runs]) => runs.includes(number));
-    const parts = others.map(([node]) => ({ ...moment.nodes[0]!, node, folder: `${node}-000001`, files: [fileAt(number)] }));
-    return { ...moment, nodes: [...moment.nodes, ...parts] };
+    const parts = others.map(([node]) => ({ ...point.nodes[0]!, node, folder: `${node}-000001`, files: [fileAt(number)] }));
+    return { ...point, nodes: [...point.nodes, ...parts] };
   });
   for (const [node, runs] of Object.entries(runsOf)) {
     fs.mkdirSync(`${to}/${node}-000001`);

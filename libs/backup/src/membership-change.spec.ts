@@ -27,12 +27,12 @@ it('[B8] backups continue during a membership change, and any time during it can
   await cluster.remove('alien');
   const betweenMs = await timeAfter(jointMs);
   await cluster.add('contact');
-  await cluster.startJoiner();
+  await cluster.startNode('c2');
   await cluster.allReach('stable');
   await cluster.add('dune');
   await cluster.backUp();
-  expect(await cluster.films(jointMs)).toEqual(['alien', 'brazil']);
-  expect(await cluster.films(betweenMs)).toEqual(['brazil']);
+  expect(await cluster.films({ atMs: jointMs })).toEqual(['alien', 'brazil']);
+  expect(await cluster.films({ atMs: betweenMs })).toEqual(['brazil']);
   expect(await cluster.films()).toEqual(['brazil', 'contact', 'dune']);
 }, 60_000);
 

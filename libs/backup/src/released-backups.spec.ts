@@ -8,6 +8,7 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { FILM_TABLES } from '@app/contracts';
 import { startNode } from '@app/store/server';
+import { plainOutput } from '@app/terminal';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
@@ -39,13 +40,20 @@ describe('a backup of a release', () => {
     const times = { first: mark.sentAtMs, last: null };
     const found: Record<string, unknown[]> = {};
     for (const name of Object.keys(expected)) {
-      const [moment, table] = name.split(' ') as [keyof typeof times, string];
+      const [point, table] = name.split(' ') as [keyof typeof times, string];
       found[name] = [];
-      await exportTable(table, { backup, atMs: times[moment] }, (line) => found[name]!.push(JSON.parse(line)));
+      await exportTable(
+        table,
+        { backup, atMs: times[point] },
+        plainOutput((line) => found[name]!.push(JSON.parse(line))),
+      );
     }
     expect(found).toEqual(expected);
 
-    await restoreCluster({ backup, atMs: null, dataDirectory: path.join(scratch, 'new'), layout: {}, say: () => {} });
+    await restoreCluster(
+      { backup, atMs: null, dataDirectory: path.join(scratch, 'new'), layout: {} },
+      plainOutput(() => {}),
+    );
     const { clusterId } = readClusterFile(path.join(scratch, 'new'))!;
     const running = await startNode({
       zone: 'zone-a',

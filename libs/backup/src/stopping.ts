@@ -21,10 +21,6 @@ export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>
   }
 }
 
-/** Like `withCleanUp`, for work that a signal may interrupt at any point. */
-export const withScratch = <T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> =>
-  withCleanUp(cleanUp, () => whenStopped(cleanUp, work));
-
 /** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
 export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
   const forget = onStop((signal) => {
@@ -49,24 +45,24 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
  * @param shortfall what is left undone if the work ends now; null if nothing
  * @param work `ending` is aborted with a CommandError that names the signal
  */
-export async function untilStopped<T>(shortfall: () => string | null, work: (ending: AbortSignal) => Promise<T>): Promise<T> {
-  const ending = new AbortController();
+export async function untilStopped<T>(shortfall: () => string | null, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
+  const controller = new AbortController();
   const forget = onStop((signal) => {
-    if (ending.signal.aborted) return;
+    if (controller.signal.aborted) return;
     const reason = (): string => `stopped by ${signal}: ${shortfall() ?? 'the backup is up to date'}`;
-    ending.abort(new CommandError(reason()));
+    controller.abort(new CommandError(reason()));
     setTimeout(() => {
       if (process.exitCode === undefined && shortfall() !== null) process.stderr.write(`triptych: ${reason()}\n`);
       process.exit(process.exitCode ?? (shortfall() === null ? 0 : 1));
     }, GRACE_MS).unref();
   });
   try {
-    return await work(ending.signal);
+    return await work(controller.signal);
   } catch (error) {
-    throw ending.signal.aborted ? ending.signal.reason : error;
+    throw controller.signal.aborted ? controller.signal.reason : error;
   } finally {
     // A terminal and npm may both pass on one Ctrl-C, and the second must not replace the exit code.
-    if (!ending.signal.aborted) forget();
+    if (!controller.signal.aborted) forget();
   }
 }
 

@@ -9,9 +9,10 @@
  * The three names are those that Kubernetes and cert-manager give to the files of a TLS secret.
  */
 import { X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { certificateUri, ID_PATTERN, isSystemFile, type CertifiedName } from '@app/contracts';
+import { replaceFile } from '@app/files';
 import { CommandError } from '@app/terminal';
 import { certify, newAuthority, redatedAuthority, type CertifiedKey } from './authority.js';
 
@@ -80,17 +81,18 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
   const [certificateFile, keyFile] = [path.join(directory, 'ca.crt'), path.join(directory, 'ca.key')];
   if (!existsSync(certificateFile)) {
     if (clusterId === undefined)
-      throw new CommandError(`there is no authority in ${directory} yet: name the cluster that it is for`);
+      throw new CommandError(`${directory} has no certificate authority yet: specify the cluster id with --cluster`);
     if (!ID_PATTERN.test(clusterId))
       throw new CommandError(
-        `${JSON.stringify(clusterId)} is not the id of a cluster: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`,
+        `${JSON.stringify(clusterId)} is not a valid cluster id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`,
       );
     const authority = newAuthority(clusterId, nowMs);
     writeIfOther(keyFile, authority.key);
     writeIfOther(certificateFile, authority.certificate);
     return { authority, clusterId };
   }
-  if (!existsSync(keyFile)) throw new CommandError(`${keyFile} is missing: certificates are made where the authority's key is`);
+  if (!existsSync(keyFile))
+    throw new CommandError(`${keyFile} is missing: issue certificates on the host that has the authority's key`);
   const authority = { certificate: readFileSync(certificateFile, 'utf8'), key: readFileSync(keyFile, 'utf8') };
   const prefix = `URI:${certificateUri({ clusterId: '' })}`;
   const own = new X509Certificate(authority.certificate).subjectAltName?.slice(prefix.length) ?? '';
@@ -107,7 +109,7 @@ function allProcesses({ directory, processes }: CertificatesWanted): ProcessName
   const wrong = processes.find(({ role, name }) => !ROLE.test(role) || !ID_PATTERN.test(name) || /^\.+$/.test(name));
   if (wrong !== undefined)
     throw new CommandError(
-      `${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a process: expected its role and name, such as store/a1 or gateway/gateway-a`,
+      `${JSON.stringify(`${wrong.role}/${wrong.name}`)} is not a valid process: expected ROLE/NAME, such as store/a1 or gateway/gateway-a`,
     );
   const foldersIn = (at: string): string[] =>
     readdirSync(at, { withFileTypes: true }).flatMap((entry) =>
@@ -130,15 +132,14 @@ function certificateIn(directory: string): X509Certificate | null {
 const isFromFuture = ({ validFromDate }: X509Certificate, nowMs: number): boolean => validFromDate.getTime() > nowMs;
 
 const isDue = (certificate: X509Certificate, nowMs: number): boolean =>
-  isFromFuture(certificate, nowMs) || isEnding(certificate, nowMs);
+  isFromFuture(certificate, nowMs) || expiresSoon(certificate, nowMs);
 
-const isEnding = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
+const expiresSoon = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
   validToDate.getTime() - nowMs <= (validToDate.getTime() - validFromDate.getTime()) / 3;
 
 /** Replaces a file as a whole. Readers that meet a key beside the other certificate look again. */
 function writeIfOther(file: string, text: string): void {
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
-  writeFileSync(`${file}.next`, text, { mode: 0o600, flush: true });
-  renameSync(`${file}.next`, file);
+  replaceFile(file, text);
 }

@@ -40,7 +40,7 @@ export async function runCluster(
       ...(isGiven.zones && { zones: configuration.zones }),
       ...(isGiven.nodesPerZone && { nodesPerZone: configuration.nodesPerZone }),
     };
-    await restoreCluster({ ...restore, keyFile, dataDirectory, layout, say });
+    await restoreCluster({ ...restore, keyFile, dataDirectory, layout }, output);
   }
   const { engine, contactPoints, migrateTo } = configuration;
   const migration = migrateTo === undefined ? null : { from: engine, contactPoints: contactPoints! };

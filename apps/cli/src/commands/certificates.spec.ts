@@ -64,12 +64,12 @@ it('renews what is due when it runs again, and adds processes', async () => {
 });
 
 it.each([
-  ['store/a1', /name the cluster/],
-  ['--cluster a/b store/a1', /"a\/b" is not the id of a cluster/],
-  ['--cluster prod a1', /"a1\/" is not a process/],
-  ['--cluster prod store/..', /"store\/\.\." is not a process/],
+  ['store/a1', /specify the cluster id/],
+  ['--cluster a/b store/a1', /"a\/b" is not a valid cluster id/],
+  ['--cluster prod a1', /"a1\/" is not a valid process/],
+  ['--cluster prod store/..', /"store\/\.\." is not a valid process/],
   ['--cluster prod store/a1/b', /"store\/a1\/b" is not a valid process/],
-  ['--cluster prod Store/a1', /"Store\/a1" is not a process/],
+  ['--cluster prod Store/a1', /"Store\/a1" is not a valid process/],
   ['--cluster prod --days 0 store/a1', /--days is "0"/],
   ['--cluster prod', /name the processes/],
   ['--clusters prod store/a1', /unknown option '--clusters'\n\(Did you mean --cluster\?/],

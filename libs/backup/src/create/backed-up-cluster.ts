@@ -1,48 +1,132 @@
-/** A cluster as `backup` sees it. Its store nodes are on this machine (cluster-on-disk.ts) or on others (cluster-over-wire.ts). */
-import type { BackupStanding, Mark, MarkAnswer } from '@app/store';
-import type { ArchiveCipher, CopiedFiles, NodeCopier } from '@app/store/adapters';
-import type { Moment } from '../format/restore-point.js';
+/**
+ * Describes a cluster for a backup, and connects to its store nodes. The nodes of a local cluster and of a production deployment
+ * both send their files over the wire (core/backup/backup-messages.ts in libs/store).
+ */
+import { randomUUID } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { certificateDirectory, makeCertificates } from '@app/certificates';
+import { certificatesIn, secretFilesIn, type ClusterConnection, type ClusterRecord } from '@app/cluster-admin';
+import { BACKUP_ROLE, nodeId, PATTERNS, type RingMember, type RingReply, type TriptychError } from '@app/contracts';
+import { backupConfiguration, type Address } from '@app/environment';
+import { backgroundCall, processIdentity } from '@app/store';
+import { RemoteNode, type ArchiveCipher } from '@app/store/adapters';
+import { CommandError, commandTo } from '@app/terminal';
+import { systemClock, systemRandom } from '@app/time';
+import { tcpNetwork, tlsNetwork, WireClient, type WireIdentity, type WireNetwork } from '@app/wire';
+import { firstValueFrom } from 'rxjs';
+import type { RestorePoint } from '../format/restore-point.js';
+import { orFail } from '../storage/backup-storage.js';
 
-export interface BackedUpCluster extends Pick<
-  Moment,
-  'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey'
-> {
-  /** The keys that sign the tokens of devices; null if the backup does not get them. */
+export interface BackedUpCluster {
+  /** Recorded in each restore point. */
+  readonly settings: Pick<
+    RestorePoint,
+    'clusterId' | 'release' | 'zones' | 'nodesPerZone' | 'replicationFactor' | 'tls' | 'authKey'
+  >;
+  /** The keys that sign session tokens; null if the backup has no access to them. */
   readonly secret: Uint8Array | null;
-  /** Opens the store nodes, before the mark is sent. @throws CommandError */
-  readonly open: (cipher: ArchiveCipher | null) => Promise<readonly BackedUpStore[]>;
+  readonly members: readonly Pick<RingMember, 'node' | 'host' | 'port'>[];
+  /** The store nodes that are known to be down, so that a run does not wait for them. */
+  readonly stopped: readonly string[];
+  readonly identity: WireIdentity;
+  readonly network: WireNetwork;
 }
 
-type CopyWords = Parameters<NodeCopier['copy']>;
-
-export interface BackedUpStore {
-  readonly name: string;
-  /** Returns null if the node runs an earlier release, or the reason if the node does not respond. */
-  readonly standing: () => Promise<BackupStanding | string | null>;
-  /** Has it write the mark into its log. Returns why there is no answer, if there is none. */
-  readonly mark: (mark: Mark) => Promise<MarkAnswer | string>;
-  /** As NodeCopier.copy. */
-  readonly copy: (...words: CopyWords) => Generator<number, CopiedFiles> | AsyncGenerator<number, CopiedFiles>;
-  /** Tells the node that the backup has everything up to the mark. */
-  readonly completed: (mark: Mark) => Promise<void>;
-  /** Whether the backup can do without the node after this error of `copy`, if others have the same rows. */
-  readonly isLost: (error: unknown) => boolean;
-  readonly close: () => Promise<void> | void;
+/** The responses of the store nodes to one request. */
+export interface Responses<T> {
+  readonly byNode: ReadonlyMap<string, T>;
+  /** For each other node, a sentence that says why it is missing. */
+  readonly absences: readonly string[];
 }
 
-/** For one that takes no part. */
-export function absentStore(name: string, why: string): BackedUpStore {
-  const excuse = `${name} cannot be backed up (${why})`;
-  const fail = (): never => {
-    throw new Error(excuse);
+const RING_TIMEOUT_MS = 3_000;
+/** A local cluster has at most this many zones, and nodes per zone. The recorded layout is the default for a local restore. */
+const LAYOUT_MAX = 9;
+
+/**
+ * Reads the current members, settings and keys of a cluster.
+ * @param release of this build; null if unknown
+ * @throws CommandError if the cluster does not respond, or its keys or certificates cannot be read
+ */
+export async function readCluster(connection: ClusterConnection, release: string | null): Promise<BackedUpCluster> {
+  const identityOf = (clusterId: string, name: string): WireIdentity =>
+    processIdentity({ clusterId, name, role: BACKUP_ROLE, ...(release !== null && { release }) });
+  if (connection.dataDirectory !== null) {
+    const record = await connection.status();
+    return { ...(await readLocalCluster(record, connection.dataDirectory)), identity: identityOf(record.clusterId, BACKUP_ROLE) };
+  }
+  const { clusterId, nodeId: name, seeds, secretFile, tls } = backupConfiguration(connection.variables());
+  const wire = { identity: identityOf(clusterId, name), network: await orFail('TRIPTYCH_TLS_DIR', () => connection.network()) };
+  const { members, replicationFactor } = await readRing(seeds, wire);
+  const sizes = [...Map.groupBy(members, ({ zone }) => zone).values()].map(({ length }) => length);
+  const layout = { zones: Math.min(LAYOUT_MAX, sizes.length), nodesPerZone: Math.min(LAYOUT_MAX, Math.max(...sizes)) };
+  const settings = { clusterId, release: null, ...layout, replicationFactor, ...(tls && { tls: tls.mode }) };
+  const secret = secretFile === undefined ? null : await orFail(secretFile, () => readFileSync(secretFile));
+  return { ...wire, settings, secret, members, stopped: [] };
+}
+
+async function readLocalCluster(record: ClusterRecord, dataDirectory: string): Promise<Omit<BackedUpCluster, 'identity'>> {
+  const { clusterId, zones, nodesPerZone, replicationFactor, builds, tls = 'off', processes } = record;
+  const { secretFile, authKeyFile } = secretFilesIn(dataDirectory);
+  const stores = processes.filter(({ role }) => role === 'store');
+  const security = { ...(record.tls && { tls }), ...(existsSync(authKeyFile) && { authKey: readFileSync(authKeyFile, 'utf8') }) };
+  const directory = certificatesIn(dataDirectory);
+  const network = (): WireNetwork => {
+    if (tls === 'off') return tcpNetwork();
+    const self = { role: BACKUP_ROLE, name: BACKUP_ROLE };
+    makeCertificates({ directory, clusterId, processes: [self], nowMs: systemClock.wallMs() });
+    return tlsNetwork({ mode: tls, directory: certificateDirectory(directory, self), clock: systemClock });
   };
   return {
-    name,
-    standing: async () => excuse,
-    mark: async () => excuse,
-    copy: fail,
-    completed: fail,
-    isLost: () => true,
-    close: () => {},
+    settings: { clusterId, release: builds?.release ?? null, zones, nodesPerZone, replicationFactor, ...security },
+    secret: await orFail(secretFile, () => readFileSync(secretFile)),
+    members: stores.map(({ name, host, port }) => ({ node: nodeId(name), host, port })),
+    stopped: stores.filter(({ state }) => state !== 'running').map(({ name }) => name),
+    network: await orFail(directory, network),
   };
+}
+
+async function readRing(seeds: readonly Address[], wire: Pick<BackedUpCluster, 'identity' | 'network'>): Promise<RingReply> {
+  const reasons: string[] = [];
+  for (const address of seeds) {
+    const client = new WireClient({ ...wire, address, clock: systemClock, random: systemRandom });
+    try {
+      const context = backgroundCall(systemClock, 'backup', RING_TIMEOUT_MS);
+      return (await firstValueFrom(client.call(PATTERNS.ring, {}, context))) as RingReply;
+    } catch (error) {
+      reasons.push(`${address.host}:${address.port}: ${reasonOf(error, wire.identity)}`);
+    } finally {
+      client.close();
+    }
+  }
+  throw new CommandError(`no store node responds:\n${reasons.join('\n')}`);
+}
+
+/**
+ * Begins a run on every store node that responds. Call it before sending the mark, and close the nodes afterwards.
+ * @param bytesPerSecond the rate limit for reading from a node
+ */
+export async function openNodes(
+  { members, stopped, identity, network }: BackedUpCluster,
+  options: { readonly cipher: ArchiveCipher | null; readonly bytesPerSecond: number },
+): Promise<Responses<RemoteNode>> {
+  const run = randomUUID();
+  const open = async (member: (typeof members)[number]): Promise<RemoteNode | string> =>
+    stopped.includes(member.node)
+      ? 'it is not running'
+      : RemoteNode.begin({ ...options, member, identity, network, run }).catch((error: unknown) => reasonOf(error, identity));
+  const responses = { byNode: new Map<string, RemoteNode>(), absences: [] as string[] };
+  for (const [index, outcome] of (await Promise.all(members.map(open))).entries()) {
+    const { node } = members[index]!;
+    if (typeof outcome === 'string') responses.absences.push(`${node} cannot be backed up (${outcome})`);
+    else responses.byNode.set(node, outcome);
+  }
+  return responses;
+}
+
+function reasonOf(error: unknown, { role, name }: WireIdentity): string {
+  const { code, details, message } = error as TriptychError;
+  if (code === 'ROUTE_UNKNOWN') return 'it runs a release that does not support backups over the network: upgrade it';
+  if (code !== 'WIRE_HANDSHAKE_REFUSED' || details['reason'] !== 'certificate') return message;
+  return `${message} This process needs a certificate for ${role}/${name}: ${commandTo('certificates', `${role}/${name}`)}`;
 }

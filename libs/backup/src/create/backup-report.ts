@@ -2,8 +2,10 @@
  * How the backups of a cluster are doing, in the file `backups.json` of its data directory, where `status` looks. A backup is made by a process
  * of its own, which may have been killed: so the file says until when it promised to be up to date, and the reader compares that with the time.
  */
-import { readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
+import { replaceFile } from '@app/files';
+import type { MetricsText } from '@app/metrics';
 
 export const BACKUPS_FILE = 'backups.json';
 
@@ -41,11 +43,8 @@ export function writeReport(dataDirectory: string, location: string, state: Part
       ? Object.fromEntries(Object.entries(all).filter(([, { coveredMs }]) => coveredMs !== null))
       : all;
   const before = report[location] ?? { coveredMs: null, withinMs: null, failure: null };
-  const file = path.join(dataDirectory, BACKUPS_FILE);
-  writeFileSync(`${file}.next`, `${JSON.stringify({ ...report, [location]: { ...before, ...state } }, null, 2)}\n`, {
-    mode: 0o600,
-  });
-  renameSync(`${file}.next`, file);
+  const text = JSON.stringify({ ...report, [location]: { ...before, ...state } }, null, 2);
+  replaceFile(path.join(dataDirectory, BACKUPS_FILE), `${text}\n`);
 }
 
 export const isBehind = ({ coveredMs, withinMs, failure }: BackupState, nowMs: number): boolean =>
@@ -56,10 +55,25 @@ export function reportLines(report: BackupReport, nowMs: number): string[] {
   return Object.entries(report).map(([location, state]) => {
     const covered =
       state.coveredMs === null
-        ? `${location}: nothing is in it yet`
-        : `${location} has everything until ${new Date(state.coveredMs).toISOString()}`;
+        ? `${location} has no restore point yet`
+        : `${location} is complete up to ${new Date(state.coveredMs).toISOString()}`;
     if (!isBehind(state, nowMs)) return `backup ${covered}`;
-    const reason = state.failure ?? 'the process that makes it has stopped, or is still copying';
+    const reason = state.failure ?? 'the backup process has stopped or is still copying';
     return `BACKUP ${state.withinMs === null ? 'FAILED' : 'BEHIND'}: ${covered}: ${reason}`;
   });
+}
+
+export function backupMetrics(text: MetricsText, report: BackupReport, nowMs: number): void {
+  const backups = Object.entries(report);
+  text
+    .gauge(
+      'triptych_backup_behind',
+      '1 if the last backup failed or a continuous backup is behind its interval, otherwise 0.',
+      backups.map(([to, state]) => [{ to }, Number(isBehind(state, nowMs))]),
+    )
+    .gauge(
+      'triptych_backup_covered_timestamp_seconds',
+      'The backup has every write that was acknowledged before this time. 0 if it has no restore point.',
+      backups.map(([to, { coveredMs }]) => [{ to }, (coveredMs ?? 0) / 1_000]),
+    );
 }

@@ -2,26 +2,26 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { CommandError } from '@app/terminal';
+import { connectCluster } from '@app/cluster-admin';
 import { isBehind, readReport, reportLines, writeReport, type BackupState } from './backup-report.js';
 import { keepBackingUp, nextStartMs, type ContinuousRequest } from './continuous-backup.js';
 import { runBackup } from './run-backup.js';
-import { OneNodeCluster } from '../testing/one-node-cluster.js';
+import { WireCluster } from '../testing/wire-cluster.js';
 import { S3Server } from '../testing/s3-server.js';
 
 const WAIT = { timeout: 60_000, interval: 20 };
 const BACKUP = 's3://films/nightly';
 
 describe('a continuous backup', () => {
-  let cluster: OneNodeCluster;
+  let cluster: WireCluster;
   let server: S3Server;
-  let ending: AbortController;
-  let state: Partial<BackupState>;
+  let controller: AbortController;
+  let state: BackupState;
   beforeEach(async () => {
-    [cluster, server] = await Promise.all([OneNodeCluster.start(), S3Server.start()]);
+    [cluster, server] = await Promise.all([WireCluster.startOne(), S3Server.start()]);
     for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
-    ending = new AbortController();
-    state = {};
+    controller = new AbortController();
+    state = { coveredMs: null, withinMs: null, failure: null };
   });
   afterEach(async () => {
     vi.unstubAllEnvs();
@@ -30,19 +30,19 @@ describe('a continuous backup', () => {
 
   const run = (more: Partial<ContinuousRequest> = {}): Promise<boolean> => {
     const keyFile = cluster.in('key');
-    const report = (changed: Partial<BackupState>): void => void (state = { ...state, ...changed });
+    const report = (changed: Partial<BackupState>): BackupState => (state = { ...state, ...changed });
     return keepBackingUp({
       ...cluster.request,
       to: BACKUP,
       keyFile,
       readCluster: () => cluster.backedUp(),
       everyMs: 60_000,
-      ending: ending.signal,
+      signal: controller.signal,
       report,
       ...more,
     });
   };
-  const films = (): Promise<string[]> => cluster.films(BACKUP, cluster.in('key'));
+  const films = (): Promise<string[]> => cluster.films({ backup: BACKUP, keyFile: cluster.in('key') });
 
   it('adds what is written, also after the archive could not be reached for a while, and says so', async () => {
     await cluster.add('alien');
@@ -55,28 +55,29 @@ describe('a continuous backup', () => {
     server.faultFor = () => null;
     await vi.waitUntil(() => state.failure === null, WAIT);
     expect(await films()).toEqual(['alien', 'brazil']);
-    expect(cluster.said).toEqual(
-      expect.arrayContaining([expect.stringMatching(/AccessDenied.*trying again in 1 s/), 'the backup is up to date again']),
+    expect(cluster.printed).toEqual(
+      expect.arrayContaining([expect.stringMatching(/AccessDenied.*retrying in 1 s/), 'the backup is up to date again']),
     );
-    ending.abort();
+    controller.abort();
     await running;
   });
 
   it('does not go on with another cluster that takes the place of the first', async () => {
-    let clusterId = 'one';
-    const running = run({ everyMs: 300, readCluster: () => cluster.backedUp({ clusterId }) });
+    const found = await cluster.backedUp();
+    let { clusterId } = found.settings;
+    const running = run({ everyMs: 300, readCluster: async () => ({ ...found, settings: { ...found.settings, clusterId } }) });
     await vi.waitUntil(() => typeof state.coveredMs === 'number', WAIT);
     clusterId = 'another';
     await vi.waitUntil(() => state.failure !== null, WAIT);
-    expect(state.failure).toBe(`${BACKUP} has backups of another cluster (one): choose another place with --to`);
-    ending.abort();
+    expect(state.failure).toBe(`${BACKUP} is a backup of another cluster (far): choose another location with --to`);
+    controller.abort();
     await running;
   });
 
   it('ends at once when it is asked to, and returns whether it was up to date', async () => {
     const running = run();
     await vi.waitUntil(() => typeof state.coveredMs === 'number', WAIT);
-    ending.abort();
+    controller.abort();
     expect(await running).toBe(true);
     expect(state).toMatchObject({ withinMs: null, failure: null });
   });
@@ -87,9 +88,10 @@ describe('a continuous backup', () => {
   });
 
   it('names the reason why it cannot begin, even if `status` cannot be told', async () => {
-    const readCluster = () => Promise.reject(new CommandError('no cluster is running'));
-    const ports = { dataDirectory: cluster.in('missing'), keyFile: null, readCluster, print: cluster.print };
-    await expect(runBackup({ to: cluster.in('backup'), every: '60s' }, ports)).rejects.toThrow('no cluster is running');
+    const connection = connectCluster(cluster.in('missing'), {});
+    const request = { ...cluster.request, everyMs: 60_000, release: null };
+    await expect(runBackup(connection, request, cluster.output)).rejects.toThrow('no cluster is running');
+    expect(cluster.printed).toEqual([expect.stringContaining('triptych status cannot show this backup')]);
   });
 });
 
@@ -106,12 +108,12 @@ describe('the report for status', () => {
     expect(isBehind(upToDate, 1_080_000)).toBe(false);
     expect(isBehind(upToDate, 1_100_000)).toBe(true);
     expect(isBehind({ ...upToDate, withinMs: null }, 9_000_000)).toBe(false);
-    expect(reportLines({ '/a': upToDate }, 1_010_000)).toEqual(['backup /a has everything until 1970-01-01T00:16:40.000Z']);
+    expect(reportLines({ '/a': upToDate }, 1_010_000)).toEqual(['backup /a is complete up to 1970-01-01T00:16:40.000Z']);
     expect(reportLines({ '/a': upToDate }, 9_000_000)).toEqual([
-      'BACKUP BEHIND: /a has everything until 1970-01-01T00:16:40.000Z: the process that makes it has stopped, or is still copying',
+      'BACKUP BEHIND: /a is complete up to 1970-01-01T00:16:40.000Z: the backup process has stopped or is still copying',
     ]);
     expect(reportLines({ '/a': { coveredMs: null, withinMs: null, failure: 'no space' } }, 0)).toEqual([
-      'BACKUP FAILED: /a: nothing is in it yet: no space',
+      'BACKUP FAILED: /a has no restore point yet: no space',
     ]);
   });
 

@@ -1,68 +1,65 @@
 /**
- * `backup --to DIR --every 60s`: adds restore points continuously, so that every acknowledged write is in the backup within that
+ * `triptych backup --every 60s`: adds restore points continuously, so that every acknowledged write is in the backup within that
  * interval. Each run starts early enough to finish in time. Failed runs are retried until they succeed. The backup is open only
  * during a run, so a one-off `backup` can add a restore point between runs.
  */
 import { setTimeout as delay } from 'node:timers/promises';
+import { plainOutput, type Output } from '@app/terminal';
 import { backoffMs, systemRandom } from '@app/time';
-import type { BackupRequest } from './create-restore-point.js';
+import { timeOf } from '../format/restore-point.js';
 import type { BackedUpCluster } from './backed-up-cluster.js';
 import { isBehind, type BackupState } from './backup-report.js';
-import { backUpInTurn } from './back-up-in-turn.js';
+import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
 
-export interface ContinuousRequest extends Omit<BackupRequest, 'cluster' | 'ending'> {
-  /** Asked before each run, since processes come and go. */
+export interface ContinuousRequest extends BackupRequest {
+  /** Called before each run, because the members can change. */
   readonly readCluster: () => Promise<BackedUpCluster>;
   readonly everyMs: number;
+  readonly output: Output;
   /** Stops the continuous backup. A run in progress adds no restore point. */
-  readonly ending: AbortSignal;
-  readonly report: (state: Partial<BackupState>) => void;
+  readonly signal: AbortSignal;
+  /** Records a change, and returns the resulting state. */
+  readonly report: (change: Partial<BackupState>) => BackupState;
 }
 
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 30_000;
 
-/**
- * When to begin the next run: it must end `everyMs` after the last one began, and may take twice as long as that.
- * @param startedMs when the last run began   @param endedMs when it ended
- */
+/** Returns when to start the next run. It must end within `everyMs` of the last run's start, even if it takes twice as long. */
 export const nextStartMs = (startedMs: number, endedMs: number, everyMs: number): number =>
   Math.max(endedMs, startedMs + everyMs - 2 * (endedMs - startedMs));
 
-/** @returns whether the backup was up to date at the end   @throws CommandError if the first run fails: then something has to be changed */
+/**
+ * @returns whether the backup was up to date when it was stopped
+ * @throws CommandError if the first run fails, because the cause is probably a wrong setting
+ */
 export async function keepBackingUp(request: ContinuousRequest): Promise<boolean> {
-  const { everyMs, ending, print } = request;
+  const { everyMs, signal, output, report } = request;
   let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
   let failures = 0;
-  const report = (change: Partial<BackupState>): void => {
-    state = { ...state, ...change };
-    request.report({ withinMs: everyMs, ...change });
-  };
-  while (!ending.aborted) {
+  while (!signal.aborted) {
     const startedMs = performance.now();
     let waitMs: number;
     try {
-      // The first run can take long. Later ones are alike.
-      const details = state.coveredMs === null ? print : () => {};
-      const coveredMs = await backUpInTurn({ ...request, cluster: await request.readCluster(), print: details, warn: print });
-      if (state.failure !== null) print('the backup is up to date again');
-      report({ coveredMs, failure: null });
+      const details = state.coveredMs === null ? output : plainOutput(() => {});
+      const coveredMs = await backUpInTurn({ ...request, cluster: await request.readCluster(), details });
+      if (state.failure !== null) output.print('the backup is up to date again');
+      state = report({ withinMs: everyMs, coveredMs, failure: null });
       waitMs = nextStartMs(startedMs, performance.now(), everyMs) - performance.now();
       failures = 0;
     } catch (error) {
-      if (ending.aborted) break;
-      report({ failure: (error as Error).message });
+      if (signal.aborted) break;
+      state = report({ withinMs: everyMs, failure: (error as Error).message });
       if (state.coveredMs === null) throw error;
       waitMs = backoffMs(++failures, FIRST_RETRY_MS, LONGEST_RETRY_MS, systemRandom.fraction());
-      const behind = isBehind(state, Date.now())
-        ? `THE BACKUP IS BEHIND, it has everything until ${new Date(state.coveredMs).toISOString()}`
-        : 'this backup failed';
-      print(`${behind}: ${(error as Error).message}; trying again in ${Math.ceil(waitMs / 1_000)} s`);
+      const what = isBehind(state, Date.now())
+        ? `THE BACKUP IS BEHIND, its last restore point is ${timeOf(state.coveredMs)}`
+        : 'this run failed';
+      output.warn(`${what}: ${state.failure}; retrying in ${Math.ceil(waitMs / 1_000)} s`);
     }
-    await delay(Math.max(0, waitMs), null, { signal: ending }).catch(() => {});
+    await delay(Math.max(0, waitMs), null, { signal }).catch(() => {});
   }
   const isUpToDate = !isBehind(state, Date.now()) && state.failure === null;
-  // Nobody promises anything from here on.
   report({ withinMs: null });
   return isUpToDate;
 }

@@ -1,187 +1,195 @@
 /**
- * `backup --to DIR`: sends one mark to all store nodes, and then copies what the backup lacks of each. The copying runs in this process. The nodes
- * only write the mark, and send pieces of their files if they are on other machines, so requests go on as before.
+ * One run of `triptych backup`: sends a mark to all store nodes, and then copies their new files. The nodes only write the mark
+ * and send pieces of their files, so they continue to serve requests.
  */
-import type { Mark } from '@app/store';
-import { CommandError } from '@app/terminal';
-import type { BackedUpCluster } from './backed-up-cluster.js';
+import { setTimeout as delay } from 'node:timers/promises';
+import { CommandError, counted, type Output } from '@app/terminal';
 import { Backup, type LastPart } from '../format/backup.js';
-import { orRefuse } from '../storage/backup-storage.js';
-import { goesBackTo, timeOf } from '../restore/choose-restore-point.js';
-import { copyNode, NodeLost } from './copy-node.js';
-import { markNodes, requireAllWrites, type MarkedCluster, type MarkedStore } from './mark-nodes.js';
-import type { ChainPart, Moment } from '../format/restore-point.js';
+import { goesBackTo, missingReplicas, timeOf, type ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
+import { BackupBusy, orFail } from '../storage/backup-storage.js';
+import { openNodes, type BackedUpCluster } from './backed-up-cluster.js';
+import { copyNode, NodeLost } from './copy-node.js';
+import { markNodes, wouldLackWrites, type MarkedCluster } from './mark-nodes.js';
 
 export interface BackupRequest {
-  readonly cluster: BackedUpCluster;
   /** A path, or s3://BUCKET/PREFIX. */
   readonly to: string;
-  /** With which the backup is encrypted; null for none. */
+  /** The file with the encryption key; null for an unencrypted backup. */
   readonly keyFile: string | null;
-  /** Removes what is not needed to restore the cluster as it was so long ago; null to keep everything. */
+  /** The retention period; null to keep everything. */
   readonly keepMs: number | null;
-  /** Receives the progress. */
-  readonly print: (line: string) => void;
-  /** Receives the result, and warnings about what cannot be restored. Default: `print`. */
-  readonly warn?: (line: string) => void;
-  /** The `--every` of a continuous backup, ms. */
-  readonly everyMs?: number;
+  /** The interval of a continuous backup; null for a single run. */
+  readonly everyMs: number | null;
+  /** The rate limit for reading from the store nodes. */
+  readonly bytesPerSecond: number;
+}
+
+export interface Run extends BackupRequest {
+  readonly cluster: BackedUpCluster;
+  /** Receives the result, the progress, and warnings about times that cannot be restored. */
+  readonly output: Output;
+  /** Receives the other messages, which a continuous backup shows only for its first run. */
+  readonly details: Output;
   /** Aborts the run. An aborted run adds no restore point. */
-  readonly ending?: AbortSignal;
+  readonly signal?: AbortSignal;
+}
+
+/** How long to wait for another run. A run that takes longer is making a full copy, or is stuck. */
+const BUSY_TIMEOUT_MS = 30_000;
+const BUSY_RETRY_MS = 250;
+
+/** Like `backUp`, but waits for a limited time if another run is writing to the same backup. */
+export async function backUpInTurn(run: Run): Promise<number> {
+  const untilMs = performance.now() + BUSY_TIMEOUT_MS;
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await backUp(run);
+    } catch (error) {
+      if (!(error instanceof BackupBusy) || performance.now() > untilMs) throw error;
+      if (attempt === 0) run.details.warn(`another backup to ${run.to} is running: waiting for it to finish`);
+    }
+    await delay(BUSY_RETRY_MS, null, { signal: run.signal });
+  }
 }
 
 /**
- * Everything that was acknowledged before the time that it returns, ms since 1970, is then in the backup.
- * @throws CommandError if the cluster could not be restored to this moment; then nothing was added
+ * Adds a restore point to a backup.
+ * @returns its time, in ms since 1970. The backup has every write that was acknowledged before then.
+ * @throws CommandError if the restore point could not be added, or expired ones could not be removed
  */
-export async function backUp(request: BackupRequest): Promise<number> {
-  const { cluster, to, keyFile, print, warn = print } = request;
-  const backup = await Backup.open({ to, clusterId: cluster.clusterId, keyFile, print });
-  const markedMs = await withCleanUp(
-    () => backup.close(),
-    () => {
-      describeProtection(request);
-      return addMoment(backup, request);
-    },
-  );
-  warn(`the cluster can be restored to ${timeOf(markedMs)}`);
-  return markedMs;
-}
-
-function describeProtection({ cluster, to, keyFile, print }: BackupRequest): void {
+export async function backUp(run: Run): Promise<number> {
+  const { cluster, to, keyFile } = run;
+  const { warn } = run.details;
+  const backup = await Backup.open({ to, clusterId: cluster.settings.clusterId, keyFile, warn });
   if (cluster.secret === null)
-    print(
-      'the backup does not get the keys that sign the tokens of devices, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file elsewhere',
-    );
-  const content = cluster.secret === null ? 'has all lists' : 'has the keys that sign the tokens of devices';
-  if (keyFile === null) print(`${to} is not encrypted, and ${content}: protect it, or begin an encrypted backup with --key FILE`);
+    warn('the backup omits the keys that sign session tokens, because TRIPTYCH_SECRET_FILE is not set: keep a copy of that file');
+  const content = cluster.secret === null ? 'all lists' : 'all lists and the keys that sign session tokens';
+  if (keyFile === null)
+    warn(`${to} is not encrypted, and contains ${content}: protect it, or start a new backup with --key-file`);
+  const close = (): void => backup.close();
+  const markedMs = await withCleanUp(close, () => addRestorePoint(backup, run));
+  run.output.print(`the cluster can be restored to ${timeOf(markedMs)}`);
+  return markedMs;
 }
 
-async function addMoment(backup: Backup, request: BackupRequest): Promise<number> {
-  const { keepMs, print, warn = print } = request;
-  if (keepMs === null) return markAndCopy(backup, request, null);
-  // Counted from the last moment, so that neither a wrong clock nor a series of failed runs removes the good ones.
-  const nowMs = Date.now();
-  const sinceMs = Math.min(nowMs, backup.moments.at(-1)?.mark.sentAtMs ?? nowMs) - keepMs;
-  // First, since the new moment may need the space.
-  const notRemoved = await prune(backup, sinceMs, print);
-  const markedMs = await markAndCopy(backup, request, sinceMs).catch(async (error: unknown) => {
-    // A shorter --keep also makes chains too old, and new ones may need more space than the pruning has freed.
-    if (!isDiskFull(error) || backup.moments.length === 0 || !(await orRefuse(backup.location, () => backup.removeNewFolders())))
-      throw error;
-    warn(
-      `${backup.location} has no room for a new full copy, so this run tries to continue the old one: enlarge the disk, or --keep cannot remove that copy`,
+async function addRestorePoint(backup: Backup, run: Run): Promise<number> {
+  if (run.keepMs === null) return markAndCopy(backup, run, null);
+  // Counting from the last restore point keeps a wrong clock, or a series of failed runs, from expiring valid restore points.
+  const sinceMs = Math.min(Date.now(), backup.points.at(-1)?.mark.sentAtMs ?? Infinity) - run.keepMs;
+  // Pruning comes first, because the new restore point may need the space.
+  const notRemoved = await prune(backup, sinceMs, run.details);
+  const markedMs = await markAndCopy(backup, run, sinceMs).catch(async (error: unknown) => {
+    // A shorter --keep also expires chains, and their replacements may need more space than pruning has freed.
+    if (!isDiskFull(error) || backup.points.length === 0 || !(await orFail(run.to, () => backup.removeNewFolders()))) throw error;
+    run.output.warn(
+      `${run.to} has no room for a new full copy, so this run continues the old copy, which --keep cannot remove: enlarge the disk`,
     );
-    return markAndCopy(backup, request, null);
+    return markAndCopy(backup, run, null);
   });
-  if (notRemoved !== null)
-    throw new CommandError(`this moment was added, but older ones could not be removed: ${notRemoved.message}`, {
-      cause: notRemoved,
-    });
-  return markedMs;
+  if (notRemoved === null) return markedMs;
+  const message = `the restore point was added, but expired ones could not be removed: ${notRemoved.message}`;
+  throw new CommandError(message, { cause: notRemoved });
 }
 
 const isDiskFull = (error: unknown): boolean =>
   error instanceof Error &&
   (['ENOSPC', 'EDQUOT'].includes((error as NodeJS.ErrnoException).code ?? '') || isDiskFull(error.cause));
 
-/** @param sinceMs as in NodeToCopy   @returns when the mark was sent, ms since 1970 */
-async function markAndCopy(backup: Backup, request: BackupRequest, sinceMs: number | null): Promise<number> {
-  const {
-    cluster: { open, secret, ...settings },
-    print,
-    warn = print,
-    everyMs,
-    ending,
-  } = request;
-  const { replicationFactor } = settings;
-  const stores = await open(backup.cipher);
+/**
+ * @param sinceMs see `NodeToCopy`
+ * @returns when the mark was sent, in ms since 1970
+ */
+async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Promise<number> {
+  const { everyMs, bytesPerSecond, signal } = run;
+  const { settings, secret } = run.cluster;
+  const opened = await openNodes(run.cluster, { cipher: backup.cipher, bytesPerSecond });
   let closing: Promise<unknown> | undefined;
-  const close = (): Promise<unknown> => (closing ??= Promise.all(stores.map(async (store) => store.close())));
+  const close = (): void => void (closing ??= Promise.all([...opened.byNode.values()].map((remote) => remote.close())));
   // The nodes release their files at once, even if this run is waiting for one of them or for the storage.
-  const closeNow = (): void => void close();
-  ending?.addEventListener('abort', closeNow);
+  signal?.addEventListener('abort', close);
   try {
     const beforeMark = async (): Promise<void> => {
-      if (secret !== null) await orRefuse(backup.location, () => backup.keepSecret(secret));
+      if (secret !== null) await orFail(run.to, () => backup.keepSecret(secret));
     };
-    const cluster = await markNodes(stores, { replicationFactor, beforeMark, print, ending });
-    const { mark, epoch, members, marked } = cluster;
-    const nodes = await copyNodes(backup, request, cluster, sinceMs);
-    const optional = { ...(secret === null && { withoutKeys: true }), ...(everyMs !== undefined && { everyMs }) };
-    const moment: Moment = { format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes };
-    await orRefuse(backup.location, () => backup.add(moment));
-    await reportCompleted(marked, mark, warn);
+    const cluster = await markNodes(opened, { replicationFactor: settings.replicationFactor, beforeMark, signal });
+    const { mark, epoch, members, marked, absences } = cluster;
+    for (const absence of absences) run.details.warn(`${absence}; skipping this node`);
+    const nodes = await copyNodes(backup, run, cluster, sinceMs);
+    const optional = { ...(secret === null && { withoutKeys: true }), ...(everyMs !== null && { everyMs }) };
+    await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
+    // The nodes export the time of the last backup as a metric. One node is enough for the alert.
+    await Promise.any(marked.map(({ remote }) => remote.completed(mark))).catch(({ errors }: AggregateError) =>
+      run.output.warn(
+        `no store node recorded this backup, so the metrics still show an earlier one: ${(errors[0] as Error).message}`,
+      ),
+    );
     return mark.sentAtMs;
   } finally {
-    ending?.removeEventListener('abort', closeNow);
-    await close();
+    signal?.removeEventListener('abort', close);
+    close();
+    await closing;
   }
 }
 
-/**
- * The nodes export the time of the last backup as a metric. One node is enough for the alert, and the backup is complete even if
- * no node records it.
- */
-async function reportCompleted(marked: readonly MarkedStore[], mark: Mark, warn: (line: string) => void): Promise<void> {
-  const outcomes = await Promise.allSettled(marked.map(async ({ store }) => store.completed(mark)));
-  const failures = outcomes.filter((outcome) => outcome.status === 'rejected');
-  if (failures.length < outcomes.length) return;
-  warn(
-    'no store node recorded this backup, so the metrics still show an earlier backup: ' + (failures[0]!.reason as Error).message,
-  );
-}
-
-/** One node after the other. Goes on without nodes that are lost meanwhile, unless they are needed. */
-async function copyNodes(
-  backup: Backup,
-  { cluster, print, warn = print, ending }: BackupRequest,
-  { marked, mark, members }: MarkedCluster,
-  sinceMs: number | null,
-): Promise<ChainPart[]> {
+/** Copies one node at a time. Skips a node that fails, unless the backup needs its rows. */
+async function copyNodes(backup: Backup, run: Run, cluster: MarkedCluster, sinceMs: number | null): Promise<ChainPart[]> {
+  const { output, details, signal } = run;
+  const { marked, mark, members } = cluster;
   const parts: ChainPart[] = [];
   let left = marked;
-  for (const one of marked) {
-    try {
-      const previous = await backup.lastPartOf(one.store.name);
-      const part = await copyNode(backup, { marked: one, mark, previous, sinceMs, ending }, print);
-      parts.push(part);
-      const gap = gapBefore(part, previous);
-      if (gap !== null) warn(gap);
-    } catch (error) {
-      ending?.throwIfAborted();
-      if (!(error instanceof NodeLost)) throw error;
-      print(`${error.message}; skipping this node`);
-      left = left.filter((other) => other !== one);
-      if (left.length === 0) throw error;
-      requireAllWrites(left, members, cluster.replicationFactor);
+  const progress = output.progress({ label: 'backing up', unit: 'nodes', total: marked.length });
+  try {
+    for (const [done, one] of marked.entries()) {
+      try {
+        let size = sizeText(0);
+        const onProgress = (bytes: number): void => progress.update({ done, detail: `${one.node}: ${(size = sizeText(bytes))}` });
+        onProgress(0);
+        const previous = await backup.lastPartOf(one.node);
+        const part = await copyNode(backup, { ...one, mark, last: previous?.part, sinceMs, signal, onProgress });
+        parts.push(part);
+        details.print(`${one.node}: ${counted(part.files.length, 'new file')}, ${size}`);
+        warnOfGap(part, previous, output);
+      } catch (error) {
+        signal?.throwIfAborted();
+        if (!(error instanceof NodeLost)) throw error;
+        details.warn(`${error.message}; skipping this node`);
+        left = left.filter((other) => other !== one);
+        if (left.length === 0) throw error;
+        const complete = left.filter(({ isComplete }) => isComplete);
+        const missing = missingReplicas({ members, replicationFactor: run.cluster.settings.replicationFactor })(complete);
+        if (missing !== null) throw wouldLackWrites(missing);
+      }
     }
+    return parts;
+  } finally {
+    progress.end();
   }
-  return parts;
 }
 
-/** A node that writes much trims its log before the backup has it. Null if the backup has all of it. */
-function gapBefore(part: ChainPart, previous: LastPart | null): string | null {
-  if (previous?.part.directory !== part.directory || goesBackTo(part, previous.part)) return null;
-  return (
+const sizeText = (bytes: number): string => (bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`);
+
+/** Under a heavy write load, a node may trim its log before the backup has copied it. */
+function warnOfGap(part: ChainPart, previous: LastPart | null, output: Output): void {
+  if (previous?.part.directory !== part.directory || goesBackTo(part, previous.part)) return;
+  output.warn(
     `${part.node} has removed part of the log that it wrote since ${timeOf(previous.sentAtMs)}, ` +
-    'so a restore to a time between then and now may not be possible: back up more often'
+      'so a restore to a time between then and now may not be possible: back up more often',
   );
 }
 
 /**
- * @returns why files could not be removed, which must not prevent a backup; null if they were
+ * @returns the error if files could not be removed, which must not prevent the backup; otherwise null
  * @throws CommandError if the backup cannot be written
  */
-async function prune(backup: Backup, sinceMs: number, print: (line: string) => void): Promise<Error | null> {
-  await orRefuse(backup.location, () => backup.expire(sinceMs));
+async function prune(backup: Backup, sinceMs: number, output: Output): Promise<Error | null> {
+  await orFail(backup.location, () => backup.expire(sinceMs));
   try {
     const count = await backup.removeExpired();
-    if (count > 0) print(`removed ${count} ${count === 1 ? 'moment' : 'moments'} from before ${new Date(sinceMs).toISOString()}`);
+    if (count > 0) output.print(`removed ${counted(count, 'restore point')} from before ${timeOf(sinceMs)}`);
     return null;
   } catch (error) {
-    print(`older moments could not be removed: ${(error as Error).message}`);
+    output.warn(`expired restore points could not be removed: ${(error as Error).message}`);
     return error as Error;
   }
 }

@@ -5,21 +5,14 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { RingMember } from '@app/contracts';
-import {
-  judgeMark,
-  latestOf,
-  missingFor,
-  replicaSets,
-  ringOf,
-  type BackupStanding,
-  type Mark,
-  type MarkAnswer,
-} from '@app/store';
+import { judgeMark, latestOf, type BackupStanding, type Mark, type MarkAnswer } from '@app/store';
+import type { RemoteNode } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
-import type { BackedUpStore } from './backed-up-cluster.js';
+import type { Responses } from './backed-up-cluster.js';
 
-export interface MarkedStore extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete'> {
-  readonly store: BackedUpStore;
+export interface MarkedNode extends Pick<MarkAnswer, 'segment' | 'directory' | 'isComplete'> {
+  readonly node: string;
+  readonly remote: RemoteNode;
 }
 
 export interface MarkedCluster {
@@ -27,23 +20,16 @@ export interface MarkedCluster {
   readonly epoch: number;
   /** During a membership change, the old members. */
   readonly members: readonly RingMember[];
-  readonly marked: readonly MarkedStore[];
+  readonly marked: readonly MarkedNode[];
+  /** Why other nodes were skipped. */
+  readonly absences: readonly string[];
 }
 
 export interface MarkRequest {
   readonly replicationFactor: number;
   /** Called before a mark is sent. If it throws, no mark is sent. */
   readonly beforeMark: () => Promise<void>;
-  readonly print: (line: string) => void;
-  readonly ending?: AbortSignal | undefined;
-}
-
-/** The nodes' responses to one request. */
-interface Responses<T> {
-  /** By node. */
-  readonly answers: Map<string, T>;
-  /** Why the other nodes did not respond. */
-  readonly excuses: string[];
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** How long a backup waits for the nodes to agree on their epoch. */
@@ -52,15 +38,15 @@ const RETRY_MS = 500;
 const MARKS_MAX = 3;
 
 /** @throws CommandError if a restore to this mark could lack acknowledged writes */
-export async function markNodes(stores: readonly BackedUpStore[], request: MarkRequest): Promise<MarkedCluster> {
+export async function markNodes(nodes: Responses<RemoteNode>, request: MarkRequest): Promise<MarkedCluster> {
   const untilMs = performance.now() + AGREEMENT_TIMEOUT_MS;
-  const pause = (): Promise<null> => delay(RETRY_MS, null, { signal: request.ending });
+  const pause = (): Promise<null> => delay(RETRY_MS, null, { signal: request.signal });
   for (let marksLeft = MARKS_MAX; marksLeft > 0 && performance.now() < untilMs; await pause()) {
-    const ready = await readyStores(stores, request.replicationFactor);
+    const ready = await readyNodes(nodes, request.replicationFactor);
     if (ready === null) continue;
     marksLeft--;
     await request.beforeMark();
-    const marked = await sendMark(ready.stores, ready.excuses, request);
+    const marked = await sendMark(ready, request.replicationFactor);
     if (marked !== null) return marked;
   }
   throw new CommandError(
@@ -69,95 +55,66 @@ export async function markNodes(stores: readonly BackedUpStore[], request: MarkR
   );
 }
 
-/** The nodes to send a mark to; null if the nodes are between two epochs. */
-async function readyStores(
-  all: readonly BackedUpStore[],
-  replicationFactor: number,
-): Promise<{ stores: BackedUpStore[]; excuses: string[] } | null> {
-  const { answers, excuses } = await askStandings(all);
-  const standings = known(answers);
-  const stores = all.filter(({ name }) => answers.has(name));
-  // A node of an earlier release reports its standing only in response to the mark.
-  if (standings.size < answers.size) return { stores, excuses };
-  const verdict = requireComplete({ answers: standings, excuses }, replicationFactor);
-  return verdict && { stores: stores.filter(({ name }) => isAmong(verdict.members, name)), excuses };
-}
-
-/** Waits for members only: a node that is joining may hang. */
-async function askStandings(stores: readonly BackedUpStore[]): Promise<Responses<BackupStanding | null>> {
-  const responses: Responses<BackupStanding | null> = { answers: new Map(), excuses: [] };
-  const waiting = new Map(stores.map((store) => [store.name, store.standing().then((answer) => ({ name: store.name, answer }))]));
-  while (waiting.size > 0) {
-    const latest = latestOf(known(responses.answers).values());
-    if (latest !== null && !latest.members.some(({ node }) => waiting.has(node))) break;
-    const { name, answer } = await Promise.race(waiting.values());
-    waiting.delete(name);
-    if (typeof answer === 'string') responses.excuses.push(answer);
-    else responses.answers.set(name, answer);
+/** Returns the nodes to send a mark to; null if the nodes are between two epochs. */
+async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<Responses<RemoteNode> | null> {
+  const standings = new Map<string, BackupStanding | null>();
+  const known = () => new Map([...standings].filter((entry): entry is [string, BackupStanding] => entry[1] !== null));
+  const absences = [...nodes.absences];
+  const ask = (node: string, remote: RemoteNode) =>
+    remote.standing().then(
+      (standing) => ({ node, standing }),
+      (error: unknown) => ({ node, standing: `${node} does not respond (${(error as Error).message})` }),
+    );
+  const waiting = new Map([...nodes.byNode].map(([node, remote]) => [node, ask(node, remote)]));
+  // Waits only for members, because a node that is joining may hang.
+  while (waiting.size > 0 && (latestOf(known().values())?.members.some(({ node }) => waiting.has(node)) ?? true)) {
+    const { node, standing } = await Promise.race(waiting.values());
+    waiting.delete(node);
+    if (typeof standing === 'string') absences.push(standing);
+    else standings.set(node, standing);
   }
-  return responses;
+  const ready = [...nodes.byNode].filter(([node]) => standings.has(node));
+  // A node of an earlier release reports its standing only in response to the mark.
+  if (known().size < standings.size) return { byNode: new Map(ready), absences };
+  const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
+  return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences };
 }
 
-/**
- * Returns null if the nodes were between two epochs.
- * @param earlier why the other nodes are skipped
- */
-async function sendMark(
-  stores: readonly BackedUpStore[],
-  earlier: readonly string[],
-  request: MarkRequest,
-): Promise<MarkedCluster | null> {
+/** Returns null if the nodes were between two epochs. */
+async function sendMark(nodes: Responses<RemoteNode>, replicationFactor: number): Promise<MarkedCluster | null> {
   const mark = { id: randomUUID(), sentAtMs: Date.now() };
-  const { answers, excuses }: Responses<MarkAnswer> = { answers: new Map(), excuses: [...earlier] };
-  await Promise.all(
-    stores.map(async (store) => {
-      const answer = await store.mark(mark);
-      if (typeof answer === 'string') excuses.push(answer);
-      else answers.set(store.name, answer);
-    }),
-  );
-  const verdict = requireComplete({ answers, excuses }, request.replicationFactor);
+  const byNode = new Map<string, MarkAnswer>();
+  const absences = [...nodes.absences];
+  const send = ([node, remote]: [string, RemoteNode]): Promise<unknown> =>
+    remote.mark(mark).then(
+      (response) => byNode.set(node, response),
+      (error: unknown) => absences.push(`${node} did not write the mark (${(error as Error).message})`),
+    );
+  await Promise.all([...nodes.byNode].map(send));
+  const verdict = requireComplete({ byNode, absences }, replicationFactor);
   if (verdict === null) return null;
-  for (const excuse of excuses) request.print(`${excuse}; skipping this node`);
   const { epoch, members, complete } = verdict;
-  const marked = stores
-    .filter(({ name }) => answers.has(name) && isAmong(members, name))
-    .map((store) => {
-      const { segment, directory } = answers.get(store.name)!;
-      return { store, segment, directory, isComplete: complete.has(store.name) };
-    });
-  return { mark, epoch, members, marked };
+  const marked = [...nodes.byNode]
+    .filter(([node]) => byNode.has(node) && isAmong(members, node))
+    .map(([node, remote]) => ({ ...byNode.get(node)!, node, remote, isComplete: complete.has(node) }));
+  return { mark, epoch, members, marked, absences };
 }
 
 /**
  * Returns null if the nodes are between two epochs.
  * @throws CommandError if the nodes may lack acknowledged writes
  */
-function requireComplete({ answers, excuses }: Responses<BackupStanding>, replicationFactor: number) {
-  if (answers.size === 0) throw new CommandError(`no store node took part: ${excuses.join('; ')}`);
-  const verdict = judgeMark(answers, replicationFactor);
-  if (verdict.kind === 'incomplete') throw wouldLackWrites(verdict.missing, excuses);
+function requireComplete({ byNode, absences }: Responses<BackupStanding>, replicationFactor: number) {
+  if (byNode.size === 0) throw new CommandError(`no store node could be backed up: ${absences.join('; ')}`);
+  const verdict = judgeMark(byNode, replicationFactor);
+  if (verdict.kind === 'incomplete') throw wouldLackWrites(verdict.missing, absences);
   return verdict.kind === 'complete' ? verdict : null;
 }
 
-/** @param marked the nodes that still take part   @throws CommandError if they may lack acknowledged writes */
-export function requireAllWrites(
-  marked: readonly MarkedStore[],
-  members: readonly RingMember[],
-  replicationFactor: number,
-): void {
-  const complete = new Set(marked.filter(({ isComplete }) => isComplete).map(({ store }) => store.name));
-  const missing = missingFor(replicaSets(ringOf(members, replicationFactor)).sets, complete);
-  if (missing !== null) throw wouldLackWrites(missing, []);
-}
-
-function wouldLackWrites(missing: readonly string[], excuses: readonly string[]): CommandError {
+export function wouldLackWrites(missing: readonly string[], absences: readonly string[] = []): CommandError {
   const why = `${missing.join(' and ')} are down or not up to date`;
-  const message = `the backup would lack acknowledged writes, because ${why}: run it again when one of them is back`;
-  return new CommandError([message, ...excuses].join('\n'));
+  const message = `the backup would lack acknowledged writes, because ${why}: run it again when one of them has recovered`;
+  return new CommandError([message, ...absences].join('\n'));
 }
 
 const isAmong = (members: readonly RingMember[], name: string): boolean => members.some(({ node }) => node === name);
-
-const known = (answers: ReadonlyMap<string, BackupStanding | null>): Map<string, BackupStanding> =>
-  new Map([...answers].filter((entry): entry is [string, BackupStanding] => entry[1] !== null));

@@ -1,86 +1,74 @@
-/** The command `backup`: once, or with `--every` until Ctrl-C. */
-import { backupLocation } from '@app/environment';
-import { type ClusterRecord, secretFilesIn } from '@app/cluster-admin';
-import { CommandError, readDuration } from '@app/terminal';
-import type { BackedUpCluster } from './backed-up-cluster.js';
-import { backUpInTurn } from './back-up-in-turn.js';
-import { isBehind, writeReport, type BackupState } from './backup-report.js';
-import { clusterOnDisk } from './cluster-on-disk.js';
-import { keepBackingUp } from './continuous-backup.js';
+/** Runs a backup once, or continuously until a signal stops it, and publishes its state. */
+import type { ClusterConnection } from '@app/cluster-admin';
+import { backupConfiguration } from '@app/environment';
+import { MetricsText, processMetrics, serveMetrics } from '@app/metrics';
+import type { Output } from '@app/terminal';
 import { untilStopped } from '../stopping.js';
+import { readCluster } from './backed-up-cluster.js';
+import { backupMetrics, isBehind, writeReport, type BackupReport, type BackupState } from './backup-report.js';
+import { keepBackingUp } from './continuous-backup.js';
+import { backUpInTurn, type BackupRequest } from './create-restore-point.js';
 
-export interface BackupWords {
-  readonly to: string;
-  readonly keep?: string | undefined;
-  readonly every?: string | undefined;
-}
-
-export interface BackupPorts {
-  readonly keyFile: string | null;
-  readonly readCluster: () => Promise<BackedUpCluster>;
-  /** Receives what has changed. @param location of the backup */
-  readonly report: (location: string, state: Partial<BackupState>) => void;
-  readonly print: (line: string) => void;
-}
-
-export interface LocalBackupPorts extends Pick<BackupPorts, 'keyFile' | 'print'> {
-  readonly dataDirectory: string;
-  readonly readCluster: () => Promise<ClusterRecord>;
-}
-
-/** Each run makes the nodes close a segment of their logs. */
-const SHORTEST_MS = 5_000;
-
-/** For a cluster of `npm start`. @returns and throws as runBackupOf */
-export function runBackup(words: BackupWords, { dataDirectory, readCluster, ...ports }: LocalBackupPorts): Promise<number> {
-  return runBackupOf(words, {
-    ...ports,
-    readCluster: async () => clusterOnDisk(await readCluster(), secretFilesIn(dataDirectory)),
-    report: (location, state) => {
-      try {
-        writeReport(dataDirectory, location, state);
-      } catch (error) {
-        // The backup is worth more than what `status` says of it.
-        ports.print(`status cannot show this backup: ${(error as Error).message}`);
-      }
-    },
-  });
-}
-
-/** @returns the exit code: 1 if a continuous backup was behind when it was ended   @throws CommandError */
-export async function runBackupOf(
-  { to, keep, every }: BackupWords,
-  { keyFile, readCluster, report: reportOf, print }: BackupPorts,
-): Promise<number> {
-  const location = backupLocation(to);
-  const keepMs = keep === undefined ? null : readDuration('--keep', keep);
-  const request = { to: location, keyFile, keepMs, print };
-  const everyMs = every === undefined ? null : readDuration('--every', every);
-  if (everyMs !== null && everyMs < SHORTEST_MS)
-    throw new CommandError(`--every is ${JSON.stringify(every)}: expected at least ${SHORTEST_MS / 1_000}s`);
+/**
+ * @param request `release` names this build; null if unknown
+ * @returns false if a continuous backup was behind when it was stopped
+ * @throws CommandError
+ */
+export async function runBackup(
+  connection: ClusterConnection,
+  { release, ...request }: BackupRequest & { readonly release: string | null },
+  output: Output,
+): Promise<boolean> {
+  const { to, everyMs } = request;
+  const { dataDirectory } = connection;
   let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
-  const report = (change: Partial<BackupState>): void => {
+  let published: BackupReport = {};
+  const report = (change: Partial<BackupState>): BackupState => {
     state = { ...state, ...change };
-    reportOf(location, change);
+    published = { [to]: state };
+    try {
+      if (dataDirectory !== null) writeReport(dataDirectory, to, change);
+    } catch (error) {
+      output.warn(`triptych status cannot show this backup: ${(error as Error).message}`);
+    }
+    return state;
   };
-  /** Describes the work that is left undone if the command stops now; null if there is none. */
   const shortfall = (): string | null => {
     if (state.coveredMs === null) return 'the backup was not complete; run it again to resume';
     return state.failure !== null || isBehind(state, Date.now()) ? 'the backup was behind' : null;
   };
-  return untilStopped(shortfall, async (ending) => {
+  const backUp = async (signal: AbortSignal): Promise<boolean> => {
+    const run = { ...request, output, details: output, signal, readCluster: () => readCluster(connection, release) };
     if (everyMs !== null) {
-      if (await keepBackingUp({ ...request, readCluster, everyMs, ending, report })) return 0;
-      print((ending.reason as Error).message);
-      return 1;
+      if (await keepBackingUp({ ...run, everyMs, report })) return true;
+      output.warn((signal.reason as Error).message);
+      return false;
     }
-    const cluster = await readCluster();
+    const cluster = await run.readCluster();
     try {
-      report({ coveredMs: await backUpInTurn({ ...request, cluster, ending }), withinMs: null, failure: null });
+      report({ coveredMs: await backUpInTurn({ ...run, cluster }), withinMs: null, failure: null });
+      return true;
     } catch (error) {
       report({ failure: (error as Error).message });
       throw error;
     }
-    return 0;
-  });
+  };
+  // The supervisor of a local cluster serves these metrics from the report file.
+  const hasMetrics = everyMs !== null && dataDirectory === null;
+  const stopMetrics = hasMetrics ? serveReport(connection, release, () => published, output) : undefined;
+  return untilStopped(shortfall, backUp).finally(stopMetrics);
+}
+
+/** Serves the metrics for the backup alerts in monitoring/alerts.yml, if a port is set. Returns a function that stops it. */
+function serveReport(connection: ClusterConnection, release: string | null, report: () => BackupReport, output: Output) {
+  const { metrics: address, nodeId: node, clusterId } = backupConfiguration(connection.variables());
+  const metrics = (): string => {
+    const text = new MetricsText();
+    processMetrics(text, { role: 'backup', node, clusterId, release });
+    backupMetrics(text, report(), Date.now());
+    return text.toString();
+  };
+  const error = (details: object, message: string): void =>
+    output.warn(`${message}: ${String((details as { err?: unknown }).err)}`);
+  return address && serveMetrics(address, { metrics, obstacle: () => null, log: { error } });
 }

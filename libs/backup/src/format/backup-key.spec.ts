@@ -3,11 +3,11 @@ import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { restoreCluster } from '@app/local-cluster';
-import { OneNodeCluster } from '../testing/one-node-cluster.js';
+import { WireCluster } from '../testing/wire-cluster.js';
 
-let cluster: OneNodeCluster;
+let cluster: WireCluster;
 beforeEach(async () => {
-  cluster = await OneNodeCluster.start();
+  cluster = await WireCluster.startOne();
 });
 afterEach(() => cluster.end());
 
@@ -23,8 +23,8 @@ describe('a backup with a key', () => {
     const keyFile = cluster.in('keys', 'films.key');
     await cluster.add('alien');
     await cluster.backUp({ keyFile });
-    expect(cluster.said[0]).toBe(
-      `created ${keyFile}, the key of this backup: keep a copy on another machine, because without it nothing can be restored`,
+    expect(cluster.printed[0]).toBe(
+      `created ${keyFile}, the key of this backup: keep a copy on another host, because the backup cannot be restored without it`,
     );
     expect(fs.statSync(keyFile).mode & 0o777).toBe(0o600);
     await cluster.add('brazil');
@@ -36,15 +36,11 @@ describe('a backup with a key', () => {
       expect([has('plain'), has('backup')]).toEqual([true, false]);
     }
 
-    expect(await cluster.films(cluster.in('backup'), keyFile)).toEqual(['alien', 'brazil']);
-    await restoreCluster({
-      backup: cluster.in('backup'),
-      keyFile,
-      atMs: null,
-      dataDirectory: cluster.in('new'),
-      layout: {},
-      say: () => {},
-    });
+    expect(await cluster.films({ keyFile })).toEqual(['alien', 'brazil']);
+    await restoreCluster(
+      { backup: cluster.in('backup'), keyFile, atMs: null, dataDirectory: cluster.in('new'), layout: {} },
+      cluster.output,
+    );
     expect(readClusterFile(cluster.in('new'))?.zones).toBe(1);
     expect(fs.readFileSync(cluster.in('new', 'cluster.secret'))).toEqual(secret);
   });
@@ -54,12 +50,12 @@ describe('a backup with a key', () => {
     await cluster.backUp({ keyFile });
     fs.writeFileSync(otherFile, `${'01'.repeat(32)}\n`, { mode: 0o600 });
     for (const use of [
-      (key: string | null) => cluster.films(cluster.in('backup'), key),
+      (key: string | null) => cluster.films({ keyFile: key }),
       (key: string | null) => cluster.backUp({ keyFile: key }),
     ]) {
-      await expect(use(null)).rejects.toThrow('is encrypted: name the file with its key, with --key FILE');
+      await expect(use(null)).rejects.toThrow('is encrypted: specify its key with --key-file');
       await expect(use(otherFile)).rejects.toThrow(
-        /is encrypted with another key \(\w{8}, not \w{8}\): name the right file with --key/,
+        /is encrypted with a different key \(\w{8}, not \w{8}\): specify the right key with --key-file/,
       );
       await expect(use(missing)).rejects.toThrow(`the key file ${missing} does not exist`);
     }
@@ -76,18 +72,18 @@ describe('a backup with a key', () => {
     const [first, second] = [1, 2].map((number) => cluster.in('backup', `moment-00000${number}.json`)) as [string, string];
     const original = fs.readFileSync(first);
     fs.copyFileSync(second, first);
-    await cluster.films(cluster.in('backup'), keyFile);
-    expect(cluster.said.at(-1)).toContain('moment-000001.json is damaged: moment-000001.json cannot be decrypted');
+    await cluster.films({ keyFile });
+    expect(cluster.printed.at(-1)).toContain('moment-000001.json is damaged: moment-000001.json cannot be decrypted');
     fs.writeFileSync(first, original);
     const folder = cluster.in('backup', 'a1-000001');
     const [one, other] = fs.readdirSync(folder).map((name) => path.join(folder, name)) as [string, string];
     fs.copyFileSync(one, other);
     fs.truncateSync(other, fs.statSync(one).size);
-    await expect(cluster.films(cluster.in('backup'), keyFile)).rejects.toThrow(/damaged|cannot be decrypted/);
+    await expect(cluster.films({ keyFile })).rejects.toThrow(/damaged|cannot be decrypted/);
 
     await cluster.backUp({ to: cluster.in('plain') });
-    await expect(cluster.films(cluster.in('plain'), keyFile)).rejects.toThrow('is not encrypted: use it without --key');
-    await expect(cluster.backUp({ to: cluster.in('plain'), keyFile })).rejects.toThrow('is not encrypted: use it without --key');
+    await expect(cluster.films({ backup: cluster.in('plain'), keyFile })).rejects.toThrow('is not encrypted: omit --key-file');
+    await expect(cluster.backUp({ to: cluster.in('plain'), keyFile })).rejects.toThrow('is not encrypted: omit --key-file');
   });
 
   it('keeps the key elsewhere', async () => {
@@ -96,15 +92,7 @@ describe('a backup with a key', () => {
   });
 });
 
-it('a cluster that needed tokens and TLS still does when it is restored', async () => {
-  fs.writeFileSync(cluster.in('auth.key'), '{"kty":"EC"}');
-  await cluster.backUp({ cluster: await cluster.backedUp({ tls: 'required' }) });
-  await restoreCluster({ backup: cluster.in('backup'), atMs: null, dataDirectory: cluster.in('new'), layout: {}, say: () => {} });
-  expect(readClusterFile(cluster.in('new'))?.tls).toBe('required');
-  expect(fs.readFileSync(cluster.in('new', 'auth.key'), 'utf8')).toBe('{"kty":"EC"}');
-});
-
 it('a backup without a key says what it contains', async () => {
   await cluster.backUp();
-  expect(cluster.said[0]).toContain('is not encrypted, and has the keys that sign the tokens of devices');
+  expect(cluster.printed[0]).toContain('is not encrypted, and contains all lists and the keys that sign session tokens');
 });

@@ -12,14 +12,14 @@ import { CommandError } from '@app/terminal';
 /** @throws CommandError if the file is missing, has something else in it, or may be read by others than its owner */
 export function readKey(file: string): ArchiveCipher {
   if (!existsSync(file))
-    throw new CommandError(`the key file ${file} does not exist: name the one that the backup was made with`);
+    throw new CommandError(`the key file ${file} does not exist: specify the key file that the backup was created with`);
   const [secret, ...more] = read(file);
   if (secret === undefined || more.length > 0) throw new CommandError(`${file} must contain exactly one key`);
   return new ArchiveCipher(secret.key, secret.id);
 }
 
 /** For a new backup: creates the key if the file does not exist. @throws CommandError */
-export function readOrCreateKey(file: string, print: (line: string) => void): ArchiveCipher {
+export function readOrCreateKey(file: string, warn: (line: string) => void): ArchiveCipher {
   if (existsSync(file)) return readKey(file);
   try {
     mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
@@ -30,7 +30,7 @@ export function readOrCreateKey(file: string, print: (line: string) => void): Ar
   } catch (error) {
     throw new CommandError(`the key file ${file} cannot be created: ${(error as Error).message}`, { cause: error });
   }
-  print(`created ${file}, the key of this backup: keep a copy on another machine, because without it nothing can be restored`);
+  warn(`created ${file}, the key of this backup: keep a copy on another host, because the backup cannot be restored without it`);
   return readKey(file);
 }
 

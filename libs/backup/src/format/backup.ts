@@ -14,12 +14,12 @@ import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import { readKey, readOrCreateKey } from './backup-key.js';
-import { orRefuse, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
+import { orFail, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
 import { findExpired, type Expiry } from './expired-restore-points.js';
-import type { ChainPart, Moment } from './restore-point.js';
-import { INDEX_FOLDER, MomentFiles } from './restore-point-files.js';
+import type { ChainPart, RestorePoint } from './restore-point.js';
+import { INDEX_FOLDER, RestorePointFiles } from './restore-point-files.js';
 import { foldersOf, replacedFolders, unusedFolders } from './retention.js';
-import { digitsOf, fileOf, readNumbered, runOf, type DamagedMoment, type NumberedMoment } from './read-restore-points.js';
+import { digitsOf, fileOf, readNumbered, runOf, type DamagedPoint, type NumberedPoint } from './read-restore-points.js';
 import { isBucket } from '../storage/bucket-location.js';
 import { storageAt } from '../storage/storage-at.js';
 
@@ -35,7 +35,7 @@ export interface BackupOptions {
   readonly clusterId: string;
   /** Null if the backup is not encrypted. For a new one, the file is created if it does not exist. */
   readonly keyFile: string | null;
-  readonly print: (line: string) => void;
+  readonly warn: (line: string) => void;
 }
 
 /** The end of a node's chain. */
@@ -47,7 +47,7 @@ export interface LastPart {
 
 export class Backup {
   /** The newest restore points, oldest first. They are loaded on demand. */
-  #recent: readonly NumberedMoment[] = [];
+  #recent: readonly NumberedPoint[] = [];
   /** Restore points from this number on have been read. */
   #readFrom: number;
   /** Set between the two steps of pruning. */
@@ -57,31 +57,31 @@ export class Backup {
     private readonly storage: BackupStorage,
     /** Null if it is not encrypted. */
     readonly cipher: ArchiveCipher | null,
-    private readonly files: MomentFiles,
+    private readonly files: RestorePointFiles,
   ) {
     this.#readFrom = files.nextNumber;
   }
 
   /** @throws CommandError if it is in use, needs another key, is of another cluster, or cannot be written */
-  static async open({ to, clusterId, keyFile, print }: BackupOptions): Promise<Backup> {
+  static async open({ to, clusterId, keyFile, warn }: BackupOptions): Promise<Backup> {
     if (isBucket(to) && keyFile === null) {
       throw new CommandError(
-        `a backup in a bucket is always encrypted: name a file for its key with --key FILE, which is created if there is none`,
+        `a backup in a bucket is always encrypted: add --key-file FILE (a new key is created if the file does not exist)`,
       );
     }
     if (keyFile !== null && !isBucket(to) && !path.relative(to, keyFile).startsWith('..')) {
-      throw new CommandError(`${keyFile} is in the backup: keep the key elsewhere, or whoever finds the backup can read it`);
+      throw new CommandError(`${keyFile} is inside the backup: keep the key elsewhere, or anyone with the backup can decrypt it`);
     }
-    const storage = await orRefuse(to, () => storageAt(to));
+    const storage = await orFail(to, () => storageAt(to));
     try {
-      const files = await MomentFiles.find(storage);
+      const files = await RestorePointFiles.find(storage);
       const isNew = files.numbers.length === 0;
-      const cipher = keyFile === null ? null : isNew ? readOrCreateKey(keyFile, print) : readKey(keyFile);
+      const cipher = keyFile === null ? null : isNew ? readOrCreateKey(keyFile, warn) : readKey(keyFile);
       if (isNew && cipher !== null) await claim(storage, cipher);
       const backup = new Backup(storage, cipher, files);
       const damaged = await backup.#readBackUntil(() => true, Infinity);
-      if (backup.moments.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-      for (const { damage } of damaged) print(`${damage.message}; skipping this restore point`);
+      if (backup.points.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
+      for (const { damage } of damaged) warn(`${damage.message}; skipping this restore point`);
       backup.#requireCluster(clusterId);
       return backup;
     } catch (error) {
@@ -92,10 +92,10 @@ export class Backup {
 
   /** @throws CommandError if it has moments of another one */
   #requireCluster(clusterId: string): void {
-    const other = this.moments.find((moment) => moment.clusterId !== clusterId);
+    const other = this.points.find((point) => point.clusterId !== clusterId);
     if (other !== undefined)
       throw new CommandError(
-        `${this.location} has backups of another cluster (${other.clusterId}): choose another place with --to`,
+        `${this.location} is a backup of another cluster (${other.clusterId}): choose another location with --to`,
       );
   }
 
@@ -105,28 +105,28 @@ export class Backup {
   }
 
   /** The newest restore points, oldest first. Always includes the latest restore point, if there is one. */
-  get moments(): readonly Moment[] {
-    return momentsOf(this.#recent);
+  get points(): readonly RestorePoint[] {
+    return pointsOf(this.#recent);
   }
 
   /** @returns null if the node has taken no part in the recent runs   @throws CommandError if the backup cannot be read */
   async lastPartOf(node: string): Promise<LastPart | null> {
-    const partIn = ({ nodes }: Moment): ChainPart | undefined => nodes.find((part) => part.node === node);
-    const hasPart = (moment: Moment): boolean => partIn(moment) !== undefined;
+    const partIn = ({ nodes }: RestorePoint): ChainPart | undefined => nodes.find((part) => part.node === node);
+    const hasPart = (point: RestorePoint): boolean => partIn(point) !== undefined;
     await this.#readBackUntil(hasPart, MISSED_RUNS_MAX);
-    const moment = this.moments.findLast(hasPart);
-    return moment === undefined ? null : { part: partIn(moment)!, sentAtMs: moment.mark.sentAtMs };
+    const point = this.points.findLast(hasPart);
+    return point === undefined ? null : { part: partIn(point)!, sentAtMs: point.mark.sentAtMs };
   }
 
   /** The size and the beginning of a chain. Earlier releases did not record them in each part. */
   async chainOf({ folder, chainSize, beganAtMs }: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
     const measure = async (): Promise<NonNullable<ChainPart['chainSize']>> => {
-      const sizes = [...(await orRefuse(this.location, () => this.storage.list(`${folder}/`))).values()];
+      const sizes = [...(await orFail(this.location, () => this.storage.list(`${folder}/`))).values()];
       return { fileCount: sizes.length, sizeBytes: sizes.reduce((sum, size) => sum + size, 0) };
     };
     // If the chain's first restore point has been pruned, the chain is older than every retained restore point.
     const beginning = async (): Promise<number> =>
-      (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.moment.mark.sentAtMs ?? 0;
+      (await readNumbered(this.storage, this.cipher, [runOf(folder)])).all[0]?.point.mark.sentAtMs ?? 0;
     return { chainSize: chainSize ?? (await measure()), beganAtMs: beganAtMs ?? (await beginning()) };
   }
 
@@ -134,9 +134,9 @@ export class Backup {
    * Reads earlier restore points until one matches or `most` have been read.
    * @returns the damaged restore points found
    */
-  async #readBackUntil(isWanted: (moment: Moment) => boolean, most: number): Promise<DamagedMoment[]> {
-    const damaged: DamagedMoment[] = [];
-    while (this.#recent.length < most && this.#recent[0]?.moment.isOldest !== true && !this.moments.some(isWanted)) {
+  async #readBackUntil(isWanted: (point: RestorePoint) => boolean, most: number): Promise<DamagedPoint[]> {
+    const damaged: DamagedPoint[] = [];
+    while (this.#recent.length < most && this.#recent[0]?.point.isOldest !== true && !this.points.some(isWanted)) {
       const number = this.files.numbers.findLast((one) => one < this.#readFrom);
       if (number === undefined) break;
       const found = await readNumbered(this.storage, this.cipher, [number]);
@@ -166,8 +166,8 @@ export class Backup {
     await this.storage.write(SECRET_FILE, this.cipher?.encryptWhole(SECRET_FILE, secret) ?? secret);
   }
 
-  async add(moment: Moment): Promise<void> {
-    const added = { number: this.files.nextNumber, moment };
+  async add(point: RestorePoint): Promise<void> {
+    const added = { number: this.files.nextNumber, point };
     await this.files.write(added, this.cipher);
     this.#recent = [...this.#recent, added];
   }
@@ -195,7 +195,7 @@ export class Backup {
    * restore to an earlier one may fail because files are missing.
    */
   async #writeWithMoreRoom(expiry: Expiry, error: unknown): Promise<void> {
-    const folders = [...replacedFolders(momentsOf(expiry.pruned), momentsOf(expiry.kept)), ...(await this.#orphans(expiry))];
+    const folders = [...replacedFolders(pointsOf(expiry.pruned), pointsOf(expiry.kept)), ...(await this.#orphans(expiry))];
     if (!(await this.#removeFolders(folders))) throw error;
     await this.files.write(expiry.kept[0]!, this.cipher);
   }
@@ -208,10 +208,10 @@ export class Backup {
     const expiry = this.#expiry;
     if (expiry === null) return 0;
     const { pruned, kept } = expiry;
-    await this.#removeFolders([...unusedFolders(momentsOf(pruned), momentsOf(kept)), ...(await this.#orphans(expiry))]);
+    await this.#removeFolders([...unusedFolders(pointsOf(pruned), pointsOf(kept)), ...(await this.#orphans(expiry))]);
     // Restore points name the folders, so they are removed last. Until the oldest retained restore point lists all files, the
     // damaged restore points before it must stay, or their files could not be found.
-    if (kept[0]!.moment.isOldest === true) await this.files.removeBefore(kept[0]!.number);
+    if (kept[0]!.point.isOldest === true) await this.files.removeBefore(kept[0]!.number);
     this.#expiry = null;
     return pruned.length;
   }
@@ -240,13 +240,13 @@ export class Backup {
   /** Folders that no restore point names, left by nodes that were lost while being copied. The folders may not exist. */
   async #orphans({ pruned, kept, isWholeBackup }: Expiry): Promise<string[]> {
     // A folder is named after its node and the run that began it, so only that run can have made it a chain.
-    const begunBy = ({ number, moment }: NumberedMoment): string[] => {
-      const used = foldersOf([moment]);
-      return moment.members.map(({ node }) => `${node}-${digitsOf(number)}`).filter((folder) => !used.has(folder));
+    const begunBy = ({ number, point }: NumberedPoint): string[] => {
+      const used = foldersOf([point]);
+      return point.members.map(({ node }) => `${node}-${digitsOf(number)}`).filter((folder) => !used.has(folder));
     };
     if (!isWholeBackup) return [...pruned, ...this.#recent.slice(-1)].flatMap(begunBy);
     const top = new Set([...(await this.storage.list('')).keys()].map((name) => name.split('/')[0]!));
-    const used = foldersOf(momentsOf([...pruned, ...kept]))
+    const used = foldersOf(pointsOf([...pruned, ...kept]))
       .add(KEY_ID_FILE)
       .add(INDEX_FOLDER);
     // Those of later numbers belong to an interrupted run that this one continues, or to another run, which has just begun.
@@ -258,29 +258,31 @@ export class Backup {
   }
 }
 
-const momentsOf = (numbered: readonly NumberedMoment[]): Moment[] => numbered.map(({ moment }) => moment);
+const pointsOf = (numbered: readonly NumberedPoint[]): RestorePoint[] => numbered.map(({ point }) => point);
 
 /** The keys that sign the tokens of devices; null if the backup never got any. @throws CommandError if they are missing or damaged */
 export async function readSecret(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
-  { withoutKeys = false }: Moment,
+  { withoutKeys = false }: RestorePoint,
 ): Promise<Uint8Array | null> {
   const secret = await backup.read(SECRET_FILE);
   if (secret !== null) return cipher?.decryptWhole(SECRET_FILE, secret) ?? secret;
   if (withoutKeys) return null;
-  throw new CommandError(`${backup.location}/${SECRET_FILE} is missing: without it, all tokens of devices would be refused`);
+  throw new CommandError(
+    `${backup.location}/${SECRET_FILE} is missing: without it, the restored cluster would reject all session tokens`,
+  );
 }
 
 /** Two first runs may begin at the same time, each with a key of its own. @throws CommandError if another one was faster */
 async function claim(storage: BackupStorage, { id }: ArchiveCipher): Promise<void> {
   try {
-    await orRefuse(storage.location, () => storage.write(KEY_ID_FILE, Buffer.from(id), { isNew: true }));
+    await orFail(storage.location, () => storage.write(KEY_ID_FILE, Buffer.from(id), { isNew: true }));
   } catch (error) {
     const other = await storage.read(KEY_ID_FILE).catch(() => null);
     if (other === null || Buffer.from(other).toString() === id) throw error;
     throw new CommandError(
-      `another backup to ${storage.location} has begun with another key (${Buffer.from(other).toString()}, not ${id}): name the right file with --key, or choose another place`,
+      `another backup to ${storage.location} was started with a different key (${Buffer.from(other).toString()}, not ${id}): specify that key with --key-file, or choose another location`,
       { cause: error },
     );
   }

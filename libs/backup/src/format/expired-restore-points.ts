@@ -2,22 +2,22 @@
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { BackupReader } from '../storage/backup-storage.js';
-import type { Moment } from './restore-point.js';
+import type { RestorePoint } from './restore-point.js';
 import { planPruning } from './retention.js';
 import {
   oldestIn,
   READS_AT_ONCE,
   readNumbered,
   withLostFiles,
-  type DamagedMoment,
-  type NumberedMoment,
+  type DamagedPoint,
+  type NumberedPoint,
 } from './read-restore-points.js';
 
 export interface Expiry {
   /** The restore points to remove, oldest first, including any left by an interrupted pruning. */
-  readonly pruned: readonly NumberedMoment[];
+  readonly pruned: readonly NumberedPoint[];
   /** The oldest retained restore points, at least one. They name every folder of `pruned` that is still in use. */
-  readonly kept: readonly NumberedMoment[];
+  readonly kept: readonly NumberedPoint[];
   /** Whether the first of `kept` has taken over files of `pruned`, and must be written. */
   readonly isRewritten: boolean;
   /** Whether `pruned` and `kept` together include every restore point, and none is damaged. */
@@ -35,16 +35,16 @@ export interface ExpiryRequest {
 
 /** @returns null if the backup has no restore point   @throws CommandError if it cannot be read */
 export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryRequest): Promise<Expiry | null> {
-  const read: NumberedMoment[] = [];
-  const damaged: DamagedMoment[] = [];
+  const read: NumberedPoint[] = [];
+  const damaged: DamagedPoint[] = [];
   let readCount = 0;
   /** Continues reading until a restore point matches or none is left. */
-  const readUntil = async (isWanted: (moment: Moment) => boolean): Promise<void> => {
+  const readUntil = async (isWanted: (point: RestorePoint) => boolean): Promise<void> => {
     while (readCount < numbers.length) {
       const some = await readNumbered(storage, cipher, numbers.slice(readCount, (readCount += READS_AT_ONCE)));
       for (const one of some.all) read.push(one);
       for (const one of some.damaged) damaged.push(one);
-      if (some.all.some(({ moment }) => isWanted(moment))) return;
+      if (some.all.some(({ point }) => isWanted(point))) return;
     }
   };
   await readUntil(({ mark }) => mark.sentAtMs > sinceMs);
@@ -57,15 +57,15 @@ export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryR
   return null;
 }
 
-function expiryOf(all: readonly NumberedMoment[], sinceMs: number): Omit<Expiry, 'isWholeBackup'> {
+function expiryOf(all: readonly NumberedPoint[], sinceMs: number): Omit<Expiry, 'isWholeBackup'> {
   const oldest = oldestIn(all);
   const plan = planPruning(
-    all.slice(oldest).map(({ moment }) => moment),
+    all.slice(oldest).map(({ point }) => point),
     sinceMs,
   );
   const first = oldest + (plan?.index ?? 0);
   const kept = all.slice(first);
-  if (plan !== null) kept[0] = { number: kept[0]!.number, moment: plan.oldest };
+  if (plan !== null) kept[0] = { number: kept[0]!.number, point: plan.oldest };
   return { pruned: all.slice(0, first), kept, isRewritten: plan !== null };
 }
 
@@ -74,8 +74,8 @@ function expiryOf(all: readonly NumberedMoment[], sinceMs: number): Omit<Expiry,
  * restore point lists.
  */
 async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omit<Expiry, 'isWholeBackup'>): Promise<string[]> {
-  const lastParts = new Map(pruned.flatMap(({ moment }) => moment.nodes.map((part) => [part.node, part] as const)));
-  for (const { moment } of kept) for (const { node } of moment.nodes) lastParts.delete(node);
+  const lastParts = new Map(pruned.flatMap(({ point }) => point.nodes.map((part) => [part.node, part] as const)));
+  for (const { point } of kept) for (const { node } of point.nodes) lastParts.delete(node);
   const nodes: string[] = [];
   for (const { node, folder, files } of lastParts.values()) {
     const stored = [...(await storage.list(`${folder}/`)).keys()];

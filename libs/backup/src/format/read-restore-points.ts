@@ -5,45 +5,45 @@
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ArchiveCipher } from '@app/store/adapters';
-import { orRefuse, type BackupReader } from '../storage/backup-storage.js';
-import { decodeMoment, MomentDamaged, type ChainPart, type Moment } from './restore-point.js';
+import { orFail, type BackupReader } from '../storage/backup-storage.js';
+import { decodeRestorePoint, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
 
-const MOMENT_FILE = /^moment-(\d{6,})\.json$/;
+const POINT_FILE = /^moment-(\d{6,})\.json$/;
 /** Files of moments that are read at the same time. */
 export const READS_AT_ONCE = 16;
 
 /** With the number in its file name. */
-export interface NumberedMoment {
+export interface NumberedPoint {
   readonly number: number;
-  readonly moment: Moment;
+  readonly point: RestorePoint;
 }
 
-export interface DamagedMoment {
+export interface DamagedPoint {
   readonly number: number;
-  readonly damage: MomentDamaged;
+  readonly damage: RestorePointDamaged;
 }
 
-export interface FoundMoments {
+export interface FoundPoints {
   /** Oldest first, as all of these. */
-  readonly all: readonly NumberedMoment[];
-  readonly damaged: readonly DamagedMoment[];
+  readonly all: readonly NumberedPoint[];
+  readonly damaged: readonly DamagedPoint[];
 }
 
 export const digitsOf = (number: number): string => String(number).padStart(6, '0');
 export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
 
 /** The index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
-export const oldestIn = (all: readonly NumberedMoment[]): number =>
+export const oldestIn = (all: readonly NumberedPoint[]): number =>
   Math.max(
     0,
-    all.findLastIndex(({ moment }) => moment.isOldest),
+    all.findLastIndex(({ point }) => point.isOldest),
   );
 
 /** The numbers of all restore points, ascending. @throws CommandError if the backup cannot be listed */
-export async function momentNumbers(backup: BackupReader): Promise<number[]> {
-  const files = await orRefuse(backup.location, () => backup.list('moment-'));
+export async function listPointNumbers(backup: BackupReader): Promise<number[]> {
+  const files = await orFail(backup.location, () => backup.list('moment-'));
   return [...files.keys()]
-    .flatMap((name) => MOMENT_FILE.exec(name)?.[1] ?? [])
+    .flatMap((name) => POINT_FILE.exec(name)?.[1] ?? [])
     .map(Number)
     .sort((a, b) => a - b);
 }
@@ -54,15 +54,15 @@ export async function momentNumbers(backup: BackupReader): Promise<number[]> {
  * @param onDamaged called for each unreadable restore point; `isLast` is true if no later one is readable
  * @throws as readNumbered; CommandError if all are damaged
  */
-export async function readMoments(
+export async function readRestorePoints(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
-  onDamaged: (one: DamagedMoment, isLast: boolean) => void = () => {},
-): Promise<Moment[]> {
-  const { all, damaged } = await readNumbered(backup, cipher, await momentNumbers(backup));
+  onDamaged: (one: DamagedPoint, isLast: boolean) => void = () => {},
+): Promise<RestorePoint[]> {
+  const { all, damaged } = await readNumbered(backup, cipher, await listPointNumbers(backup));
   if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
   for (const one of damaged) onDamaged(one, one.number > all.at(-1)!.number);
-  return (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).map(({ moment }) => moment);
+  return (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).map(({ point }) => point);
 }
 
 /**
@@ -73,32 +73,32 @@ export async function readNumbered(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
   numbers: readonly number[],
-): Promise<FoundMoments> {
-  const all: NumberedMoment[] = [];
-  const damaged: DamagedMoment[] = [];
+): Promise<FoundPoints> {
+  const all: NumberedPoint[] = [];
+  const damaged: DamagedPoint[] = [];
   for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
     await nextTurn(); // for signals
     const some = numbers.slice(i, i + READS_AT_ONCE).map(async (number) => {
       const file = `${backup.location}/${fileOf(number)}`;
-      const bytes = await orRefuse(file, () => backup.read(fileOf(number)));
+      const bytes = await orFail(file, () => backup.read(fileOf(number)));
       // A pruning that runs at the same time may have removed it.
       return bytes === null ? null : { number, found: decodedOrDamage(file, Buffer.from(bytes).toString(), cipher) };
     });
     for (const read of await Promise.all(some)) {
       if (read === null) continue;
       const { number, found } = read;
-      if (found instanceof MomentDamaged) damaged.push({ number, damage: found });
-      else all.push({ number, moment: found });
+      if (found instanceof RestorePointDamaged) damaged.push({ number, damage: found });
+      else all.push({ number, point: found });
     }
   }
   return { all, damaged };
 }
 
-function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | null): Moment | MomentDamaged {
+function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | null): RestorePoint | RestorePointDamaged {
   try {
-    return decodeMoment(file, text, cipher);
+    return decodeRestorePoint(file, text, cipher);
   } catch (error) {
-    if (error instanceof MomentDamaged) return error;
+    if (error instanceof RestorePointDamaged) return error;
     throw error;
   }
 }
@@ -107,26 +107,26 @@ function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | nul
 export async function withLostFiles(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
-  all: readonly NumberedMoment[],
-  damaged: readonly DamagedMoment[],
-): Promise<readonly NumberedMoment[]> {
+  all: readonly NumberedPoint[],
+  damaged: readonly DamagedPoint[],
+): Promise<readonly NumberedPoint[]> {
   if (damaged.length === 0) return all;
   /** By folder: the last moment with a part of it, and the last file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
-  const mended: NumberedMoment[] = [];
-  for (const { number, moment } of all) {
+  const repaired: NumberedPoint[] = [];
+  for (const { number, point } of all) {
     const nodes: ChainPart[] = [];
-    for (const part of moment.nodes) {
+    for (const part of point.nodes) {
       const before = latest.get(part.folder) ?? { number: runOf(part.folder) - 1, name: '' };
       // The oldest moment lists all that its chains have.
-      const isLacking = moment.isOldest !== true && damaged.some((one) => one.number > before.number && one.number < number);
+      const isLacking = point.isOldest !== true && damaged.some((one) => one.number > before.number && one.number < number);
       const files = isLacking ? [...(await filesBetween(backup, cipher, part, before.name)), ...part.files] : part.files;
       latest.set(part.folder, { number, name: files.at(-1)?.name ?? before.name });
       nodes.push({ ...part, files });
     }
-    mended.push({ number, moment: { ...moment, nodes } });
+    repaired.push({ number, point: { ...point, nodes } });
   }
-  return mended;
+  return repaired;
 }
 
 /** The files of a chain before those of a part. @param after the name of the last one that is known; empty if the beginning is not */
@@ -136,7 +136,7 @@ async function filesBetween(
   { folder, files: [next], sinceLsn }: ChainPart,
   after: string,
 ): Promise<ChainPart['files']> {
-  const stored = await orRefuse(`${backup.location}/${folder}`, () => backup.list(`${folder}/`));
+  const stored = await orFail(`${backup.location}/${folder}`, () => backup.list(`${folder}/`));
   const present = [...stored]
     .map(([name, bytes]) => ({ name: path.posix.basename(name), sizeBytes: cipher?.plainBytes(bytes) ?? bytes }))
     .sort((a, b) => (a.name < b.name ? -1 : 1));

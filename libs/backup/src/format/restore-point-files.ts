@@ -9,9 +9,9 @@
 import { mkdirSync } from 'node:fs';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { z } from 'zod';
-import { orRefuse, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
-import { encodeMoment } from './restore-point.js';
-import { fileOf, momentNumbers, type NumberedMoment } from './read-restore-points.js';
+import { orFail, type BackupReader, type BackupStorage } from '../storage/backup-storage.js';
+import { encodeRestorePoint } from './restore-point.js';
+import { fileOf, listPointNumbers, type NumberedPoint } from './read-restore-points.js';
 
 export const INDEX_FOLDER = 'index-000000';
 const RANGE_FILE = `${INDEX_FOLDER}/range.json`;
@@ -20,7 +20,7 @@ const INDEXED_MIN = 50;
 
 const rangeSchema = z.object({ first: z.int().min(1), last: z.int().min(1) });
 
-export class MomentFiles {
+export class RestorePointFiles {
   private constructor(
     private readonly storage: BackupStorage,
     private numbersNow: readonly number[],
@@ -28,9 +28,9 @@ export class MomentFiles {
   ) {}
 
   /** @throws CommandError if the backup cannot be read */
-  static async find(storage: BackupStorage): Promise<MomentFiles> {
-    const indexed = await orRefuse(storage.location, () => indexedNumbers(storage));
-    return new MomentFiles(storage, indexed ?? (await momentNumbers(storage)), indexed !== null);
+  static async find(storage: BackupStorage): Promise<RestorePointFiles> {
+    const indexed = await orFail(storage.location, () => indexedNumbers(storage));
+    return new RestorePointFiles(storage, indexed ?? (await listPointNumbers(storage)), indexed !== null);
   }
 
   /** Ascending. The file of a number may be missing if somebody has deleted it. */
@@ -43,9 +43,9 @@ export class MomentFiles {
   }
 
   /** Adds the next restore point, or replaces an earlier one. @throws as BackupStorage.write */
-  async write({ number, moment }: NumberedMoment, cipher: ArchiveCipher | null): Promise<void> {
+  async write({ number, point }: NumberedPoint, cipher: ArchiveCipher | null): Promise<void> {
     const isNew = number === this.nextNumber;
-    await this.storage.write(fileOf(number), Buffer.from(encodeMoment(fileOf(number), moment, cipher)), { isNew });
+    await this.storage.write(fileOf(number), Buffer.from(encodeRestorePoint(fileOf(number), point, cipher)), { isNew });
     if (isNew) await this.#change([...this.numbers, number]);
   }
 
@@ -73,8 +73,8 @@ export class MomentFiles {
  * Like `MomentFiles.numbers`, for read-only access to a backup.
  * @throws CommandError
  */
-export async function momentNumbersOf(backup: BackupReader): Promise<readonly number[]> {
-  return (await orRefuse(backup.location, () => indexedNumbers(backup))) ?? momentNumbers(backup);
+export async function pointNumbersOf(backup: BackupReader): Promise<readonly number[]> {
+  return (await orFail(backup.location, () => indexedNumbers(backup))) ?? listPointNumbers(backup);
 }
 
 /** Null if there is no index, or if it is out of date. */

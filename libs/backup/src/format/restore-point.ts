@@ -1,7 +1,8 @@
 /** What a run of `backup` adds to a backup: a mark that the cluster can be restored to, and the files copied for it. */
 import path from 'node:path';
 import { TLS_MODES } from '@app/environment';
-import { ID_PATTERN, nodeId, zoneId } from '@app/contracts';
+import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
+import { missingFor, replicaSets, ringOf } from '@app/store';
 import type { ArchiveCipher } from '@app/store/adapters';
 import { z } from 'zod';
 import { CommandError } from '@app/terminal';
@@ -38,7 +39,7 @@ const member = z.object({
   weight: z.number(),
   place: name.transform(nodeId).optional(),
 });
-const momentSchema = z.object({
+const restorePointSchema = z.object({
   format: z.literal(FORMAT),
   clusterId: name,
   release: z.string().nullable(),
@@ -72,39 +73,51 @@ const encryptedSchema = z.object({
 });
 
 /** Its file cannot be read, as opposed to needing another key or release. */
-export class MomentDamaged extends CommandError {}
+export class RestorePointDamaged extends CommandError {}
 
 export type ChainPart = Readonly<z.infer<typeof chainPart>>;
-export type Moment = Readonly<z.infer<typeof momentSchema>>;
+export type RestorePoint = Readonly<z.infer<typeof restorePointSchema>>;
+
+export const timeOf = (ms: number): string => new Date(ms).toISOString();
+
+/** Whether the chain of `part` can also reproduce the node as it was at the mark of an earlier part. */
+export const goesBackTo = ({ directory, sinceLsn }: ChainPart, earlier: ChainPart | undefined): boolean =>
+  earlier?.directory === directory && sinceLsn < earlier.markLsn;
+
+/** Returns a check that gives null if some nodes together have every acknowledged write, and the missing replicas otherwise. */
+export function missingReplicas(ring: { readonly members: readonly RingMember[]; readonly replicationFactor: number }) {
+  const { sets } = replicaSets(ringOf(ring.members, ring.replicationFactor));
+  return (nodes: readonly { readonly node: string }[]) => missingFor(sets, new Set(nodes.map(({ node }) => node)));
+}
 
 /**
  * @param file its path, for messages, too   @param cipher null for a backup that is not encrypted
  * @throws MomentDamaged; CommandError if it needs another key or none, or has a newer format
  */
-export function decodeMoment(file: string, text: string, cipher: ArchiveCipher | null): Moment {
+export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCipher | null): RestorePoint {
   const content = jsonIn(file, text);
   const { format } = (content ?? {}) as { format?: unknown };
   if (typeof format === 'number' && format > ENCRYPTED_FORMAT) {
     throw new CommandError(
-      `${file} was written by a newer release (format ${format}; this one reads ${ENCRYPTED_FORMAT}): use that release`,
+      `${file} was written by a newer release (format ${format}; this release reads ${ENCRYPTED_FORMAT}): use that release`,
     );
   }
   if (format === ENCRYPTED_FORMAT)
-    return parsed(momentSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
+    return parsed(restorePointSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
   // Or somebody without the key could exchange the lists.
   if (cipher !== null)
     throw new CommandError(
-      `${path.dirname(file)} is not encrypted: use it without --key (or TRIPTYCH_BACKUP_KEY), or choose another directory`,
+      `${path.dirname(file)} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`,
     );
-  return parsed(momentSchema, file, content);
+  return parsed(restorePointSchema, file, content);
 }
 
 function decrypted(file: string, { key, moment }: z.infer<typeof encryptedSchema>, cipher: ArchiveCipher | null): unknown {
   const directory = path.dirname(file);
-  if (cipher === null) throw new CommandError(`${directory} is encrypted: name the file with its key, with --key FILE`);
+  if (cipher === null) throw new CommandError(`${directory} is encrypted: specify its key with --key-file`);
   if (cipher.id !== key)
     throw new CommandError(
-      `${directory} is encrypted with another key (${key}, not ${cipher.id}): name the right file with --key`,
+      `${directory} is encrypted with a different key (${key}, not ${cipher.id}): specify the right key with --key-file`,
     );
   return jsonIn(file, decryptedText(file, cipher, Buffer.from(moment, 'base64')));
 }
@@ -113,7 +126,7 @@ function decryptedText(file: string, cipher: ArchiveCipher, bytes: Uint8Array): 
   try {
     return Buffer.from(cipher.decryptWhole(path.basename(file), bytes)).toString();
   } catch (error) {
-    throw new MomentDamaged(`${file} is damaged: ${(error as Error).message}`, { cause: error });
+    throw new RestorePointDamaged(`${file} is damaged: ${(error as Error).message}`, { cause: error });
   }
 }
 
@@ -121,20 +134,20 @@ function jsonIn(file: string, text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch {
-    throw new MomentDamaged(`${file} is damaged: it is not JSON`);
+    throw new RestorePointDamaged(`${file} is damaged: it is not JSON`);
   }
 }
 
 function parsed<T>(schema: z.ZodType<T>, file: string, content: unknown): T {
   const { data, error } = schema.safeParse(content);
   if (data !== undefined) return data;
-  throw new MomentDamaged(`${file} is damaged: ${error?.issues[0]?.path.join('.')}: ${error?.issues[0]?.message}`);
+  throw new RestorePointDamaged(`${file} is damaged: ${error?.issues[0]?.path.join('.')}: ${error?.issues[0]?.message}`);
 }
 
 /** @param name of its file */
-export function encodeMoment(name: string, moment: Moment, cipher: ArchiveCipher | null): string {
-  if (cipher === null) return textOf(moment);
-  const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(moment)));
+export function encodeRestorePoint(name: string, point: RestorePoint, cipher: ArchiveCipher | null): string {
+  if (cipher === null) return textOf(point);
+  const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(point)));
   return textOf({ format: ENCRYPTED_FORMAT, key: cipher.id, moment: encrypted.toString('base64') });
 }
 

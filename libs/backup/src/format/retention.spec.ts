@@ -2,10 +2,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { chainsAt } from '../restore/choose-restore-point.js';
-import type { ChainPart, Moment } from './restore-point.js';
+import type { ChainPart, RestorePoint } from './restore-point.js';
 import { planPruning, replacedFolders, unusedFolders } from './retention.js';
 import { DirectoryStorage } from '../storage/directory-storage.js';
-import { OneNodeCluster } from '../testing/one-node-cluster.js';
+import { WireCluster } from '../testing/wire-cluster.js';
 
 const part = (folder: string, ...names: string[]): ChainPart => ({
   node: folder.slice(0, 2),
@@ -17,7 +17,7 @@ const part = (folder: string, ...names: string[]): ChainPart => ({
   sinceLsn: 0,
   isComplete: true,
 });
-const moment = (sentAtMs: number, ...nodes: ChainPart[]): Moment => ({
+const point = (sentAtMs: number, ...nodes: ChainPart[]): RestorePoint => ({
   format: 1,
   clusterId: 'c',
   release: null,
@@ -32,61 +32,61 @@ const moment = (sentAtMs: number, ...nodes: ChainPart[]): Moment => ({
 
 describe('pruning', () => {
   it('keeps the last moment from before the time, with all files of the chains that go on from it', () => {
-    const moments = [
-      moment(10, part('a1-1', 'log-1')),
-      moment(20, part('a1-1', 'log-2')),
-      moment(30, part('a1-3', 'checkpoint-2', 'log-3')),
-      moment(40, part('a1-3', 'log-4')),
-      moment(50, part('a1-3', 'log-5')),
+    const points = [
+      point(10, part('a1-1', 'log-1')),
+      point(20, part('a1-1', 'log-2')),
+      point(30, part('a1-3', 'checkpoint-2', 'log-3')),
+      point(40, part('a1-3', 'log-4')),
+      point(50, part('a1-3', 'log-5')),
     ];
-    const { index, oldest } = planPruning(moments, 45)!;
+    const { index, oldest } = planPruning(points, 45)!;
     expect(index).toBe(3);
-    const kept = [oldest, ...moments.slice(4)];
-    for (const one of [3, 4]) expect(chainsAt(kept, kept[one - 3]!)).toEqual(chainsAt(moments, moments[one]!));
-    expect(unusedFolders(moments.slice(0, 3), kept)).toEqual(['a1-1']);
-    expect(planPruning(moments, 25)?.index).toBe(1);
+    const kept = [oldest, ...points.slice(4)];
+    for (const one of [3, 4]) expect(chainsAt(kept, kept[one - 3]!)).toEqual(chainsAt(points, points[one]!));
+    expect(unusedFolders(points.slice(0, 3), kept)).toEqual(['a1-1']);
+    expect(planPruning(points, 25)?.index).toBe(1);
   });
 
   it('removes nothing that is young enough, and never the last moment', () => {
-    const moments = [moment(10, part('a1-1', 'log-1')), moment(20, part('a1-1', 'log-2'))];
-    expect([planPruning(moments, 5), planPruning(moments, 15), planPruning([], 15)]).toEqual([null, null, null]);
-    expect(planPruning(moments, 1_000)?.index).toBe(1);
-    expect(planPruning([...moments, moment(15, part('a1-1', 'log-3'))], 17)).toBeNull(); // the clock went back
+    const points = [point(10, part('a1-1', 'log-1')), point(20, part('a1-1', 'log-2'))];
+    expect([planPruning(points, 5), planPruning(points, 15), planPruning([], 15)]).toEqual([null, null, null]);
+    expect(planPruning(points, 1_000)?.index).toBe(1);
+    expect(planPruning([...points, point(15, part('a1-1', 'log-3'))], 17)).toBeNull(); // the clock went back
   });
 
   it('goes back to a moment with all chains, if a node missed the one that would be the oldest', () => {
-    const moments = [
-      moment(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
-      moment(20, part('a1-1', 'log-2'), part('b1-1', 'log-2')),
-      moment(30, part('a1-1', 'log-3')),
-      moment(40, part('a1-1', 'log-4'), part('b1-1', 'log-3')),
+    const points = [
+      point(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
+      point(20, part('a1-1', 'log-2'), part('b1-1', 'log-2')),
+      point(30, part('a1-1', 'log-3')),
+      point(40, part('a1-1', 'log-4'), part('b1-1', 'log-3')),
     ];
-    expect(planPruning(moments, 35)?.index).toBe(1);
-    expect(planPruning(moments, 1_000)?.index).toBe(3);
+    expect(planPruning(points, 35)?.index).toBe(1);
+    expect(planPruning(points, 1_000)?.index).toBe(3);
   });
 
   it('does not count the last chain of an absent node as replaced, since a later run may continue it', () => {
     const removed = [
-      moment(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
-      moment(20, part('a1-1', 'log-2'), part('b1-2', 'checkpoint-2')),
+      point(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
+      point(20, part('a1-1', 'log-2'), part('b1-2', 'checkpoint-2')),
     ];
-    const kept = [moment(30, part('a1-3', 'checkpoint-3'))];
+    const kept = [point(30, part('a1-3', 'checkpoint-3'))];
     expect(unusedFolders(removed, kept)).toEqual(['a1-1', 'b1-1', 'b1-2']);
     expect(replacedFolders(removed, kept)).toEqual(['a1-1', 'b1-1']);
   });
 });
 
 describe('a backup that is kept for a time', () => {
-  let cluster: OneNodeCluster;
+  let cluster: WireCluster;
   afterEach(() => {
     vi.restoreAllMocks();
     return cluster.end();
   });
 
-  const momentFiles = (): string[] => fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment-'));
+  const pointFiles = (): string[] => fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment-'));
 
   it('removes older moments, also after it was interrupted at any step, and can always be restored', async () => {
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     for (const film of ['alien', 'brazil', 'contact']) {
       await cluster.add(film);
       await cluster.backUp();
@@ -94,26 +94,24 @@ describe('a backup that is kept for a time', () => {
     const remove = vi.spyOn(DirectoryStorage.prototype, 'remove').mockRejectedValueOnce(new Error('interrupted'));
     await cluster.add('dune');
     await expect(cluster.backUp({ keepMs: 1 })).rejects.toThrow(
-      'this moment was added, but older ones could not be removed: interrupted',
+      'the restore point was added, but expired ones could not be removed: interrupted',
     );
     expect(remove).toHaveBeenCalled();
-    expect(momentFiles()).toHaveLength(4);
+    expect(pointFiles()).toHaveLength(4);
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune']);
-    const oldest = JSON.parse(fs.readFileSync(cluster.in('backup', momentFiles()[1]!), 'utf8')) as Moment;
-    await expect(cluster.films(cluster.in('backup'), null, oldest.mark.sentAtMs - 1)).rejects.toThrow(
-      'the earliest restore point in',
-    );
+    const oldest = JSON.parse(fs.readFileSync(cluster.in('backup', pointFiles()[1]!), 'utf8')) as RestorePoint;
+    await expect(cluster.films({ atMs: oldest.mark.sentAtMs - 1 })).rejects.toThrow('the earliest restore point in');
 
     await cluster.backUp({ keepMs: 3_600_000 });
-    expect(momentFiles()).toEqual([2, 3, 4, 5].map((number) => `moment-00000${number}.json`));
+    expect(pointFiles()).toEqual([2, 3, 4, 5].map((number) => `moment-00000${number}.json`));
     await cluster.add('eraserhead');
     await cluster.backUp({ keepMs: 1 });
-    expect(momentFiles()).toEqual(['moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
+    expect(pointFiles()).toEqual(['moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
   });
 
   it('removes what was copied of a node that was then lost', async () => {
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     const keyFile = cluster.in('key');
     await cluster.backUp({ keyFile });
     const orphan = cluster.in('backup', 'c1-000001');
@@ -134,21 +132,21 @@ describe('a backup that is kept for a time', () => {
   });
 
   it('keeps its history if the clock of one run is months ahead', async () => {
-    cluster = await OneNodeCluster.start();
+    cluster = await WireCluster.startOne();
     const [dayMs, now] = [24 * 3_600_000, Date.now];
-    const run = (): Promise<void> => cluster.backUp({ keepMs: 30 * dayMs });
+    const run = (): Promise<number> => cluster.backUp({ keepMs: 30 * dayMs });
     for (let i = 0; i < 3; i++) await run();
     const clock = vi.spyOn(Date, 'now').mockImplementation(() => now() + 60 * dayMs);
     await run();
     clock.mockRestore();
     await run();
-    expect(momentFiles()).toHaveLength(5);
+    expect(pointFiles()).toHaveLength(5);
   });
 });
 
 describe('a backup whose disk is full', () => {
   const DAY_MS = 24 * 3_600_000;
-  let cluster: OneNodeCluster;
+  let cluster: WireCluster;
   let days: number;
   afterEach(() => {
     vi.restoreAllMocks();
@@ -162,8 +160,8 @@ describe('a backup whose disk is full', () => {
       .reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0);
 
   /** Moments on days 0, 10, 20, 30 and 40. The third begins a new chain, since the node has trimmed its log. */
-  async function fiveMoments(): Promise<void> {
-    cluster = await OneNodeCluster.start();
+  async function fiveRestorePoints(): Promise<void> {
+    cluster = await WireCluster.startOne();
     const now = Date.now;
     days = 0;
     vi.spyOn(Date, 'now').mockImplementation(() => now() + days * DAY_MS);
@@ -177,7 +175,7 @@ describe('a backup whose disk is full', () => {
   }
 
   /** Refuses to write any file while `isFull` says so. @returns a function that ends it, since an export writes files too */
-  function refuseWrites(isFull: () => boolean): () => void {
+  function rejectWrites(isFull: () => boolean): () => void {
     const { writeFileSync } = fs;
     const write = vi.spyOn(fs, 'writeFileSync').mockImplementation((...args) => {
       if (isFull()) throw Object.assign(new Error('ENOSPC: no space left on device'), { code: 'ENOSPC' });
@@ -187,10 +185,10 @@ describe('a backup whose disk is full', () => {
   }
 
   it('gets space back with a shorter --keep, although not a byte is free, and then adds the moment', async () => {
-    await fiveMoments();
+    await fiveRestorePoints();
     const capacityBytes = usedBytes();
     await cluster.add('fargo');
-    const allowWrites = refuseWrites(() => usedBytes() >= capacityBytes);
+    const allowWrites = rejectWrites(() => usedBytes() >= capacityBytes);
     await expect(cluster.backUp({ keepMs: 60 * DAY_MS })).rejects.toThrow('ENOSPC');
     expect(usedBytes()).toBe(capacityBytes);
 
@@ -206,11 +204,11 @@ describe('a backup whose disk is full', () => {
   });
 
   it('continues the old chain and says so, if a new one does not fit', async () => {
-    await fiveMoments();
+    await fiveRestorePoints();
     await cluster.add('fargo');
-    refuseWrites(() => names().includes('a1-000006'));
+    rejectWrites(() => names().includes('a1-000006'));
     await cluster.backUp({ keepMs: 5 * DAY_MS });
-    expect(cluster.said).toContainEqual(expect.stringContaining('has no room for a new full copy'));
+    expect(cluster.printed).toContainEqual(expect.stringContaining('has no room for a new full copy'));
     expect(names()).toEqual(['a1-000003', 'moment-000004.json', 'moment-000005.json', 'moment-000006.json']);
     expect(await cluster.films()).toEqual(expect.arrayContaining(['alien', 'eraserhead', 'fargo']));
   });
@@ -218,20 +216,20 @@ describe('a backup whose disk is full', () => {
   it.each(['cannot be written', 'cannot reach the cluster'] as const)(
     'keeps the time before its last moment, however long it %s',
     async (how) => {
-      await fiveMoments();
+      await fiveRestorePoints();
       const dayThirtyMs = Date.now() - 20 * DAY_MS;
-      const before = [await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)];
-      const allowWrites = refuseWrites(() => how === 'cannot be written');
-      const backedUp = await cluster.backedUp(how === 'cannot be written' ? {} : { processes: [] });
+      const before = [await cluster.films(), await cluster.films({ atMs: dayThirtyMs })];
+      const allowWrites = rejectWrites(() => how === 'cannot be written');
+      const backedUp = { ...(await cluster.backedUp()), stopped: how === 'cannot be written' ? [] : ['a1'] };
       for (; days < 500; days += 100)
         await expect(cluster.backUp({ cluster: backedUp, keepMs: 15 * DAY_MS })).rejects.toThrow(
-          /ENOSPC|no store node took part/,
+          /ENOSPC|no store node could be backed up/,
         );
       allowWrites();
       expect(names()).toEqual(
         expect.arrayContaining(['a1-000003', 'moment-000003.json', 'moment-000004.json', 'moment-000005.json']),
       );
-      expect([await cluster.films(), await cluster.films(cluster.in('backup'), null, dayThirtyMs)]).toEqual(before);
+      expect([await cluster.films(), await cluster.films({ atMs: dayThirtyMs })]).toEqual(before);
     },
   );
 });

@@ -4,17 +4,16 @@
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
-import { missingFor, replicaSets, ringOf } from '@app/store';
 import type { ArchiveCipher, ArchivedChain } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 import { readKey } from '../format/backup-key.js';
 import type { BackupReader } from '../storage/backup-storage.js';
-import type { ChainPart, Moment } from '../format/restore-point.js';
-import { readMoments } from '../format/read-restore-points.js';
+import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
+import { readRestorePoints } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
-  readonly moment: Moment;
+  readonly point: RestorePoint;
   /** By the clock of the machine that made the backups. */
   readonly atMs: number;
   readonly chains: readonly ArchivedChain[];
@@ -38,10 +37,16 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   /** Null if it is not encrypted. */
   readonly cipher: ArchiveCipher | null;
   /** All restore points, oldest first. */
-  readonly moments: readonly Moment[];
+  readonly points: readonly RestorePoint[];
 }
 
-export interface ChoiceOptions {
+export interface BackupSource {
+  /** A path, or s3://BUCKET/PREFIX. */
+  readonly backup: string;
+  /** In ms since 1970, by the clock of the host that made the backup; null for the latest restore point. */
+  readonly atMs: number | null;
+  /** Null or absent if the backup is not encrypted. */
+  readonly keyFile?: string | null;
   /**
    * Truncates the logs at the given time where possible, even if that time is just after a restore point. By default, such a time
    * selects the restore point itself.
@@ -54,18 +59,13 @@ export interface ChoiceOptions {
  * @param atMs null for the last moment   @param keyFile null if the backup is not encrypted   @param warn receives what is damaged, but not needed
  * @throws CommandError if the backup lacks that time, or a file that is needed, or needs another key
  */
-export async function openBackup(
-  backup: string,
-  atMs: number | null,
-  keyFile: string | null,
-  warn: (line: string) => void,
-  options: ChoiceOptions = {},
-): Promise<OpenedBackup> {
+export async function openBackup(source: BackupSource, warn: (line: string) => void): Promise<OpenedBackup> {
+  const { backup, atMs, keyFile = null } = source;
   const cipher = keyFile === null ? null : readKey(keyFile);
   const files = readerOf(backup);
   const damaged: { readonly damage: Error; readonly isLast: boolean }[] = [];
-  const moments = await readMoments(files, cipher, ({ damage }, isLast) => damaged.push({ damage, isLast }));
-  const lastMs = moments.at(-1)?.mark.sentAtMs ?? 0;
+  const points = await readRestorePoints(files, cipher, ({ damage }, isLast) => damaged.push({ damage, isLast }));
+  const lastMs = points.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, isLast } of damaged) {
     // Nobody knows its time, so it may be the one that is wanted.
     if (isLast && (atMs === null || atMs > lastMs)) {
@@ -74,19 +74,19 @@ export async function openBackup(
     }
     warn(`${damage.message}; skipping this restore point`);
   }
-  const { canLack, chains, ...chosen } = chooseMoment(moments, atMs, backup, options);
+  const { canLack, chains, ...chosen } = chooseRestorePoint(points, atMs, backup, source);
   const lost = new Set<string>();
   const leaveOut = (chain: Pick<ArchivedChain, 'folder'>, damage: Error): void => {
     const folder = path.basename(chain.folder);
     lost.add(folder);
     if (!canLack(lost)) throw damage;
-    warn(`${folder} is left out, since the other nodes have the same lists: ${damage.message}`);
+    warn(`skipping ${folder}, because other nodes have the same lists: ${damage.message}`);
   };
-  await checkFiles(files, chains, { moments, cipher, leaveOut });
+  await checkFiles(files, chains, { points, cipher, leaveOut });
   const place: OpenedBackup['place'] = (chain, scratch) => ({ ...placed(files, chain, scratch), cipher });
   const chainsIn = (scratch: string): ArchivedChain[] =>
     chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
-  return { ...chosen, chainsIn, place, leaveOut, files, cipher, moments };
+  return { ...chosen, chainsIn, place, leaveOut, files, cipher, points };
 }
 
 function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scratch: string): Chain {
@@ -103,40 +103,40 @@ function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scr
 const SAME_MS = 1_000;
 
 /** @param atMs null for the last moment   @throws CommandError, naming the moments that can be restored, if that time cannot */
-export function chooseMoment(
-  moments: readonly Moment[],
+export function chooseRestorePoint(
+  points: readonly RestorePoint[],
   atMs: number | null,
   backup: string,
-  { isExact = false }: ChoiceOptions = {},
+  { isExact = false }: Pick<BackupSource, 'isExact'> = {},
 ): Choice {
-  if (moments.length === 0) throw new CommandError(`${backup} is not a backup, or has no complete restore point`);
-  if (atMs === null) return whole(moments, moments.at(-1)!);
-  const same = momentAt(moments, atMs);
-  if (same?.mark.sentAtMs === atMs) return whole(moments, same);
+  if (points.length === 0) throw new CommandError(`${backup} is not a backup, or has no complete restore point`);
+  if (atMs === null) return whole(points, points.at(-1)!);
+  const same = pointAt(points, atMs);
+  if (same?.mark.sentAtMs === atMs) return whole(points, same);
   // What was written after the last restore point is unknown, however soon after it.
-  if (same === undefined || same === moments.at(-1)) return cutAt(moments, atMs, backup);
+  if (same === undefined || same === points.at(-1)) return cutAt(points, atMs, backup);
   try {
-    if (isExact) return cutAt(moments, atMs, backup);
+    if (isExact) return cutAt(points, atMs, backup);
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
   }
-  return whole(moments, same);
+  return whole(points, same);
 }
 
-function whole(moments: readonly Moment[], moment: Moment): Choice {
-  const complete = moment.nodes.filter(({ isComplete }) => isComplete);
-  return { moment, atMs: moment.mark.sentAtMs, chains: chainsAt(moments, moment), canLack: withoutFolders(moment, complete) };
+function whole(points: readonly RestorePoint[], point: RestorePoint): Choice {
+  const complete = point.nodes.filter(({ isComplete }) => isComplete);
+  return { point, atMs: point.mark.sentAtMs, chains: chainsAt(points, point), canLack: withoutFolders(point, complete) };
 }
 
 /**
  * Handles a time between two restore points.
  * @throws the same errors as `chooseMoment`
  */
-function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice {
-  const [pair, ...morePairs] = pairsAround(moments, atMs);
+function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): Choice {
+  const [pair, ...morePairs] = pairsAround(points, atMs);
   if (pair === undefined) {
     throw new CommandError(
-      `the earliest restore point in ${backup} is ${timeOf(moments[0]!.mark.sentAtMs)}: ` +
+      `the earliest restore point in ${backup} is ${timeOf(points[0]!.mark.sentAtMs)}: ` +
         'choose that time or a later one with --at',
     );
   }
@@ -147,55 +147,54 @@ function cutAt(moments: readonly Moment[], atMs: number, backup: string): Choice
         : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`,
     );
     throw new CommandError(
-      `the clock of the machine that ran backup was wrong, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these moments with --at`,
+      `the clock of the backup host went backwards, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these restore points with --at`,
     );
   }
-  const [moment, next] = pair;
-  if (next === undefined) throw afterLast(backup, moment.mark.sentAtMs, atMs);
+  const [point, next] = pair;
+  if (next === undefined) throw afterLast(backup, point.mark.sentAtMs, atMs);
 
-  const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(moment, part.node)));
-  const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(moment, node)?.isComplete === true;
+  const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(point, part.node)));
+  const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(point, node)?.isComplete === true;
   const complete = cuttable.filter(wasComplete);
   // If a membership change ended in between, writes before its end are on the old replicas, and later ones on the new.
-  const coverages = [withoutFolders(moment, complete), withoutFolders(next, complete)];
+  const coverages = [withoutFolders(point, complete), withoutFolders(next, complete)];
   const canLack: Choice['canLack'] = (folders) => coverages.every((covers) => covers(folders));
   // An entire membership change can fit into two epochs, so neither restore point may have recorded it.
-  const isSameChange = next.epoch - moment.epoch < 2;
-  const hasSameMembers = isSameChange && JSON.stringify(next.members) === JSON.stringify(moment.members);
+  const isSameChange = next.epoch - point.epoch < 2;
+  const hasSameMembers = isSameChange && JSON.stringify(next.members) === JSON.stringify(point.members);
   if (!isSameChange || !canLack(new Set())) {
-    const wereUp = next.nodes.filter((part) => wasComplete(part) && part.directory === partOf(moment, part.node)?.directory);
+    const wereUp = next.nodes.filter((part) => wasComplete(part) && part.directory === partOf(point, part.node)?.directory);
     const why = !hasSameMembers
       ? 'the members of the cluster changed'
       : withoutFolders(next, wereUp)(new Set())
-        ? 'so much was written that nodes removed a part of their logs before it was backed up (back up more often)'
-        : 'too few nodes were up and up to date all the time';
+        ? 'nodes trimmed their logs before they were backed up (back up more often)'
+        : 'too few nodes stayed available and up to date';
     throw new CommandError(
-      `between ${timeOf(moment.mark.sentAtMs)} and ${timeOf(next.mark.sentAtMs)}, ${why}: choose one of these two with --at`,
+      `between ${timeOf(point.mark.sentAtMs)} and ${timeOf(next.mark.sentAtMs)}, ${why}: choose one of these two times with --at`,
     );
   }
-  const cut = { after: moment.mark, before: next.mark, atMs };
-  const cutChains = chainsAt(moments, next)
+  const cut = { after: point.mark, before: next.mark, atMs };
+  const cutChains = chainsAt(points, next)
     .filter(({ folder }) => cuttable.some((part) => part.folder === folder))
     .map((chain) => ({ ...chain, cut }));
-  const others = chainsAt(moments, moment).filter(({ folder }) => !cuttable.some(({ node }) => nodeOf(moments, folder) === node));
-  return { moment, atMs, chains: [...cutChains, ...others], canLack };
+  const others = chainsAt(points, point).filter(({ folder }) => !cuttable.some(({ node }) => nodeOf(points, folder) === node));
+  return { point, atMs, chains: [...cutChains, ...others], canLack };
 }
 
 const afterLast = (backup: string, lastMs: number, atMs: number): CommandError =>
   new CommandError(
-    `${backup} can be restored up to ${timeOf(lastMs)}, and ${timeOf(atMs)} is later: choose that or an earlier time, or run backup first`,
+    `${backup} can be restored up to ${timeOf(lastMs)}, but not to ${timeOf(atMs)}: choose an earlier time, or run a backup first`,
   );
 
 /** @param complete the nodes that had everything at that time */
-function withoutFolders({ members, replicationFactor }: Moment, complete: readonly ChainPart[]): Choice['canLack'] {
-  const { sets } = replicaSets(ringOf(members, replicationFactor));
-  return (folders) =>
-    missingFor(sets, new Set(complete.filter(({ folder }) => !folders.has(folder)).map(({ node }) => node))) === null;
+function withoutFolders(point: RestorePoint, complete: readonly ChainPart[]): Choice['canLack'] {
+  const missing = missingReplicas(point);
+  return (folders) => missing(complete.filter(({ folder }) => !folders.has(folder))) === null;
 }
 
 /** The moment that a time means, if any. */
-function momentAt(moments: readonly Moment[], atMs: number): Moment | undefined {
-  const close = moments.filter(({ mark }) => mark.sentAtMs <= atMs && atMs - mark.sentAtMs < SAME_MS);
+function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | undefined {
+  const close = points.filter(({ mark }) => mark.sentAtMs <= atMs && atMs - mark.sentAtMs < SAME_MS);
   const sentAtMs = close.reduce((latest, { mark }) => Math.max(latest, mark.sentAtMs), -Infinity);
   return close.findLast(({ mark }) => mark.sentAtMs === sentAtMs);
 }
@@ -204,23 +203,23 @@ function momentAt(moments: readonly Moment[], atMs: number): Moment | undefined 
  * The neighbouring moments between which a time can lie, in the order of the runs; without a second one after the last. There is more than one pair
  * if the clock went back. How far it had got before that is unknown: at most to the next moment that is later than the first of the pair.
  */
-function pairsAround(moments: readonly Moment[], atMs: number): (readonly [Moment, Moment | undefined])[] {
-  const timeAt = (index: number): number => moments[index]?.mark.sentAtMs ?? Infinity;
-  return moments.flatMap((moment, index) => {
+function pairsAround(points: readonly RestorePoint[], atMs: number): (readonly [RestorePoint, RestorePoint | undefined])[] {
+  const timeAt = (index: number): number => points[index]?.mark.sentAtMs ?? Infinity;
+  return points.flatMap((point, index) => {
     const [fromMs, toMs] = [timeAt(index), timeAt(index + 1)];
     const wentBack = toMs < fromMs;
     const endMs = wentBack
-      ? (moments.slice(index + 2).find(({ mark }) => mark.sentAtMs >= fromMs)?.mark.sentAtMs ?? Infinity)
+      ? (points.slice(index + 2).find(({ mark }) => mark.sentAtMs >= fromMs)?.mark.sentAtMs ?? Infinity)
       : toMs;
-    return Math.min(fromMs, toMs) <= atMs && atMs < endMs ? [[moment, moments[index + 1]] as const] : [];
+    return Math.min(fromMs, toMs) <= atMs && atMs < endMs ? [[point, points[index + 1]] as const] : [];
   });
 }
 
 /** The chain of each store node of that moment. Of a node that missed the mark, as it was at its mark before. */
-export function chainsAt(moments: readonly Moment[], at: Moment): ArchivedChain[] {
-  const until = moments.slice(0, moments.indexOf(at) + 1);
+export function chainsAt(points: readonly RestorePoint[], at: RestorePoint): ArchivedChain[] {
+  const until = points.slice(0, points.indexOf(at) + 1);
   return at.members.flatMap(({ node }) => {
-    const last = until.findLast((moment) => partOf(moment, node) !== undefined);
+    const last = until.findLast((point) => partOf(point, node) !== undefined);
     if (last === undefined) return [];
     const { folder } = partOf(last, node)!;
     return [{ folder, names: partsIn(until, folder).flatMap(({ files }) => files.map(({ name }) => name)), mark: last.mark.id }];
@@ -228,18 +227,18 @@ export function chainsAt(moments: readonly Moment[], at: Moment): ArchivedChain[
 }
 
 interface Expected extends Pick<OpenedBackup, 'cipher' | 'leaveOut'> {
-  readonly moments: readonly Moment[];
+  readonly points: readonly RestorePoint[];
 }
 
 /** Finds missing and cut files at once, and not after an hour. What they contain is checked when they are read. @throws CommandError */
 async function checkFiles(
   files: BackupReader,
   chains: readonly ArchivedChain[],
-  { moments, cipher, leaveOut }: Expected,
+  { points, cipher, leaveOut }: Expected,
 ): Promise<void> {
   const storedBytes = (sizeBytes: number): number => cipher?.storedBytes(sizeBytes) ?? sizeBytes;
   const sizes = new Map(
-    moments.flatMap(({ nodes }) =>
+    points.flatMap(({ nodes }) =>
       nodes.flatMap((part) => part.files.map((file) => [`${part.folder}/${file.name}`, storedBytes(file.sizeBytes)])),
     ),
   );
@@ -256,13 +255,7 @@ async function checkFiles(
   }
 }
 
-export const timeOf = (ms: number): string => new Date(ms).toISOString();
-
-const partOf = ({ nodes }: Moment, node: string): ChainPart | undefined => nodes.find((part) => part.node === node);
-const partsIn = (moments: readonly Moment[], folder: string): ChainPart[] =>
-  moments.flatMap(({ nodes }) => nodes.filter((part) => part.folder === folder));
-const nodeOf = (moments: readonly Moment[], folder: string): string | undefined => partsIn(moments, folder)[0]?.node;
-
-/** Whether the chain of a part also shows the node as it was at an earlier mark. */
-export const goesBackTo = ({ directory, sinceLsn }: ChainPart, earlier: ChainPart | undefined): boolean =>
-  earlier?.directory === directory && sinceLsn < earlier.markLsn;
+const partOf = ({ nodes }: RestorePoint, node: string): ChainPart | undefined => nodes.find((part) => part.node === node);
+const partsIn = (points: readonly RestorePoint[], folder: string): ChainPart[] =>
+  points.flatMap(({ nodes }) => nodes.filter((part) => part.folder === folder));
+const nodeOf = (points: readonly RestorePoint[], folder: string): string | undefined => partsIn(points, folder)[0]?.node;

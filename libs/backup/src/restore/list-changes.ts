@@ -1,8 +1,9 @@
 /**
  * Shared code for restores into a running cluster: reads lists, changes them with limited concurrency, and counts the changes.
  */
-import { TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
+import { serviceContext, TriptychError, type CallContext, type Item, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
+import { counted, type Output } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 
@@ -35,7 +36,7 @@ export class ListChanges {
 
   constructor(
     private readonly isDryRun: boolean,
-    private readonly print: (line: string) => void,
+    private readonly output: Output,
   ) {}
 
   /** The lists that had no room for everything. */
@@ -50,8 +51,8 @@ export class ListChanges {
   /** A summary of the changes so far. */
   get summary(): string {
     const { 'put back': items, remove: removed, lists } = this.#counts;
-    const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed again`}`;
-    return `${items} ${items === 1 ? 'item' : 'items'} ${what}, in ${lists} ${lists === 1 ? 'list' : 'lists'}`;
+    const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed`}`;
+    return `${counted(items, 'item')} ${what}, in ${counted(lists, 'list')}`;
   }
 
   /**
@@ -65,11 +66,11 @@ export class ListChanges {
     const changeSome = async (): Promise<void> => {
       for await (const row of rows) {
         try {
-          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.print });
+          await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn });
         } catch (error) {
           if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
           this.#fullLists++;
-          this.print(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
+          this.output.warn(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
         }
       }
     };
@@ -84,7 +85,7 @@ export class ListChanges {
       this.#counts[kind]++;
       if (isFirst) this.#counts.lists++;
       isFirst = false;
-      if (this.isDryRun) this.print(`${key.table} of ${key.row}: would ${kind} ${item}`);
+      if (this.isDryRun) this.output.print(`${key.table} of ${key.row}: would ${kind} ${item}`);
     };
   }
 }
@@ -104,9 +105,4 @@ export async function readList(
   }
 }
 
-export const callContext = (): CallContext => ({
-  deadlineMs: systemClock.monotonicMs() + CALL_TIMEOUT_MS,
-  traceId: 'restore',
-  priority: 'background',
-  principal: { kind: 'service', name: 'restore' },
-});
+export const callContext = (): CallContext => serviceContext('restore', systemClock.monotonicMs() + CALL_TIMEOUT_MS);

@@ -1,5 +1,6 @@
 import { TriptychError, type CallContext, type Item, type Operation } from '@app/contracts';
 import { MemoryListStore } from '@app/list-store/testing';
+import { plainOutput } from '@app/terminal';
 import { SimClock } from '@app/time';
 import { concatMap, firstValueFrom, from, map } from 'rxjs';
 import { beforeEach, expect, it } from 'vitest';
@@ -78,9 +79,12 @@ it('goes on with all other lists if some have no room, and names those', async (
   const rows = function* (): Generator<RowToFill> {
     for (const row of users) yield { key: { table: 'favorites', row }, items: itemsOf('alien'), wanted: new Set(['alien']) };
   };
-  const said: string[] = [];
+  const printed: string[] = [];
   const fill = async () => {
-    const changes = new ListChanges(false, (line) => said.push(line));
+    const changes = new ListChanges(
+      false,
+      plainOutput((line) => printed.push(line)),
+    );
     await changes.apply(rows(), async (row, { onChange }) => {
       const code = codes.get(row.key.row);
       if (code !== undefined) throw new TriptychError(code, 'no room');
@@ -89,7 +93,7 @@ it('goes on with all other lists if some have no room, and names those', async (
     return changes;
   };
   expect(await fill()).toMatchObject({ summary: '116 items put back, in 58 lists', fullLists: 2 });
-  expect(said).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: could not restore all items: no room`));
+  expect(printed).toEqual(['user-1', 'user-30'].map((user) => `favorites of ${user}: could not restore all items: no room`));
   codes.set('user-2', 'STORE_FAILED');
   await expect(fill()).rejects.toThrow('no room');
 });

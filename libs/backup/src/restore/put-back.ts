@@ -9,7 +9,6 @@ import { lastValueFrom } from 'rxjs';
 import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
-import { inTurns } from './in-turns.js';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
 
 /** Those that belong to users. */
@@ -30,14 +29,7 @@ export function* rowsOfUser(rows: RestoredRows, user: string): Generator<RowToFi
   }
 }
 
-export async function* rowsOfTable(rows: RestoredRows, table: string): AsyncGenerator<RowToFill> {
-  for await (const key of inTurns(rows.rowsOf(table))) {
-    const row = wholeRow(rows, key);
-    if (row.items.length > 0) yield row;
-  }
-}
-
-function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
+export function wholeRow(rows: RestoredRows, key: RowKey): RowToFill {
   const items = rows.items(key);
   return { key, items, wanted: new Set(items.map(({ item }) => item)) };
 }
@@ -48,6 +40,7 @@ export async function putBack(
   { key, items, wanted }: RowToFill,
   options: ChangeOptions,
 ): Promise<void> {
+  if (wanted.size === 0) return;
   const { items: present } = await readList(store, key);
   let previous: string | null = null;
   for (const found of items) {

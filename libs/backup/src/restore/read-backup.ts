@@ -1,58 +1,103 @@
-/** Opens the lists of a backup as they were at some time, in a temporary directory (TMPDIR). The backup stays as it is. */
-import { mkdtempSync, rmSync } from 'node:fs';
+/** Reads the rows of a backup as of a given time, without changing the backup. */
+import { existsSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { FILM_TABLES, TriptychError } from '@app/contracts';
-import { RestoredRows } from '@app/store/adapters';
-import { CommandError } from '@app/terminal';
-import { openBackup, type OpenedBackup } from './choose-restore-point.js';
-import { withScratch } from '../stopping.js';
+import { RestoredRows, type restoreNodes } from '@app/store/adapters';
+import { CommandError, counted, type Output } from '@app/terminal';
+import { timeOf } from '../format/restore-point.js';
+import { whenStopped, withCleanUp } from '../stopping.js';
+import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
 
-export interface BackupRead {
-  readonly backup: string;
-  /** ms since 1970; null for the latest. */
-  readonly atMs: number | null;
-  /** Absent if the backup is not encrypted. */
-  readonly keyFile?: string | null;
-  /** As in ChoiceOptions. */
-  readonly isExact?: boolean;
-  /** Receives what is damaged, but not needed. Default: the error output, since lists may be printed. */
-  readonly warn?: (line: string) => void;
-}
+/** The work folder of a restore. While it exists in a data directory, no node starts there. */
+export const RESTORING = 'restoring';
+const ROWS_PER_TURN = 100;
+
+type MergeOptions = Required<Pick<Parameters<typeof restoreNodes>[0], 'tables' | 'onMerged' | 'onDamaged'>>;
 
 export interface ReadBackup extends OpenedBackup {
   /** A temporary directory for downloaded files. It is removed afterwards. */
   readonly scratch: string;
 }
 
-/** @throws CommandError if the backup cannot be read, or not at that time; whatever `use` throws */
-export async function withBackup<T>(read: BackupRead, use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T): Promise<T> {
-  const { backup, atMs, keyFile, isExact = false, warn = toErrorOutput } = read;
-  const opened = await openBackup(backup, atMs, keyFile ?? null, warn, { isExact });
+/**
+ * Merges the rows of all nodes into a temporary directory (TMPDIR), and passes them to `use`.
+ * @throws CommandError if the backup cannot be read at the requested time; any error from `use`
+ */
+export async function withBackup<T>(
+  source: BackupSource,
+  output: Output,
+  use: (rows: RestoredRows, read: ReadBackup) => Promise<T> | T,
+): Promise<T> {
+  const opened = await openBackup(source, output.warn);
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
   const scratch = path.join(directory, 'fetched');
-  // The directory holds the lists of an encrypted backup in plaintext.
-  return withScratch(
-    () => rmSync(directory, { recursive: true, force: true }),
-    async () => {
-      const rows = await open({ chains: opened.chainsIn(scratch), onDamaged: opened.leaveOut, directory });
-      try {
-        return await use(rows, { ...opened, scratch });
-      } finally {
-        await rows.close();
-      }
-    },
-  );
+  // The directory holds the lists of an encrypted backup in plaintext, so it is also removed after a signal.
+  const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  const read = async (): Promise<T> => {
+    const open = (options: MergeOptions) => RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory });
+    const rows = await merge(opened, directory, { ...output, print: () => {} }, open);
+    try {
+      return await use(rows, { ...opened, scratch });
+    } finally {
+      await rows.close();
+    }
+  };
+  return withCleanUp(remove, () => whenStopped(remove, read));
 }
 
-const toErrorOutput = (line: string): void => void process.stderr.write(`triptych: ${line}\n`);
+/**
+ * Runs `restore`, which fills a data directory. A signal empties the work folder but leaves it in place, so that no node starts
+ * on incomplete data.
+ * @throws CommandError
+ */
+export async function restoreInto(
+  directory: string,
+  opened: OpenedBackup,
+  output: Output,
+  restore: (options: MergeOptions) => Promise<void>,
+): Promise<void> {
+  output.print(`Restoring the lists as of ${timeOf(opened.atMs)} from ${opened.files.location} into ${directory} ...`);
+  const folder = path.join(directory, RESTORING);
+  const empty = (): void => {
+    for (const name of existsSync(folder) ? readdirSync(folder) : [])
+      rmSync(path.join(folder, name), { recursive: true, force: true, maxRetries: 3 });
+  };
+  await whenStopped(empty, () => merge(opened, directory, output, restore));
+}
 
-async function open(options: Omit<Parameters<typeof RestoredRows.open>[0], 'tables'>): Promise<RestoredRows> {
+/** Runs `work`, which merges the chains into a directory, and reports its progress and errors. */
+async function merge<T>(opened: OpenedBackup, directory: string, output: Output, work: (options: MergeOptions) => Promise<T>) {
+  const progress = output.progress({ label: 'reading the backup', unit: 'nodes', total: opened.chainsIn('').length });
+  let done = 0;
+  const onMerged: MergeOptions['onMerged'] = ({ folder }, { rows, damagedRows }) => {
+    progress.update({ done: ++done });
+    const damage = damagedRows === 0 ? '' : `; ${damagedRows} damaged, to be completed from other nodes`;
+    output.print(`${path.basename(folder)}: ${counted(rows, 'row')}${damage}`);
+  };
   try {
-    return await RestoredRows.open({ ...options, tables: FILM_TABLES });
+    return await work({ tables: FILM_TABLES, onMerged, onDamaged: opened.leaveOut });
   } catch (error) {
-    const what =
-      error instanceof TriptychError ? 'the backup cannot be read' : `the backup cannot be read into ${options.directory}`;
-    throw new CommandError(`${what}: ${(error as Error).message}`, { cause: error });
+    if (error instanceof CommandError) throw error;
+    const into = error instanceof TriptychError ? '' : ` into ${directory}`;
+    throw new CommandError(`the backup cannot be restored${into}: ${(error as Error).message}`, { cause: error });
+  } finally {
+    progress.end();
   }
+}
+
+/** Yields the same rows, but lets signal handlers and timers run in between. */
+export async function* inTurns<Row>(rows: Iterable<Row>): AsyncGenerator<Row> {
+  let count = 0;
+  for (const row of rows) {
+    if (++count % ROWS_PER_TURN === 0) await nextTurn();
+    yield row;
+  }
+}
+
+export async function countRows(rows: RestoredRows, table: string): Promise<number> {
+  let count = 0;
+  for await (const _ of inTurns(rows.rowsOf(table))) count++;
+  return count;
 }

@@ -1,23 +1,21 @@
 /** `restore --undo-removals`: finds the items that existed at some point in a time range but were gone at its end. */
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Item, RowKey } from '@app/contracts';
-import { missingFor, replicaSets, ringOf } from '@app/store';
+import type { Output } from '@app/terminal';
 import { RemovedItems, type RestoredRows } from '@app/store/adapters';
 import { readKey } from '../format/backup-key.js';
-import { goesBackTo, timeOf, type OpenedBackup } from './choose-restore-point.js';
-import { inTurns } from './in-turns.js';
-import type { ChainPart, Moment } from '../format/restore-point.js';
-import { momentNumbersOf } from '../format/restore-point-files.js';
+import type { BackupSource } from './choose-restore-point.js';
+import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
+import { pointNumbersOf } from '../format/restore-point-files.js';
 import { USER_TABLES, type RowToFill } from './put-back.js';
-import { withBackup, type BackupRead, type ReadBackup } from './read-backup.js';
+import { inTurns, withBackup, type ReadBackup } from './read-backup.js';
 import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
-export interface RemovalWindow extends Pick<BackupRead, 'backup' | 'keyFile'> {
+export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile'> {
   /** ms since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
-  readonly print: (line: string) => void;
 }
 
 export interface Removals {
@@ -34,31 +32,34 @@ const WAIT_MAX_MS = 120_000;
 const POLL_MS = 500;
 
 /** @throws CommandError if the backup cannot be read at one of the times; whatever `use` throws */
-export async function withRemovals(window: RemovalWindow, use: (removals: Removals) => Promise<void>): Promise<void> {
-  await awaitContinuousBackup(window);
-  const read = { backup: window.backup, keyFile: window.keyFile ?? null, isExact: true };
-  await withBackup({ ...read, atMs: window.toMs }, (after, later) =>
-    withBackup({ ...read, atMs: window.fromMs }, async (before, earlier) => {
+export async function withRemovals(
+  window: RemovalWindow,
+  output: Output,
+  use: (removals: Removals) => Promise<void>,
+): Promise<void> {
+  await awaitContinuousBackup(window, output);
+  await withBackup({ ...window, isExact: true, atMs: window.toMs }, output, (after, later) =>
+    withBackup({ ...window, isExact: true, atMs: window.fromMs }, output, async (before, earlier) => {
       const written = new RemovedItems(before, after, USER_TABLES);
-      const gap = await searchLogs(written, earlier.moment, later, window.print);
+      const gap = await searchLogs(written, earlier.point, later, output.warn);
       await use({ rows: removedBetween(before, after, written), gap });
     }),
   );
 }
 
 /** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
-async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWindow): Promise<void> {
+async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, output: Output): Promise<void> {
   const [files, cipher] = [readerOf(backup), keyFile ? readKey(keyFile) : null];
-  const readLast = async (): Promise<Moment | undefined> =>
-    (await readNumbered(files, cipher, (await momentNumbersOf(files)).slice(-1))).all[0]?.moment;
-  const isLacking = (last: Moment | undefined): boolean => last !== undefined && last.mark.sentAtMs < toMs;
+  const readLast = async (): Promise<RestorePoint | undefined> =>
+    (await readNumbered(files, cipher, (await pointNumbersOf(files)).slice(-1))).all[0]?.point;
+  const isLacking = (last: RestorePoint | undefined): boolean => last !== undefined && last.mark.sentAtMs < toMs;
   const last = await readLast();
   if (last?.everyMs === undefined || !isLacking(last)) return;
   const { everyMs, mark } = last;
   // The next run may start too early to cover that time, and each run may take one more interval to finish.
   const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
   if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
-  print(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
+  output.warn(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
   const untilMs = performance.now() + leftMs;
   do await delay(POLL_MS);
   while (performance.now() < untilMs && isLacking(await readLast()));
@@ -67,19 +68,19 @@ async function awaitContinuousBackup({ backup, keyFile, toMs, print }: RemovalWi
 /** Searches what the nodes wrote between the two times. @returns as Removals.gap */
 async function searchLogs(
   written: RemovedItems,
-  first: Moment,
+  first: RestorePoint,
   later: ReadBackup,
   warn: (line: string) => void,
 ): Promise<string | null> {
-  const { moments, moment, atMs } = later;
+  const { points, point, atMs } = later;
   const from = Math.max(
     0,
-    moments.findIndex(({ mark }) => mark.id === first.mark.id),
+    points.findIndex(({ mark }) => mark.id === first.mark.id),
   );
-  const to = moments.indexOf(moment) + (atMs > moment.mark.sentAtMs ? 1 : 0);
+  const to = points.indexOf(point) + (atMs > point.mark.sentAtMs ? 1 : 0);
   // The segment that has a mark may also have later writes.
-  const parts = moments[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) })).concat(
-    moments.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes),
+  const parts = points[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) })).concat(
+    points.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes),
   );
   const unreadable = new Set<string>();
   for (const [folder, own] of Map.groupBy(parts, (part) => part.folder)) {
@@ -89,22 +90,20 @@ async function searchLogs(
       unreadable.add(folder);
     });
   }
-  return firstGap(moments, from, to, unreadable);
+  return firstGap(points, from, to, unreadable);
 }
 
 /** The first period between two restore points in which too few nodes have their whole log in the backup. */
-function firstGap(moments: OpenedBackup['moments'], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
+function firstGap(points: readonly RestorePoint[], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
   const lastParts = new Map<string, ChainPart>();
-  for (const [index, moment] of moments.slice(0, to + 1).entries()) {
+  for (const [index, point] of points.slice(0, to + 1).entries()) {
     if (index > from) {
-      const logged = moment.nodes.filter((part) => goesBackTo(part, lastParts.get(part.node)) && !unreadable.has(part.folder));
-      const previous = moments[index - 1]!;
-      const isLacking = ({ members, replicationFactor }: Moment): boolean =>
-        missingFor(replicaSets(ringOf(members, replicationFactor)).sets, new Set(logged.map(({ node }) => node))) !== null;
-      if (isLacking(previous) && isLacking(moment))
-        return `between ${timeOf(previous.mark.sentAtMs)} and ${timeOf(moment.mark.sentAtMs)}`;
+      const logged = point.nodes.filter((part) => goesBackTo(part, lastParts.get(part.node)) && !unreadable.has(part.folder));
+      const previous = points[index - 1]!;
+      if ([previous, point].every((ring) => missingReplicas(ring)(logged) !== null))
+        return `between ${timeOf(previous.mark.sentAtMs)} and ${timeOf(point.mark.sentAtMs)}`;
     }
-    for (const part of moment.nodes) lastParts.set(part.node, part);
+    for (const part of point.nodes) lastParts.set(part.node, part);
   }
   return null;
 }

@@ -1,18 +1,16 @@
 /** Restores store nodes one by one, as each does on its own machine. */
 import fs from 'node:fs';
-import { nodeId, zoneId } from '@app/contracts';
+import { nodeId } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { addSystemFiles } from '../../../../test/support/system-files.js';
-import { restoreStore, type StoreRestoreRequest } from './restore-store.js';
+import { restoreStore, type RestoredStore } from './restore-store.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
 
 describe('a cluster on several machines', () => {
   let old: WireCluster;
   let restored: WireCluster;
-  let said: string[];
   beforeEach(async () => {
     [old, restored] = await Promise.all([WireCluster.start(), WireCluster.create({ clusterId: 'new' })]);
-    said = [];
     await old.add('alien', 'brazil');
     for (const { node } of old.members) await has(old, node, 'alien', 'brazil');
   });
@@ -25,32 +23,25 @@ describe('a cluster on several machines', () => {
   const has = (cluster: WireCluster, node: string, ...films: string[]) =>
     expect.poll(() => cluster.filmsOn(node), { timeout: 10_000 }).toEqual(films);
 
-  const restore = (node: string, more: Partial<StoreRestoreRequest['store']> = {}): Promise<void> => {
-    const members = restored.members.map((member) => ({
-      region: 'local',
-      weight: 1,
-      ...member,
-      node: nodeId(member.node),
-      zone: zoneId(member.zone),
-    }));
+  const restore = (node: string, more: Partial<RestoredStore> = {}): Promise<void> => {
     const store = {
       nodeId: nodeId(node),
       clusterId: 'new',
-      members,
+      members: [...restored.members],
       replicationFactor: 3,
       dataDirectory: restored.in(node),
       secretFile: restored.in('secret'),
       ...more,
     };
-    return restoreStore({ backup: old.in('backup'), atMs: null, keyFile: null, store, say: (line) => said.push(line) });
+    return restoreStore({ backup: old.in('backup'), atMs: null }, store, restored.output);
   };
 
   it('is restored node by node, and each then has its rows', async () => {
     fs.writeFileSync(old.in('secret'), 'key 1\n');
-    await old.backUp({}, { secretFile: old.in('secret') });
+    await old.backUp();
     await old.add('contact');
     for (const { node } of restored.members) await restore(node);
-    expect(said).toContain(
+    expect(restored.printed).toContain(
       `Wrote the keys of the old cluster to ${restored.in('secret')}: every gateway and store node needs the same file.`,
     );
     expect(fs.readFileSync(restored.in('secret'), 'utf8')).toBe('key 1\n');
@@ -83,7 +74,7 @@ describe('a cluster on several machines', () => {
         file,
         contents[i]!.map((byte, at) => (at === contents[i]!.length - 30 ? byte ^ 1 : byte)),
       );
-    await expect(restore('a1')).rejects.toThrow(/a1 cannot be restored: .*c1-000001.*damaged/);
+    await expect(restore('a1')).rejects.toThrow(/the backup cannot be restored: .*c1-000001.*damaged/);
     await expect(restored.startNode('a1')).rejects.toThrow(
       'a backup is being restored into it, or a restore was interrupted and must be run again',
     );
@@ -95,15 +86,15 @@ describe('a cluster on several machines', () => {
 
   it('keeps what is there already, and warns of what could go wrong', async () => {
     fs.writeFileSync(old.in('secret'), 'key 1\n');
-    await old.backUp({}, { secretFile: old.in('secret') });
+    await old.backUp();
     await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(
       /a restore needs an empty data directory, but .* contains/,
     );
     await expect(restore('d1')).rejects.toThrow('d1 is not in TRIPTYCH_MEMBERS');
     fs.writeFileSync(restored.in('secret'), 'key 2\n');
     await restore('a1', { clusterId: CLUSTER_ID });
-    expect(said).toContainEqual(expect.stringContaining('A new TRIPTYCH_CLUSTER_ID prevents that'));
-    expect(said).toContainEqual(expect.stringContaining(`if you add the lines of ${restored.in('secret')}.restored to it`));
+    expect(restored.printed).toContainEqual(expect.stringContaining('Set a new TRIPTYCH_CLUSTER_ID'));
+    expect(restored.printed).toContainEqual(expect.stringContaining(`add the lines of ${restored.in('secret')}.restored to it`));
     expect(fs.readFileSync(restored.in('secret'), 'utf8')).toBe('key 2\n');
   });
 });

@@ -1,6 +1,13 @@
 /** Where a backup is kept. Its files have names such as `moment-000001.json` and `a1-000001/log-0000000000000083`. */
 import { CommandError } from '@app/terminal';
 
+/** Another run is writing to the same backup. */
+export class BackupBusy extends CommandError {
+  constructor(location: string) {
+    super(`another backup to ${location} is running: try again when it has finished`);
+  }
+}
+
 export interface BackupReader {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly location: string;
@@ -29,7 +36,7 @@ export interface BackupStorage extends BackupReader {
 }
 
 /** Names what failed. */
-export async function orRefuse<T>(what: string, action: () => T | Promise<T>): Promise<T> {
+export async function orFail<T>(what: string, action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();
   } catch (error) {

@@ -2,14 +2,14 @@ import fs from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
 import { restoreCluster } from '@app/local-cluster';
-import { OneNodeCluster } from '../testing/one-node-cluster.js';
+import { WireCluster } from '../testing/wire-cluster.js';
 import { S3Server } from '../testing/s3-server.js';
 
 const BACKUP = 's3://films/nightly';
-let cluster: OneNodeCluster;
+let cluster: WireCluster;
 let server: S3Server;
 beforeEach(async () => {
-  [cluster, server] = await Promise.all([OneNodeCluster.start(), S3Server.start()]);
+  [cluster, server] = await Promise.all([WireCluster.startOne(), S3Server.start()]);
   for (const [name, value] of Object.entries(server.environment)) vi.stubEnv(name, value);
 });
 afterEach(async () => {
@@ -17,8 +17,9 @@ afterEach(async () => {
   await Promise.all([cluster.end(), server.stop()]);
 });
 
-const backUp = (more = {}): Promise<void> => cluster.backUp({ to: BACKUP, keyFile: cluster.in('key'), ...more });
-const films = (atMs: number | null = null): Promise<string[]> => cluster.films(BACKUP, cluster.in('key'), atMs);
+const backUp = (more = {}): Promise<number> => cluster.backUp({ to: BACKUP, keyFile: cluster.in('key'), ...more });
+const films = (atMs: number | null = null): Promise<string[]> =>
+  cluster.films({ backup: BACKUP, keyFile: cluster.in('key'), atMs });
 
 describe('a backup in a bucket', () => {
   it('is continued, restored and pruned like one in a directory, and is encrypted', async () => {
@@ -29,14 +30,10 @@ describe('a backup in a bucket', () => {
     expect(await films()).toEqual(['alien', 'brazil']);
     expect([...server.objects.keys()].every((key) => key.startsWith('nightly/'))).toBe(true);
     expect([...server.objects.values()].filter(({ bytes }) => bytes.includes('alien') || bytes.includes('zone-a'))).toEqual([]);
-    await restoreCluster({
-      backup: BACKUP,
-      keyFile: cluster.in('key'),
-      atMs: null,
-      dataDirectory: cluster.in('new'),
-      layout: {},
-      say: () => {},
-    });
+    await restoreCluster(
+      { backup: BACKUP, keyFile: cluster.in('key'), atMs: null, dataDirectory: cluster.in('new'), layout: {} },
+      cluster.output,
+    );
     expect(readClusterFile(cluster.in('new'))?.zones).toBe(1);
     expect(fs.readdirSync(cluster.in('new')).sort()).toEqual(['a1', 'cluster.json', 'cluster.secret', 'lock']);
 
@@ -52,7 +49,7 @@ describe('a backup in a bucket', () => {
       fs.mkdirSync(file.slice(0, file.lastIndexOf('/')), { recursive: true });
       fs.writeFileSync(file, bytes);
     }
-    expect(await cluster.films(cluster.in('nightly'), cluster.in('key'))).toEqual(['alien', 'brazil']);
+    expect(await cluster.films({ backup: cluster.in('nightly'), keyFile: cluster.in('key') })).toEqual(['alien', 'brazil']);
   });
 
   it('is as it was after a run that failed at any request, and the next run adds the moment', async () => {
@@ -96,23 +93,23 @@ describe('a backup in a bucket', () => {
       }
       return null;
     };
-    await expect(backUp()).rejects.toThrow('another backup to s3://films/nightly is running: repeat this one');
+    await expect(backUp()).rejects.toThrow('another backup to s3://films/nightly is running: try again');
   });
 
   it('belongs to one of two first runs at the same time, if each has a key of its own', async () => {
     await cluster.add('alien');
     const keys = [cluster.in('key-1'), cluster.in('key-2')];
     const runs = await Promise.allSettled(keys.map((keyFile) => backUp({ keyFile })));
-    const refused = runs.findIndex(({ status }) => status === 'rejected');
-    expect(runs[refused]).toMatchObject({
+    const rejected = runs.findIndex(({ status }) => status === 'rejected');
+    expect(runs[rejected]).toMatchObject({
       reason: {
         message: expect.stringMatching(
-          /^another backup to s3:..films.nightly has begun with another key \(\w{8}, not \w{8}\): name the right file with --key/,
+          /^another backup to s3:..films.nightly was started with a different key \(\w{8}, not \w{8}\): specify that key with --key-file/,
         ) as unknown,
       },
     });
-    expect(runs[1 - refused]).toMatchObject({ status: 'fulfilled' });
-    expect(await cluster.films(BACKUP, keys[1 - refused]!)).toEqual(['alien']);
+    expect(runs[1 - rejected]).toMatchObject({ status: 'fulfilled' });
+    expect(await cluster.films({ backup: BACKUP, keyFile: keys[1 - rejected]! })).toEqual(['alien']);
   });
 
   it('needs a key, and names what is missing or wrong', async () => {

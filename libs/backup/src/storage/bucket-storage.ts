@@ -6,8 +6,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isSystemFile } from '@app/contracts';
-import { CommandError } from '@app/terminal';
-import type { BackupStorage } from './backup-storage.js';
+import { BackupBusy, type BackupStorage } from './backup-storage.js';
 import { bucketPlace } from './bucket-location.js';
 import { eachAtMost } from './each-at-most.js';
 import type { SdkBucket } from './s3/sdk-bucket.js';
@@ -50,7 +49,7 @@ export class BucketStorage implements BackupStorage {
     const bucket = await this.#bucket();
     if (!isNew) return bucket.put(this.#prefix + name, bytes);
     if (await bucket.create(this.#prefix + name, bytes)) return;
-    throw new CommandError(`another backup to ${this.location} is running: repeat this one`);
+    throw new BackupBusy(this.location);
   }
 
   async remove(names: readonly string[]): Promise<void> {

@@ -5,12 +5,12 @@ import { addSystemFiles } from '../../../../test/support/system-files.js';
 import { readClusterFile } from '@app/cluster-admin';
 import { openDataDirectory, restoreCluster } from '@app/local-cluster';
 import { readerOf, storageAt } from './storage-at.js';
-import { OneNodeCluster } from '../testing/one-node-cluster.js';
+import { WireCluster } from '../testing/wire-cluster.js';
 
-let cluster: OneNodeCluster;
+let cluster: WireCluster;
 let backup: string;
 beforeEach(async () => {
-  cluster = await OneNodeCluster.start();
+  cluster = await WireCluster.startOne();
   backup = cluster.in('backup');
   await cluster.add('alien');
 });
@@ -26,7 +26,7 @@ describe('the files that systems leave', () => {
     ).toEqual([]);
     await cluster.add('brazil');
     for (let i = 0; i < 3; i++) await cluster.backUp({ to: backup, keepMs: 1 });
-    expect(await cluster.films(backup, null)).toEqual(['alien', 'brazil']);
+    expect(await cluster.films()).toEqual(['alien', 'brazil']);
     expect(fs.readdirSync(backup)).toEqual(expect.arrayContaining(names));
   });
 
@@ -51,7 +51,7 @@ describe('the files that systems leave', () => {
     await cluster.backUp({ to: backup });
     const dataDirectory = cluster.in('volume');
     const names = addSystemFiles(dataDirectory);
-    await restoreCluster({ backup, keyFile: null, atMs: null, dataDirectory, layout: {}, say: () => {} });
+    await restoreCluster({ backup, keyFile: null, atMs: null, dataDirectory, layout: {} }, cluster.output);
     expect(readClusterFile(dataDirectory)?.zones).toBe(1);
     expect(fs.readdirSync(dataDirectory)).toEqual(expect.arrayContaining(names));
   });

@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { isSystemFile } from '@app/contracts';
-import { tryLock } from '@app/files';
+import { replaceFile, syncDirectory, tryLock } from '@app/files';
 import { CommandError } from '@app/terminal';
-import type { BackupStorage } from './backup-storage.js';
+import { BackupBusy, type BackupStorage } from './backup-storage.js';
 
 const LOCK_FILE = 'lock';
 /** Matches the entries that a backup creates, including those left by an interrupted run. */
@@ -23,7 +23,7 @@ export class DirectoryStorage implements BackupStorage {
     if (foreign !== undefined)
       throw new CommandError(`${directory} is not a backup (it contains ${foreign}): choose an empty directory with --to`);
     const lock = tryLock(path.join(directory, LOCK_FILE));
-    if (lock === null) throw new CommandError(`another backup to ${directory} is running`);
+    if (lock === null) throw new BackupBusy(directory);
     return new DirectoryStorage(directory, lock);
   }
 
@@ -44,10 +44,7 @@ export class DirectoryStorage implements BackupStorage {
   }
 
   async write(name: string, bytes: Uint8Array): Promise<void> {
-    const file = path.join(this.location, name);
-    fs.writeFileSync(`${file}.next`, bytes, { mode: 0o600, flush: true });
-    fs.renameSync(`${file}.next`, file);
-    this.#sync();
+    replaceFile(path.join(this.location, name), bytes);
   }
 
   async remove(names: readonly string[]): Promise<void> {
@@ -56,7 +53,7 @@ export class DirectoryStorage implements BackupStorage {
       const directory = path.join(this.location, folder);
       if (folder !== '.' && fs.existsSync(directory) && namesIn(directory).length === 0) removeEmptied(directory);
     }
-    this.#sync();
+    syncDirectory(this.location);
   }
 
   directoryOf(folder: string): string {
@@ -69,12 +66,6 @@ export class DirectoryStorage implements BackupStorage {
 
   close(): void {
     this.lockFile?.release();
-  }
-
-  #sync(): void {
-    const descriptor = fs.openSync(this.location, 'r');
-    fs.fsyncSync(descriptor);
-    fs.closeSync(descriptor);
   }
 }
 

@@ -95,26 +95,26 @@ export class S3Server {
     this.requests.push(line);
     const fault = this.faultFor(line, request.headers);
     const respond = (canned: CannedResponse): void => void response.writeHead(canned.status, canned.headers).end(canned.body);
-    const refuse = (status: number, code: string): void => respond(s3Error(status, code));
+    const reject = (status: number, code: string): void => respond(s3Error(status, code));
     if (fault === 'stall') return;
     if (fault !== null && typeof fault === 'object') return respond(fault);
-    if (fault === 'throttle') return refuse(503, 'SlowDown');
-    if (fault === 'refuse') return refuse(403, 'AccessDenied');
-    if (!request.headers.authorization?.includes('Credential=id/')) return refuse(403, 'InvalidAccessKeyId');
+    if (fault === 'throttle') return reject(503, 'SlowDown');
+    if (fault === 'refuse') return reject(403, 'AccessDenied');
+    if (!request.headers.authorization?.includes('Credential=id/')) return reject(403, 'InvalidAccessKeyId');
     if (createHash('sha256').update(body).digest('hex') !== request.headers['x-amz-content-sha256'])
-      return refuse(400, 'XAmzContentSHA256Mismatch');
+      return reject(400, 'XAmzContentSHA256Mismatch');
     const md5 = request.headers['content-md5'];
-    if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64')) return refuse(400, 'BadDigest');
-    if (bucket !== 'films') return refuse(404, 'NoSuchBucket');
-    const [status, answer, headers = {}] = this.#answer(request, key, url.searchParams, body);
+    if (md5 !== undefined && md5 !== createHash('md5').update(body).digest('base64')) return reject(400, 'BadDigest');
+    if (bucket !== 'films') return reject(404, 'NoSuchBucket');
+    const [status, content, headers = {}] = this.#respond(request, key, url.searchParams, body);
     if (fault === 'lose') return void response.destroy();
-    response.writeHead(status, { ...headers, 'content-length': answer.length });
-    if (fault === 'break') response.write(answer.subarray(0, answer.length / 2), () => response.destroy());
-    else if (fault === 'trail-off') response.write(answer.subarray(0, answer.length / 2));
-    else response.end(request.method === 'HEAD' ? undefined : answer);
+    response.writeHead(status, { ...headers, 'content-length': content.length });
+    if (fault === 'break') response.write(content.subarray(0, content.length / 2), () => response.destroy());
+    else if (fault === 'trail-off') response.write(content.subarray(0, content.length / 2));
+    else response.end(request.method === 'HEAD' ? undefined : content);
   }
 
-  #answer(
+  #respond(
     request: IncomingMessage,
     key: string,
     query: URLSearchParams,

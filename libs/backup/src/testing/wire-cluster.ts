@@ -1,42 +1,44 @@
-/** A cluster of three zones in this process, as a machine elsewhere sees it: store nodes that it can only reach on their wire ports. */
+/** A cluster of store nodes in this process, one per zone, which a backup reaches on their wire ports. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import type { BackupConfiguration } from '@app/environment';
-import { FILM_TABLES, nodeId, zoneId, type Operation, type RingMember } from '@app/contracts';
+import { connectCluster } from '@app/cluster-admin';
+import { FILM_TABLES, type Operation, type RingMember } from '@app/contracts';
+import type { Environment } from '@app/environment';
 import { restoreNodes } from '@app/store/adapters';
-import { startNode, type ClusterMember, type RunningNode } from '@app/store/server';
+import { startNode, type RunningNode } from '@app/store/server';
+import { plainOutput } from '@app/terminal';
 import { tcpNetwork, type WireNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { freePortBlock } from '@app/local-cluster';
 import { eventually } from '../../../local-cluster/src/testing/condition.js';
-import { backUp, type BackupRequest } from '../create/create-restore-point.js';
-import type { BackedUpCluster } from '../create/backed-up-cluster.js';
-import { openBackup } from '../restore/choose-restore-point.js';
-import { clusterOverWire, wirePorts } from '../create/cluster-over-wire.js';
-import { runMachinesCommand } from '../machines-command.js';
+import { readCluster, type BackedUpCluster } from '../create/backed-up-cluster.js';
+import { backUp, type Run } from '../create/create-restore-point.js';
+import { openBackup, type BackupSource } from '../restore/choose-restore-point.js';
 import { exportTable } from '../restore/export.js';
+import { memberOf } from './members.js';
 
 const HOST = '127.0.0.1';
-const ZONES = ['a', 'b', 'c'];
 export const CLUSTER_ID = 'far';
 
 export interface WireClusterOptions {
   readonly clusterId?: string;
+  readonly zones?: readonly string[];
   readonly networkOf?: (node: string) => WireNetwork;
 }
 
 export class WireCluster {
   /** What `backup` printed. */
-  readonly said: string[] = [];
+  readonly printed: string[] = [];
+  readonly output = plainOutput((line) => this.printed.push(line));
   readonly nodes = new Map<string, RunningNode>();
   #joiner: RingMember | null = null;
 
   private constructor(
     /** Removed at the end. The data of node a1 is in `a1`. */
     private readonly scratch: string,
-    readonly members: readonly (ClusterMember & { readonly node: string })[],
-    private readonly options: WireClusterOptions,
+    readonly members: readonly RingMember[],
+    private readonly options: Required<WireClusterOptions>,
   ) {}
 
   static async start(options: WireClusterOptions = {}): Promise<WireCluster> {
@@ -45,10 +47,18 @@ export class WireCluster {
     return cluster;
   }
 
-  /** None of its nodes runs yet. */
-  static async create(options: WireClusterOptions = {}): Promise<WireCluster> {
-    const port = await freePortBlock(HOST, ZONES.length);
-    const members = ZONES.map((zone, index) => ({ node: `${zone}1`, zone: `zone-${zone}`, host: HOST, port: port + index }));
+  /** Starts a cluster of one node. Its backups include the keys in the file `secret`. */
+  static async startOne(): Promise<WireCluster> {
+    const cluster = await WireCluster.start({ zones: ['a'] });
+    fs.writeFileSync(cluster.in('secret'), `${'ab'.repeat(32)}\n`, { mode: 0o600 });
+    return cluster;
+  }
+
+  /** Creates a cluster without starting its nodes. */
+  static async create(given: WireClusterOptions = {}): Promise<WireCluster> {
+    const options = { clusterId: CLUSTER_ID, zones: ['a', 'b', 'c'], networkOf: () => tcpNetwork(), ...given };
+    const port = await freePortBlock(HOST, options.zones.length);
+    const members = options.zones.map((zone, index) => memberOf(`${zone}1`, zone, port + index));
     return new WireCluster(fs.mkdtempSync(path.join(tmpdir(), 'wire-cluster-')), members, options);
   }
 
@@ -66,20 +76,11 @@ export class WireCluster {
   }
 
   async startNode(node: string): Promise<void> {
-    const { zone } = this.members.find((member) => member.node === node)!;
-    const { clusterId = CLUSTER_ID, networkOf = () => tcpNetwork() } = this.options;
-    this.nodes.set(
-      node,
-      await startNode({
-        zone,
-        node,
-        members: this.members,
-        clusterId,
-        directory: this.in(node),
-        tables: FILM_TABLES,
-        network: networkOf(node),
-      }),
-    );
+    const { members } = this;
+    const { clusterId, networkOf } = this.options;
+    const member = members.find((one) => one.node === node) ?? this.#joiner!;
+    const options = { ...member, members, clusterId, directory: this.in(node), tables: FILM_TABLES, network: networkOf(node) };
+    this.nodes.set(node, await startNode(options));
   }
 
   async stopNode(node: string): Promise<void> {
@@ -89,6 +90,15 @@ export class WireCluster {
 
   async add(...films: string[]): Promise<void> {
     for (const film of films) await this.write(film, { kind: 'add', value: new Uint8Array(0) });
+  }
+
+  /** Adds a film, and makes the first node write a checkpoint. From the second checkpoint on, the node trims its log. */
+  async addWithCheckpoint(film: string): Promise<void> {
+    const { engine } = this.nodes.get('a1')!;
+    const before = engine.stats().checkpoints;
+    engine.takeCheckpoint();
+    await this.add(film);
+    await eventually('the checkpoint is complete', () => engine.stats().checkpoints > before, 30_000);
   }
 
   remove(film: string): Promise<void> {
@@ -109,32 +119,20 @@ export class WireCluster {
     return items.map(({ item, value }) => (value.length === 0 ? item : `${item}=${Buffer.from(value).toString()}`));
   }
 
-  /** Starts node c2 and has it join. It stops before it has fetched its rows, so the change stays open until `startJoiner`. */
+  /** Starts node c2 and has it join. It stops before it has fetched its rows, so the change stays open until it is started again. */
   async beginJoin(): Promise<void> {
-    const port = await freePortBlock(HOST, 1);
-    this.#joiner = { node: nodeId('c2'), zone: zoneId('zone-c'), region: 'local', host: HOST, port, weight: 1 };
+    this.#joiner = memberOf('c2', 'c', await freePortBlock(HOST, 1));
     const change = { kind: 'join', member: this.#joiner } as const;
-    await this.startJoiner();
+    await this.startNode('c2');
     await new Promise<void>((resolve, reject) =>
-      this.nodes.get('a1')!.node.members.change(change, 'test', 10_000, (answer) => {
+      this.nodes.get('a1')!.node.members.change(change, 'test', 10_000, (response) => {
         this.nodes.get('c2')!.node.stop();
-        if (answer.ok) resolve();
-        else reject(new Error(answer.reason));
+        if (response.ok) resolve();
+        else reject(new Error(response.reason));
       }),
     );
     await this.stopNode('c2');
     await this.allReach('joint');
-  }
-
-  async startJoiner(): Promise<void> {
-    const {
-      members,
-      options: { clusterId = CLUSTER_ID },
-    } = this;
-    this.nodes.set(
-      'c2',
-      await startNode({ ...this.#joiner!, members, clusterId, directory: this.in('c2'), tables: FILM_TABLES }),
-    );
   }
 
   async allReach(phase: 'joint' | 'stable'): Promise<void> {
@@ -144,24 +142,20 @@ export class WireCluster {
 
   /** Replaces the data of all nodes, which must be stopped, with the lists of that time in the backup. */
   async restoreNodes(atMs: number): Promise<void> {
-    const { chainsIn } = await openBackup(this.in('backup'), atMs, null, () => {});
-    const nodes = this.members.map(({ node, zone, host, port }) => ({
-      member: { node: nodeId(node), zone: zoneId(zone), region: 'local', host, port, weight: 1 },
-      directory: this.in(node),
-    }));
+    const { chainsIn } = await openBackup({ backup: this.in('backup'), atMs }, this.output.warn);
+    const nodes = this.members.map((member) => ({ member, directory: this.in(member.node) }));
     for (const { directory } of nodes) fs.rmSync(directory, { recursive: true });
-    const cluster = { clusterId: this.options.clusterId ?? CLUSTER_ID, replicationFactor: ZONES.length, tables: FILM_TABLES };
+    const cluster = { clusterId: this.options.clusterId, replicationFactor: nodes.length, tables: FILM_TABLES };
     await restoreNodes({ ...cluster, nodes, chains: chainsIn(this.in('fetched')), scratch: this.in('scratch') });
   }
 
-  /** Runs `triptych backup` or `triptych restore`. @returns what it printed   @throws what it throws, or if it exits with an error */
-  async run(...words: string[]): Promise<string[]> {
-    const said: string[] = [];
-    const seeds = this.members.map(({ host, port }) => `${host}:${port}`).join();
-    const environment = { TRIPTYCH_CLUSTER_ID: this.options.clusterId ?? CLUSTER_ID, TRIPTYCH_SEEDS: seeds };
-    const code = await runMachinesCommand(words, environment, null, (line) => said.push(line));
-    if (code !== 0) throw new Error(`exit code ${code}`);
-    return said;
+  /** The variables with which a command reaches this cluster. */
+  get environment(): Environment {
+    return {
+      TRIPTYCH_CLUSTER_ID: this.options.clusterId,
+      TRIPTYCH_SEEDS: this.members.map(({ host, port }) => `${host}:${port}`).join(),
+      ...(fs.existsSync(this.in('secret')) && { TRIPTYCH_SECRET_FILE: this.in('secret') }),
+    };
   }
 
   /** What one node has of the list by itself. */
@@ -171,34 +165,27 @@ export class WireCluster {
     return items.map(({ item }) => item);
   }
 
-  async backedUp(settings: Partial<BackupConfiguration> = {}): Promise<BackedUpCluster> {
-    const seeds = this.members.map(({ host, port }) => ({ host, port }));
-    const configuration: BackupConfiguration = { clusterId: CLUSTER_ID, nodeId: 'backup', seeds, keyFile: null, ...settings };
-    return clusterOverWire(configuration, await wirePorts(configuration, null, 1e9));
+  backedUp(variables: Environment = {}): Promise<BackedUpCluster> {
+    return readCluster(connectCluster(undefined, { ...this.environment, ...variables }), null);
   }
 
-  /** @returns the time of the restore point, ms since 1970 */
-  async backUp(more: Partial<BackupRequest> = {}, settings: Partial<BackupConfiguration> = {}): Promise<number> {
-    const cluster = await this.backedUp(settings);
-    return backUp({
-      cluster,
-      to: this.in('backup'),
-      keyFile: null,
-      keepMs: null,
-      print: (line) => void this.said.push(line),
-      ...more,
-    });
+  /** The defaults of `backUp`. */
+  get request(): Omit<Run, 'cluster'> {
+    const { output } = this;
+    return { to: this.in('backup'), keyFile: null, keepMs: null, everyMs: null, bytesPerSecond: 1e9, output, details: output };
   }
 
-  /** The films in the backup. @param atMs default: the last restore point */
-  async films(atMs: number | null = null): Promise<string[]> {
-    const lines: string[] = [];
-    await exportTable(
-      'favorites',
-      { backup: this.in('backup'), keyFile: null, atMs, warn: (line) => this.said.push(line) },
-      (line) => lines.push(line),
-    );
-    return lines.map((line) => (JSON.parse(line) as { item: string }).item);
+  /** Returns the time of the new restore point, in ms since 1970. */
+  async backUp(more: Partial<Run> = {}, variables: Environment = {}): Promise<number> {
+    return backUp({ ...this.request, cluster: more.cluster ?? (await this.backedUp(variables)), ...more });
+  }
+
+  /** Returns the films in a backup; by default, at the last restore point of the default backup. */
+  async films(source: Partial<BackupSource> = {}): Promise<string[]> {
+    const films: string[] = [];
+    const print = (line: string): void => void films.push((JSON.parse(line) as { item: string }).item);
+    await exportTable('favorites', { backup: this.in('backup'), atMs: null, ...source }, { ...this.output, print });
+    return films;
   }
 
   async end(): Promise<void> {

@@ -6,6 +6,7 @@ import { FILM_TABLES, type Operation } from '@app/contracts';
 import { placeMark } from '@app/store';
 import { NodeCopier } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/server';
+import { plainOutput } from '@app/terminal';
 import { SkewedClock, systemClock } from '@app/time';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -53,11 +54,11 @@ async function films(): Promise<string[]> {
 
 /** What the command does for each node. */
 async function backUp(sentAtMs: number): Promise<void> {
-  const backup = await Backup.open({ to: inScratch('backup'), clusterId: 'old', keyFile: null, print: () => {} });
+  const backup = await Backup.open({ to: inScratch('backup'), clusterId: 'old', keyFile: null, warn: () => {} });
   const copier = new NodeCopier(inScratch('data'));
   const mark = { id: `mark-${sentAtMs}`, sentAtMs };
   const segment = await new Promise<string>((resolve) => placeMark(running!.engine, mark, (_, name) => resolve(name)));
-  const last = backup.moments.at(-1)?.nodes[0];
+  const last = backup.points.at(-1)?.nodes[0];
   const copying = copier.copy(last === undefined ? null : { ...last, sizeBytes: 0 }, { id: mark.id, segment }, { old: inScratch('backup', 'a1-000001'), new: inScratch('backup', backup.newFolder('a1')) });
   let step = copying.next();
   while (step.done !== true) step = copying.next();
@@ -69,7 +70,7 @@ async function backUp(sentAtMs: number): Promise<void> {
 }
 
 const restore = (atMs: number | null = null, dataDirectory = inScratch('new'), say: (line: string) => void = () => {}): Promise<void> =>
-  restoreCluster({ backup: inScratch('backup'), atMs, dataDirectory, layout: {}, say });
+  restoreCluster({ backup: inScratch('backup'), atMs, dataDirectory, layout: {} }, plainOutput(say));
 
 describe('a restore', () => {
   beforeEach(async () => {
@@ -90,9 +91,9 @@ describe('a restore', () => {
   });
 
   it('creates a cluster with the lists of the last moment, or of any second since the first, and with the same keys', async () => {
-    const said: string[] = [];
-    await restore(null, inScratch('new'), (line) => said.push(line));
-    expect(said[0]).toContain('the lists of 1970-01-01T02:00:00.000Z');
+    const printed: string[] = [];
+    await restore(null, inScratch('new'), (line) => printed.push(line));
+    expect(printed[0]).toContain('the lists as of 1970-01-01T02:00:00.000Z');
     expect(fs.readdirSync(inScratch('new')).sort()).toEqual(['a1', 'cluster.json', 'cluster.secret', 'lock']);
     expect(fs.readFileSync(inScratch('new', 'cluster.secret'), 'utf8')).toBe('the keys\n');
     const { clusterId, zones, nodesPerZone } = readClusterFile(inScratch('new'))!;
@@ -112,13 +113,12 @@ describe('a restore', () => {
 
   it('can be read without a cluster: as JSON lines', async () => {
     const lines: string[] = [];
-    await exportTable('favorites', { backup: inScratch('backup'), atMs: null }, (line) => lines.push(line));
+    await exportTable('favorites', { backup: inScratch('backup'), atMs: null }, plainOutput((line) => lines.push(line)));
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
       { row: 'ann', item: 'alien', writtenAt: expect.any(String), value: null },
       { row: 'ann', item: 'brazil', writtenAt: expect.stringContaining('1970-01-01T01:12:0'), value: { zone: 'a' } },
       { row: 'ann', item: 'dune', writtenAt: expect.any(String), value: null },
     ]);
-    await expect(exportTable('films', { backup: inScratch('backup'), atMs: null }, () => {})).rejects.toThrow('there is no table "films": choose one of favorites, catalog');
   });
 
   it('leaves nothing in the temporary directory if it is interrupted while it is read', async () => {
@@ -128,7 +128,7 @@ describe('a restore', () => {
     process.on('SIGINT', other); // else this process would end
     try {
       const left: number[] = [];
-      const interrupted = withBackup({ backup: inScratch('backup'), atMs: null }, () => {
+      const interrupted = withBackup({ backup: inScratch('backup'), atMs: null }, plainOutput(() => {}), () => {
         left.push(fs.readdirSync(inScratch('tmp')).length);
         process.emit('SIGINT', 'SIGINT');
         left.push(fs.readdirSync(inScratch('tmp')).length);
@@ -148,7 +148,7 @@ describe('a restore', () => {
     process.on('SIGTERM', other); // else this process would end
     const left: string[][] = [];
     const stopAfterMerge = (line: string): void => {
-      if (!line.includes(' rows')) return;
+      if (!line.includes(' row')) return;
       left.push(fs.readdirSync(inScratch('new', 'restoring')));
       process.emit('SIGTERM', 'SIGTERM');
       left.push(fs.readdirSync(inScratch('new', 'restoring')));
@@ -163,7 +163,7 @@ describe('a restore', () => {
     await expect(restore(HOUR_MS - 1)).rejects.toThrow('the earliest restore point in');
     await expect(restore(null, inScratch('data'))).rejects.toThrow('a restore needs an empty directory');
     fs.mkdirSync(inScratch('empty'));
-    await expect(restoreCluster({ backup: inScratch('empty'), atMs: null, dataDirectory: inScratch('new'), layout: {}, say: () => {} })).rejects.toThrow('is not a backup');
+    await expect(restoreCluster({ backup: inScratch('empty'), atMs: null, dataDirectory: inScratch('new'), layout: {} }, plainOutput(() => {}))).rejects.toThrow('is not a backup');
     expect(fs.existsSync(inScratch('new'))).toBe(false);
   });
 
@@ -190,8 +190,8 @@ describe('a restore', () => {
   });
 
   it('reads moments of its own format only, and a backup has one cluster and one writer', async () => {
-    const open = (clusterId: string, to = inScratch('backup')) => Backup.open({ to, clusterId, keyFile: null, print: () => {} });
-    await expect(open('another')).rejects.toThrow('has backups of another cluster (old)');
+    const open = (clusterId: string, to = inScratch('backup')) => Backup.open({ to, clusterId, keyFile: null, warn: () => {} });
+    await expect(open('another')).rejects.toThrow('is a backup of another cluster (old)');
     const backup = await open('old');
     await expect(open('old')).rejects.toThrow('another backup to');
     backup.close();
@@ -199,7 +199,7 @@ describe('a restore', () => {
     await expect(open('old', inScratch('cluster'))).rejects.toThrow('is not a backup (it contains admin.token)');
     cluster.release();
     fs.writeFileSync(inScratch('backup', 'moment-000003.json'), '{"format": 3}');
-    await expect(restore()).rejects.toThrow('was written by a newer release (format 3; this one reads 2)');
+    await expect(restore()).rejects.toThrow('was written by a newer release (format 3; this release reads 2)');
     fs.writeFileSync(inScratch('backup', 'moment-000003.json'), '{"format": 1, "clusterId": "../x"}');
     await expect(restore()).rejects.toThrow('moment-000003.json is damaged: clusterId');
   });

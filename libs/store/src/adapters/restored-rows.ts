@@ -13,7 +13,7 @@ import { closed, mergeChains, rowsToFill, type MergeOptions } from './restore-no
 
 const OWNER = { clusterId: 'restored', nodeId: 'reader' };
 
-export interface RestoredRowsOptions extends Pick<MergeOptions, 'chains' | 'onDamaged'> {
+export interface RestoredRowsOptions extends Pick<MergeOptions, 'chains' | 'onMerged' | 'onDamaged'> {
   readonly tables: readonly TableSchema[];
   /** An empty or new working directory. The caller removes it afterwards. */
   readonly directory: string;

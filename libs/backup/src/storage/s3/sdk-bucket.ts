@@ -116,7 +116,7 @@ export class SdkBucket {
       const read = async (index: number): Promise<Buffer> => {
         const bytes = Buffer.allocUnsafe(Math.min(partBytes, size - index * partBytes));
         const { bytesRead } = await source.read(bytes, 0, bytes.length, index * partBytes);
-        if (bytesRead !== bytes.length) throw new Error(`${file} became shorter`);
+        if (bytesRead !== bytes.length) throw new Error(`${file} was truncated during the upload`);
         return bytes;
       };
       if (size <= partBytes) return await this.#put(key, await read(0), { Metadata: metadata });

@@ -1,8 +1,8 @@
 /** `restore` into a running cluster, as a production deployment runs it. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { keepBackingUp } from '../create/continuous-backup.js';
-import { restoreCluster } from '@app/local-cluster';
 import { WireCluster } from '../testing/wire-cluster.js';
+import { triptych } from '../../../../apps/cli/src/testing/triptych.js';
 
 const RATINGS = { table: 'ratings', row: 'ann' };
 const NOTHING_LOST = expect.stringMatching(
@@ -17,7 +17,13 @@ beforeEach(async () => {
 afterEach(() => cluster.end());
 
 const textOf = (ms: number): string => new Date(ms).toISOString();
-const restore = (...words: string[]): Promise<string[]> => cluster.run('restore', '--from', cluster.in('backup'), ...words);
+/** Returns the warnings, followed by the result. Throws if the command fails. */
+async function run(...args: string[]): Promise<string[]> {
+  const { code, lines, errors } = await triptych(args, cluster.environment);
+  if (code !== 0) throw new Error(errors.join('\n'));
+  return [...errors, ...lines];
+}
+const restore = (...args: string[]): Promise<string[]> => run('restore', '--from', cluster.in('backup'), ...args);
 const rate = (film: string, stars: string): Promise<void> =>
   cluster.write(film, { kind: 'add', value: Buffer.from(stars) }, RATINGS);
 
@@ -26,14 +32,13 @@ it('a time after the last restore point is rejected, with the last time that can
   const lastMs = await cluster.backUp();
   const error = `can be restored up to ${textOf(lastMs)}`;
   for (const atMs of [lastMs + 1, lastMs + 3_600_000]) {
-    await expect(cluster.films(atMs)).rejects.toThrow(error);
+    await expect(cluster.films({ atMs })).rejects.toThrow(error);
     await expect(restore('--user', 'ann', '--at', textOf(atMs))).rejects.toThrow(error);
     await expect(restore('--table', 'favorites', '--at', textOf(atMs))).rejects.toThrow(error);
     await expect(restore('--undo-removals', textOf(lastMs), textOf(atMs))).rejects.toThrow(error);
-    const request = { backup: cluster.in('backup'), atMs, dataDirectory: cluster.in('new'), layout: {}, say: () => {} };
-    await expect(restoreCluster(request)).rejects.toThrow(error);
+    await expect(restore('--data', cluster.in('new'), '--at', textOf(atMs))).rejects.toThrow(error);
   }
-  expect(await cluster.films(lastMs)).toEqual(['alien']);
+  expect(await cluster.films({ atMs: lastMs })).toEqual(['alien']);
 });
 
 describe('restore --undo-removals', () => {
@@ -54,8 +59,8 @@ describe('restore --undo-removals', () => {
     await cluster.remove('removed-after');
     await cluster.backUp();
 
-    const words = ['--undo-removals', textOf(fromMs), textOf(toMs)];
-    expect((await restore(...words, '--dry-run')).toSorted()).toEqual([
+    const args = ['--undo-removals', textOf(fromMs), textOf(toMs)];
+    expect((await restore(...args, '--dry-run')).toSorted()).toEqual([
       '4 items would be put back, in 2 lists',
       'favorites of ann: would put back alien',
       'favorites of ann: would put back contact',
@@ -63,37 +68,37 @@ describe('restore --undo-removals', () => {
       'ratings of ann: would put back alien',
     ]);
     expect(await cluster.list()).toEqual(['brazil', 'dune', 'fargo']);
-    expect(await restore(...words)).toEqual(['4 items put back, in 2 lists']);
+    expect(await restore(...args)).toEqual(['4 items put back, in 2 lists']);
     expect(await cluster.list()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead', 'fargo']);
     expect(await cluster.list('ratings')).toEqual(['alien=5']);
   });
 
   it('works beside a continuous backup: it waits for the next run, and `backup` can be run too', async () => {
-    const ending = new AbortController();
+    const controller = new AbortController();
     const covered: number[] = [];
     await cluster.add('alien', 'brazil');
     const running = keepBackingUp({
-      to: cluster.in('backup'),
-      keyFile: null,
-      keepMs: null,
+      ...cluster.request,
       everyMs: 2_000,
-      ending: ending.signal,
-      print: () => {},
+      signal: controller.signal,
       readCluster: () => cluster.backedUp(),
-      report: ({ coveredMs }) => void (typeof coveredMs === 'number' && covered.push(coveredMs)),
+      report: ({ coveredMs = null }) => {
+        if (coveredMs !== null) covered.push(coveredMs);
+        return { coveredMs: covered.at(-1) ?? null, withinMs: null, failure: null };
+      },
     });
     try {
       await vi.waitUntil(() => covered.length > 0, WAIT);
       await cluster.remove('alien');
       const removedMs = Date.now();
       await vi.waitUntil(() => Date.now() > removedMs + 300, WAIT);
-      const said = await restore('--undo-removals', textOf(covered[0]!), textOf(Date.now()));
-      expect(said.at(-1)).toBe('1 item put back, in 1 list');
+      const printed = await restore('--undo-removals', textOf(covered[0]!), textOf(Date.now()));
+      expect(printed.at(-1)).toBe('1 item put back, in 1 list');
       await cluster.add('contact');
-      await cluster.run('backup', '--to', cluster.in('backup'));
+      await run('backup', '--to', cluster.in('backup'));
       expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
     } finally {
-      ending.abort();
+      controller.abort();
       await running;
     }
   });
@@ -139,7 +144,7 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
   const before = await cluster.list();
   const doubt = 'favorites of ann: lost may have been removed since the backup';
   expect((await restore('--table', 'favorites', '--dry-run')).toSorted()).toEqual([
-    '2 items would be put back and 2 removed again, in 2 lists',
+    '2 items would be put back and 2 removed, in 2 lists',
     doubt,
     'favorites of ann: would put back lost',
     'favorites of ann: would put back removed-and-added',
@@ -147,7 +152,7 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
     'favorites of bob: would remove only',
   ]);
   expect(await cluster.list()).toEqual(before);
-  expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed again, in 2 lists']);
+  expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed, in 2 lists']);
   expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
   expect(await cluster.list('favorites', 'bob')).toEqual([]);
   expect(await restore('--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);

@@ -1,17 +1,19 @@
-/** Backups of a cluster whose store nodes can only be reached over the network. */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { PATTERNS } from '@app/contracts';
 import { lastBackupMs, processIdentity } from '@app/store';
+import { plainOutput } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, tlsNetwork, WireClient, WireServer } from '@app/wire';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { readClusterFile } from '@app/cluster-admin';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { connectCluster, readClusterFile, type ClusterRecord } from '@app/cluster-admin';
 import { DirectoryStorage } from '../storage/directory-storage.js';
 import { restoreCluster } from '@app/local-cluster';
+import { readReport } from './backup-report.js';
+import { runBackup } from './run-backup.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
 
 describe('a backup over the network', () => {
@@ -32,10 +34,10 @@ describe('a backup over the network', () => {
     await cluster.backUp();
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
     await cluster.add('contact');
-    cluster.said.length = 0;
+    cluster.printed.length = 0;
     await cluster.backUp();
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
-    expect(cluster.said).toEqual(
+    expect(cluster.printed).toEqual(
       expect.arrayContaining(['a1', 'b1', 'c1'].map((node) => expect.stringMatching(`^${node}: 1 new file, `) as unknown)),
     );
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('a1'))).toEqual(['a1-000001']);
@@ -55,18 +57,18 @@ describe('a backup over the network', () => {
   it('can do without one zone, which may go while it is copied, but not without two', async () => {
     await cluster.stopNode('c1');
     await cluster.backUp();
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
+    expect(cluster.printed).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
     await cluster.startNode('c1');
     await cluster.allVote();
     await cluster.add('contact');
     const restarts: Promise<void>[] = [];
     const print = (line: string): void => {
-      cluster.said.push(line);
+      cluster.printed.push(line);
       if (line.startsWith('a1: ')) restarts.push(cluster.stopNode('b1').then(() => cluster.startNode('b1')));
     };
-    await cluster.backUp({ print });
+    await cluster.backUp({ details: plainOutput(print) });
     await Promise.all(restarts);
-    expect(cluster.said).toContainEqual(expect.stringMatching(/^b1 could not be copied \(.*\); skipping this node$/));
+    expect(cluster.printed).toContainEqual(expect.stringMatching(/^b1 could not be copied \(.*\); skipping this node$/));
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
 
     await cluster.stopNode('b1');
@@ -78,7 +80,7 @@ describe('a backup over the network', () => {
 
   it('that was interrupted goes on with the files that are missing or damaged', async () => {
     const interrupted = async (): Promise<[name: string, inode: number][]> => {
-      await expect(cluster.backUp({ ending: AbortSignal.abort() })).rejects.toThrow('aborted');
+      await expect(cluster.backUp({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
       expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);
       return [...filesOf('a1')];
     };
@@ -104,38 +106,31 @@ describe('a backup over the network', () => {
     await firstValueFrom(old.listen({ host, port }));
     try {
       await cluster.backUp();
-      expect(cluster.said).toContain(
-        'c1 cannot be backed up (it runs an older release, which has no backups over the network: upgrade it); skipping this node',
+      expect(cluster.printed).toContain(
+        'c1 cannot be backed up (it runs a release that does not support backups over the network: upgrade it); skipping this node',
       );
     } finally {
       await lastValueFrom(old.drain(0), { defaultValue: null });
     }
   });
 
-  it('can be restored by npm start, with new keys if it has none', async () => {
+  it('can be restored as a local cluster, with new keys if it has none', async () => {
     await cluster.backUp();
-    expect(cluster.said[0]).toContain('does not get the keys that sign the tokens of devices');
-    const said: string[] = [];
+    expect(cluster.printed[0]).toContain('omits the keys that sign session tokens');
     const restore = (name: string): Promise<void> =>
-      restoreCluster({
-        backup: cluster.in('backup'),
-        atMs: null,
-        dataDirectory: cluster.in(name),
-        layout: {},
-        say: (line) => said.push(line),
-      });
+      restoreCluster({ backup: cluster.in('backup'), atMs: null, dataDirectory: cluster.in(name), layout: {} }, cluster.output);
     await restore('without');
     expect(readClusterFile(cluster.in('without'))).toMatchObject({ zones: 3, nodesPerZone: 1 });
-    expect(said).toContainEqual(expect.stringContaining('has no keys'));
+    expect(cluster.printed).toContainEqual(expect.stringContaining('has no keys'));
     fs.writeFileSync(cluster.in('keys'), 'the keys\n');
-    await cluster.backUp({}, { secretFile: cluster.in('keys') });
+    await cluster.backUp({}, { TRIPTYCH_SECRET_FILE: cluster.in('keys') });
     await restore('with');
     expect(fs.readFileSync(cluster.in('with', 'cluster.secret'), 'utf8')).toBe('the keys\n');
   });
 
-  it('says why nobody answers', async () => {
-    await expect(cluster.backUp({}, { clusterId: 'other' })).rejects.toThrow(
-      /no store node answers:\n127.0.0.1:\d+: The peer belongs to another cluster/,
+  it('says why no node responds', async () => {
+    await expect(cluster.backUp({}, { TRIPTYCH_CLUSTER_ID: 'other' })).rejects.toThrow(
+      /no store node responds:\n127.0.0.1:\d+: The peer belongs to another cluster/,
     );
   });
 });
@@ -153,11 +148,13 @@ it('with TLS, a backup has a certificate of its own, which reads everything and 
   const cluster = await WireCluster.start({ networkOf: (node) => networkOf('store', node) });
   try {
     await cluster.add('alien');
-    await cluster.backUp({}, { tls: { mode: 'required', directory: directoryOf('backup', 'backup') } });
+    await cluster.backUp({}, { TRIPTYCH_TLS: 'required', TRIPTYCH_TLS_DIR: directoryOf('backup', 'backup') });
     expect(await cluster.films()).toEqual(['alien']);
     await expect(
-      cluster.backUp({}, { nodeId: 'app', tls: { mode: 'required', directory: directoryOf('gateway', 'app') } }),
-    ).rejects.toThrow(/does not match its certificate.*needs a certificate of that name: npx triptych certificates backup\/app/);
+      cluster.backUp({}, { TRIPTYCH_NODE_ID: 'app', TRIPTYCH_TLS: 'required', TRIPTYCH_TLS_DIR: directoryOf('gateway', 'app') }),
+    ).rejects.toThrow(
+      /does not match its certificate.*needs a certificate for backup\/app: npx triptych certificates backup\/app/,
+    );
 
     const { address, context } = cluster.nodes.get('a1')!;
     const ask = async (role: string, name: string, pattern: string): Promise<unknown> => {
@@ -180,4 +177,34 @@ it('with TLS, a backup has a certificate of its own, which reads everything and 
     await cluster.end();
     fs.rmSync(certificates, { recursive: true });
   }
+});
+
+it('a backup of a local cluster skips stopped nodes, is reported, and keeps the layout, TLS mode and keys', async () => {
+  const data = fs.mkdtempSync(path.join(tmpdir(), 'local-backup-'));
+  onTestFinished(() => fs.rmSync(data, { recursive: true }));
+  const certificates = path.join(data, 'certificates');
+  const a1 = { role: 'store', name: 'a1' };
+  makeCertificates({ directory: certificates, clusterId: CLUSTER_ID, processes: [a1], nowMs: Date.now() });
+  const networkOf = () => tlsNetwork({ mode: 'required', directory: certificateDirectory(certificates, a1), clock: systemClock });
+  const cluster = await WireCluster.start({ zones: ['a'], networkOf });
+  onTestFinished(() => cluster.end());
+  await cluster.add('alien');
+  const keys = { 'cluster.secret': 'the keys', 'auth.key': '{"kty":"EC"}' };
+  for (const [name, text] of Object.entries(keys)) fs.writeFileSync(path.join(data, name), text);
+  const store = { ...cluster.members[0], ...a1, state: 'running' };
+  const settings = { zones: 1, nodesPerZone: 2, tls: 'required' };
+  const processes = [{ ...store, name: 'a2', state: 'paused' }, store];
+  const status = async () =>
+    ({ ...settings, clusterId: CLUSTER_ID, replicationFactor: 1, processes }) as unknown as ClusterRecord;
+
+  await runBackup({ ...connectCluster(data, {}), status }, { ...cluster.request, release: null }, cluster.output);
+  expect(cluster.printed).toContain('a2 cannot be backed up (it is not running); skipping this node');
+  expect(await cluster.films()).toEqual(['alien']);
+  expect(readReport(data)).toEqual({ [cluster.in('backup')]: { coveredMs: expect.any(Number), withinMs: null, failure: null } });
+  await restoreCluster(
+    { backup: cluster.in('backup'), atMs: null, dataDirectory: cluster.in('new'), layout: {} },
+    cluster.output,
+  );
+  expect(readClusterFile(cluster.in('new'))).toMatchObject(settings);
+  for (const [name, text] of Object.entries(keys)) expect(fs.readFileSync(cluster.in('new', name), 'utf8')).toBe(text);
 });

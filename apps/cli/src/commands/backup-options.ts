@@ -1,0 +1,41 @@
+/** Options and arguments that `backup`, `restore` and `export` share. */
+import { Option } from '@commander-js/extra-typings';
+import { type ClusterConnection, connectCluster } from '@app/cluster-admin';
+import { FILM_TABLES } from '@app/contracts';
+import { backupLocation, localPath, readTime, TIME_EXPECTED } from '@app/environment';
+import { UsageError } from '@app/terminal';
+import type { Context } from '../context.js';
+
+export const fromOption = () =>
+  new Option('--from <dir>', 'the backup: a directory, or s3://BUCKET/PREFIX')
+    .argParser((text) => backupLocation(text, '--from'))
+    .makeOptionMandatory();
+
+export const atOption = () =>
+  new Option('--at <time>', 'use the lists as of this time (default: the latest restore point)').argParser((text) =>
+    timeOf('--at', text),
+  );
+
+export const keyFileOption = () => new Option('--key-file <file>', 'key of an encrypted backup (default: TRIPTYCH_BACKUP_KEY)');
+
+/** Unlike an empty variable, an empty flag is an error: `--key-file "$KEY"` must not produce an unencrypted backup. */
+export function keyFileOf(flag: string | undefined, { environment }: Context): string | null {
+  if (flag !== undefined) return localPath(flag, '--key-file');
+  return environment['TRIPTYCH_BACKUP_KEY'] ? localPath(environment['TRIPTYCH_BACKUP_KEY'], 'TRIPTYCH_BACKUP_KEY') : null;
+}
+
+/** Leaves the key variable to `keyFileOf`, which ignores it if the flag is given. */
+export const clusterOf = (data: string | undefined, { environment }: Context): ClusterConnection =>
+  connectCluster(data, { ...environment, TRIPTYCH_BACKUP_KEY: undefined });
+
+export function timeOf(option: string, text: string): number {
+  const ms = readTime(text);
+  if (ms !== undefined) return ms;
+  throw new UsageError(`${option} is ${JSON.stringify(text)}: expected ${TIME_EXPECTED}`);
+}
+
+export function readTable(text: string): string {
+  const names: string[] = FILM_TABLES.map(({ name }) => name);
+  if (names.includes(text)) return text;
+  throw new UsageError(`there is no table ${JSON.stringify(text)}: choose one of ${names.join(', ')}`);
+}

@@ -1,0 +1,108 @@
+/** Restores lists from a backup into a running cluster. */
+import type { ClusterConnection } from '@app/cluster-admin';
+import { zoneId, type RowKey } from '@app/contracts';
+import { backupConfiguration } from '@app/environment';
+import type { RestoredRows } from '@app/store/adapters';
+import { connectListStore, whenReady, type ListStoreConnectionOptions } from '@app/store-client';
+import { CommandError, counted, type Output } from '@app/terminal';
+import { timeOf } from '../format/restore-point.js';
+import { orFail } from '../storage/backup-storage.js';
+import type { BackupSource } from './choose-restore-point.js';
+import { ListChanges, type ChangeOptions, type Rows } from './list-changes.js';
+import { putBack, rowsOfUser, wholeRow } from './put-back.js';
+import { countRows, inTurns, withBackup } from './read-backup.js';
+import { withRemovals } from './removed-between.js';
+import { repairRow, type RepairedStore } from './repair-row.js';
+
+/** What to restore. Times are in ms since 1970. */
+export type RestoreScope =
+  | { readonly kind: 'user'; readonly user: string }
+  | { readonly kind: 'table'; readonly table: string; readonly withRemoved: boolean }
+  | { readonly kind: 'removals'; readonly fromMs: number; readonly toMs: number };
+
+export interface ListRestoreRequest extends BackupSource {
+  readonly scope: RestoreScope;
+  /** Lists the changes without making them. */
+  readonly isDryRun: boolean;
+}
+
+/** @throws CommandError if the backup cannot be read, or any change could not be made */
+export async function restoreLists(connection: ClusterConnection, request: ListRestoreRequest, output: Output): Promise<void> {
+  const { scope, isDryRun } = request;
+  const target = { cluster: await storeOptionsOf(connection), isDryRun, output };
+  if (scope.kind === 'removals') {
+    return withRemovals({ ...request, ...scope }, output, async ({ rows, gap }) => {
+      await change(target, rows, putBack);
+      if (gap === null) return;
+      throw new CommandError(
+        `the backup lacks part of the logs ${gap}, so items that were both added and removed in that period ` +
+          'may be missing; all other items are complete',
+      );
+    });
+  }
+  await withBackup(request, output, async (rows, { atMs }) => {
+    const asOf = `as of ${timeOf(atMs)}`;
+    if (scope.kind === 'user') {
+      if (rowsOfUser(rows, scope.user).next().done === true) output.print(`the backup has no items for ${scope.user} ${asOf}`);
+      return change(target, rowsOfUser(rows, scope.user), putBack);
+    }
+    const table = { ...target, total: await countRows(rows, scope.table) };
+    const keys = keysOf(rows, scope.table);
+    if (scope.withRemoved) return change(table, keys, (store, { key }, options) => putBack(store, wholeRow(rows, key), options));
+    const ifUnchanged = `found no lost writes in the backup ${asOf}: if data was lost before then, choose an earlier time with --at`;
+    return change({ ...table, ifUnchanged }, keys, (store, { key }, options) => repairRow(store, rows, key, options));
+  });
+}
+
+/** Includes rows that are empty in the backup, because the cluster may still have their last items. */
+async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
+  for await (const key of inTurns(rows.rowsOf(table))) yield { key };
+}
+
+async function storeOptionsOf(connection: ClusterConnection): Promise<ListStoreConnectionOptions> {
+  // During a migration from Cassandra, the seeds of a local cluster are not its store nodes.
+  const stores = connection.dataDirectory && (await connection.status()).processes.filter(({ role }) => role === 'store');
+  const variables = connection.variables();
+  const { clusterId, seeds, nodeId: nodeName } = backupConfiguration(variables);
+  const network = await orFail('TRIPTYCH_TLS_DIR', () => connection.network());
+  return { seeds: stores || seeds, clusterId, nodeName, zone: zoneId(variables['TRIPTYCH_ZONE'] ?? ''), network };
+}
+
+interface Target {
+  readonly cluster: ListStoreConnectionOptions;
+  readonly isDryRun: boolean;
+  readonly output: Output;
+  /** The number of lists, if it is known. */
+  readonly total?: number;
+  /** Printed if the restore completes without any change. */
+  readonly ifUnchanged?: string;
+}
+
+async function change<Row extends { readonly key: RowKey }>(
+  { cluster, isDryRun, output, total, ifUnchanged }: Target,
+  rows: Rows<Row>,
+  changeRow: (store: RepairedStore, row: Row, options: ChangeOptions) => Promise<void>,
+): Promise<void> {
+  const changes = new ListChanges(isDryRun, output);
+  const connection = connectListStore(cluster);
+  const progress = output.progress({ label: 'restoring', unit: 'lists', total });
+  let done = 0;
+  try {
+    await whenReady(connection);
+    await changes.apply(rows, (row, options) => {
+      progress.update({ done: done++, detail: changes.summary });
+      return changeRow(connection.store, row, options);
+    });
+    if (ifUnchanged !== undefined && changes.isEmpty) output.print(ifUnchanged);
+  } catch (error) {
+    throw new CommandError(`the restore is incomplete; run it again to resume: ${(error as Error).message}`, { cause: error });
+  } finally {
+    progress.end();
+    connection.close();
+    output.print(changes.summary);
+  }
+  if (changes.fullLists > 0)
+    throw new CommandError(
+      `${counted(changes.fullLists, 'list has', 'lists have')} no room for all restored items; the others are complete`,
+    );
+}
