@@ -1,8 +1,17 @@
-import { defineConfig } from 'vitest/config';
+import { readFileSync } from 'node:fs';
+import { earlyFilesFirst } from './test/support/file-order.js';
+import { testConfig } from './vitest.config.base.js';
 
-/** End-to-end tests: real processes, sockets and disks, so one file at a time. Run by `npm test`, after the build. */
-export default defineConfig({
-  resolve: { tsconfigPaths: true },
-  oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-  test: { globals: true, include: ['test/**/*.e2e-spec.ts'], fileParallelism: false, testTimeout: 120_000, hookTimeout: 120_000 },
+/** End-to-end tests with real processes, sockets and disks. Part of `npm test`; they need the build. */
+export default testConfig({
+  include: ['test/**/*.e2e-spec.ts'],
+  // The warm-up nearly doubles the cost of starting a process. drain.e2e-spec.ts and test/overload turn it on.
+  env: { TRIPTYCH_WARM_UP: 'off' },
+  // One worker runs all files, so that they can share a cluster. Its users run last, so that it is never idle.
+  fileParallelism: false,
+  isolate: false,
+  globalSetup: ['test/support/shared-cluster-directory.ts'],
+  sequence: { sequencer: earlyFilesFirst((file) => !readFileSync(file, 'utf8').includes('sharedCluster')) },
+  testTimeout: 120_000,
+  hookTimeout: 120_000,
 });

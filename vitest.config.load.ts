@@ -1,17 +1,9 @@
-import { defineConfig } from 'vitest/config';
+import { testConfig } from './vitest.config.base.js';
 
-/**
- * Measurements of speed, which need an idle machine. Run by hand with `npm run test:load`, after `npm run build`; not in CI, where they
- * would measure the machine's other users.
- */
-export default defineConfig({
-  resolve: { tsconfigPaths: true },
-  oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-  test: {
-    globals: true,
-    include: ['{apps,libs,test,bench}/**/*.load-spec.ts'],
-    fileParallelism: false,
-    testTimeout: 10 * 60_000,
-    hookTimeout: 10 * 60_000,
-  },
+/** Speed measurements: `npm run test:load`, after `npm run build`. They need an idle machine, so CI does not run them. */
+export default testConfig({
+  include: ['{apps,libs,test,bench}/**/*.load-spec.ts'],
+  fileParallelism: false,
+  testTimeout: 10 * 60_000,
+  hookTimeout: 10 * 60_000,
 });

@@ -1,16 +1,13 @@
-import { defineConfig } from 'vitest/config';
+import { testConfig } from './vitest.config.base.js';
 
-/** The long suite: more seeds, more runs, power loss on loop-mounted images. Run by `npm run test:long`. */
-export default defineConfig({
-  resolve: { tsconfigPaths: true },
-  oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-  test: {
-    globals: true,
-    include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
-    // These tests start hundreds of processes. The end-to-end tests and test/overload cover the warm-up.
-    env: { TRIPTYCH_WARM_UP: 'off' },
-    fileParallelism: false,
-    testTimeout: 30 * 60_000,
-    hookTimeout: 10 * 60_000,
-  },
+/** The long tests. Part of `npm run test:long`; they need the build. */
+export default testConfig({
+  include: ['{apps,libs,test,bench}/**/*.long-spec.ts'],
+  // These tests start hundreds of processes. drain.e2e-spec.ts and test/overload cover the warm-up.
+  env: { TRIPTYCH_WARM_UP: 'off' },
+  fileParallelism: false,
+  // For tests marked `concurrent`: one for each core of CI.
+  maxConcurrency: 2,
+  testTimeout: 30 * 60_000,
+  hookTimeout: 10 * 60_000,
 });

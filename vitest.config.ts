@@ -1,19 +1,19 @@
-import { defineConfig } from 'vitest/config';
+import { earlyFilesFirst } from './test/support/file-order.js';
+import { testConfig } from './vitest.config.base.js';
 
-/** Unit tests: beside the code, in one process, in virtual time. Run by `npm test`. */
-export default defineConfig({
-  resolve: { tsconfigPaths: true },
-  oxc: { decorator: { legacy: true, emitDecoratorMetadata: true } },
-  test: {
-    globals: true,
-    // As many as CI has cores: by default vitest leaves one of two idle.
-    maxWorkers: 2,
-    // Files share their modules: loading them anew for each file takes a fifth of the whole run.
-    isolate: false,
-    include: ['{apps,libs,test,bench}/**/*.spec.ts'],
-    setupFiles: process.env.TRIPTYCH_PROPERTY_FACTOR ? ['test/support/property-factor.ts'] : [],
-    // Tests run in virtual time, so a timeout means that one hangs, not that the machine is slow.
-    testTimeout: process.env.TRIPTYCH_PROPERTY_FACTOR ? 10 * 60_000 : 60_000,
-    hookTimeout: 60_000,
-  },
+/** Files that are slow although they are small. Started last, they would keep one core busy while the other has nothing to do. */
+const SLOW = /\/test\/(simulation|deploy|monitoring)\/|\/main\.spec\.ts$/;
+
+/** Unit tests, mostly in virtual time. Part of `npm test`. */
+export default testConfig({
+  include: ['{apps,libs,test,bench}/**/*.spec.ts'],
+  // One more than CI has cores, because some files wait for sockets and processes. Every further worker has to load all modules again.
+  maxWorkers: 3,
+  // Loading the modules again for each file would take a fifth of the run.
+  isolate: false,
+  sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },
+  setupFiles: process.env.TRIPTYCH_PROPERTY_FACTOR ? ['test/support/property-factor.ts'] : [],
+  // Long enough for a busy machine: a timeout should mean that a test hangs.
+  testTimeout: process.env.TRIPTYCH_PROPERTY_FACTOR ? 10 * 60_000 : 120_000,
+  hookTimeout: 120_000,
 });

@@ -3,8 +3,8 @@
  * the slowest files, the time of each stage, each failure, and `N passed, N failed`. Lint, format, type check and build count as one test each.
  */
 import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
@@ -16,6 +16,8 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const LONG_PROPERTY_FACTOR = 5;
 
 const SLOWEST_FILES_SHOWN = 10;
+/** Leaves a background stage about a tenth of a busy core: little enough for tests with deadlines, and enough not to time out. */
+const BACKGROUND_NICENESS = 10;
 
 /** A stage that takes longer is stuck, for example in a busy loop, which a test's own timeout cannot interrupt. */
 const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: 50 * 60_000, mutants: 50 * 60_000 };
@@ -23,8 +25,18 @@ const STAGE_TIMEOUT_MS = { short: 25 * 60_000, long: 50 * 60_000, mutants: 50 * 
 /** Process groups of the running stages. */
 const groups = new Set();
 
+function lowerPriority(pid) {
+  try {
+    setPriority(pid, BACKGROUND_NICENESS);
+    // Linux divides the CPU between sessions first, and each stage has its own.
+    writeFileSync(`/proc/${pid}/autogroup`, String(BACKGROUND_NICENESS));
+  } catch {
+    // Other systems have no such file.
+  }
+}
+
 /** Runs a command in its own process group, so that it can be killed with everything it started. Returns its exit code. */
-function run(command, args, write, variables = {}) {
+function run(command, args, { write, isBackground }, variables = {}) {
   const child = spawn(command, args, {
     cwd: root,
     env: { ...environment, ...variables },
@@ -32,6 +44,7 @@ function run(command, args, write, variables = {}) {
     detached: true,
   });
   if (child.pid !== undefined) groups.add(child.pid);
+  if (child.pid !== undefined && isBackground) lowerPriority(child.pid);
   child.stdout.on('data', write);
   child.stderr.on('data', write);
   const timeoutMs = STAGE_TIMEOUT_MS[process.argv[2]];
@@ -53,13 +66,13 @@ function run(command, args, write, variables = {}) {
 
 /**
  * @typedef {{ passed: number, failed: number, failures?: string[], files?: { file: string, ms: number }[] }} Result
- * @typedef {{ name: string, run(write: (output: string | Buffer) => void): Promise<Result> }} Stage
+ * @typedef {{ name: string, run(lane: { write(output: string | Buffer): void, isBackground: boolean }): Promise<Result> }} Stage
  */
 
 /** @returns {Stage} */
 const check = (name, command, ...args) => ({
   name,
-  run: async (write) => ((await run(command, args, write)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }),
+  run: async (lane) => ((await run(command, args, lane)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }),
 });
 
 /** Sums up a vitest report. A file that could not be loaded counts as one failure, and so does a run that failed without a failed test. */
@@ -88,13 +101,13 @@ export function failuresOf(report) {
 /** @returns {Stage} */
 const tests = (name, args, variables = {}) => ({
   name,
-  async run(write) {
+  async run(lane) {
     const reports = mkdtempSync(path.join(tmpdir(), 'triptych-test-'));
     const file = path.join(reports, 'report.json');
     const exitCode = await run(
       pinnedNode,
       ['node_modules/vitest/vitest.mjs', 'run', ...args, '--reporter=default', '--reporter=json', `--outputFile.json=${file}`],
-      write,
+      lane,
       // With CI set, a missing snapshot fails instead of being written.
       { CI: '1', ...variables },
     );
@@ -121,32 +134,45 @@ const lint = check('lint', 'oxlint', '--type-aware', 'apps', 'libs', 'test', 'be
 const format = check('format', 'oxfmt', '--check');
 const typeCheck = check('type check', pinnedNode, 'node_modules/typescript-7/bin/tsc');
 
+const LONG = ['--config', 'vitest.config.long.ts'];
+/** Long tests that only compute, so that a busy machine cannot change their result. */
+const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
+
 /**
- * The lanes of each suite. They run side by side after the build, and the stages of one lane run in order.
- * @type {Record<string, Stage[][]>}
+ * The lanes of each suite run side by side after the build, and the stages of one lane run in order. Background lanes use the CPU time
+ * that tests with real processes leave while they wait.
+ * @type {Record<string, { stages: Stage[], isBackground?: boolean }[]>}
  */
 const SUITES = {
-  short: [[tests('unit tests', [])], [tests('end-to-end tests', ['--config', 'vitest.config.e2e.ts']), lint, format, typeCheck]],
-  long: [
-    [
-      tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
-      tests('long tests', ['--config', 'vitest.config.long.ts']),
-    ],
+  short: [
+    { stages: [tests('unit tests', [])] },
+    { stages: [tests('end-to-end tests', ['--config', 'vitest.config.e2e.ts'])] },
+    { stages: [lint, format, typeCheck], isBackground: true },
   ],
-  mutants: [[tests('every planted bug', ['test/mutants', '--config', 'vitest.config.long.ts'], { TRIPTYCH_ALL_MUTANTS: '1' })]],
+  long: [
+    { stages: [tests('long tests with real processes', [...LONG, ...COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`)])] },
+    {
+      stages: [
+        tests('properties, more runs', PROPERTY_FOLDERS, { TRIPTYCH_PROPERTY_FACTOR: String(LONG_PROPERTY_FACTOR) }),
+        tests('planted bugs and simulations', [...LONG, ...COMPUTING]),
+      ],
+      isBackground: true,
+    },
+  ],
+  mutants: [{ stages: [tests('every planted bug', [...LONG, 'test/mutants/'], { TRIPTYCH_ALL_MUTANTS: '1' })] }],
 };
 
 const seconds = (ms) => `${(ms / 1000).toFixed(1)} s`;
 
 /** Runs stages in order. If `isLive`, their output appears as it is written; otherwise it appears when each stage ends. */
-async function runLane(stages, isLive) {
+async function runLane({ stages, isBackground = false }, isLive) {
   const results = [];
   for (const stage of stages) {
     const held = [];
     const write = (output) => (isLive ? process.stdout.write(output) : held.push(Buffer.from(output)));
     write(`\n== ${stage.name}\n`);
     const startMs = performance.now();
-    const { passed, failed, failures = [], files = [] } = await stage.run(write);
+    const { passed, failed, failures = [], files = [] } = await stage.run({ write, isBackground });
     const line = `${failed === 0 ? 'ok    ' : 'FAILED'}  ${stage.name}: ${passed} passed, ${failed} failed, ${seconds(performance.now() - startMs)}`;
     write(`== ${line}\n`);
     process.stdout.write(Buffer.concat(held));
@@ -175,8 +201,8 @@ async function main() {
     });
 
   const startMs = performance.now();
-  const built = await runLane([build], true);
-  const lanes = await Promise.all(SUITES[process.argv[2]].map((stages, index) => runLane(stages, index === 0)));
+  const built = await runLane({ stages: [build] }, true);
+  const lanes = await Promise.all(SUITES[process.argv[2]].map((lane, index) => runLane(lane, index === 0)));
   const results = [...built, ...lanes.flat()];
 
   const slowest = results.flatMap(({ files }) => files).sort((a, b) => b.ms - a.ms);

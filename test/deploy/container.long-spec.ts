@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { isTurn } from '../support/by-turns.js';
+import { isSelected } from '../support/rotation.js';
 import { lacks } from '../support/capability.js';
 import { DebianRoot } from '../support/debian-root.js';
 
@@ -18,7 +18,7 @@ const suite = /^docker\.io\/library\/node:\d+-([a-z]+)-slim$/.exec(argumentsOf('
 let root: DebianRoot | null = null;
 let packed = '';
 beforeAll(async () => {
-  if (!isTurn(2)) return;
+  if (!isSelected('test/deploy/container.long-spec.ts')) return;
   root = await DebianRoot.make(suite).catch((error: Error) => {
     lacks('debian', `an empty one cannot be made: ${error.message.slice(0, 500)}`);
     return null;
@@ -31,7 +31,7 @@ afterAll(() => {
   if (packed !== '') rmSync(packed, { recursive: true, force: true });
 });
 
-it.runIf(isTurn(2))('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
+it.runIf(isSelected('test/deploy/container.long-spec.ts'))('the image is built by its steps, and runs without a network and without root', async ({ skip }) => {
   if (root === null) return skip();
   execFileSync('npm', ['pack', '--pack-destination', packed, '--loglevel=error'], { stdio: 'ignore' });
   // How this machine reaches the registry of npm.

@@ -14,7 +14,8 @@ import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ZoneFaults } from '../../libs/local-cluster/src/console/zone-faults.js';
 import { lacks } from '../support/capability.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 const EXECUTABLE = process.env['TRIPTYCH_CHROMIUM'] ?? '/usr/bin/chromium';
 const NO_BROWSER = existsSync(EXECUTABLE)
@@ -27,13 +28,9 @@ const CALL_MS = 10_000;
 let cluster: LocalCluster;
 let gateways: string[];
 beforeAll(async () => {
-  cluster = await localCluster({
-    nodesPerZone: 1,
-    environment: { ...process.env, TRIPTYCH_FAULTS: 'on', TRIPTYCH_CORS: 'http://127.0.0.1:*' },
-  });
+  cluster = await sharedCluster();
   gateways = ['a', 'b', 'c'].map((zone) => cluster.gateway(zone));
 });
-afterAll(() => cluster.end());
 
 it('the first example of docs/CLIENT.md adds a film and shows the list', async () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'triptych-example-'));

@@ -1,10 +1,14 @@
-/** A gateway that stops gives load balancers time to notice: it reports that it is not ready, and serves on. */
+/** A stopping gateway reports that it is not ready but keeps serving, so that load balancers have time to notice. Runs with the warm-up. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  cluster = await localCluster({ zones: 1, nodesPerZone: 1, environment: { ...process.env, TRIPTYCH_DRAIN_MS: '3000' } });
+  cluster = await localCluster({
+    zones: 1,
+    nodesPerZone: 1,
+    environment: { ...process.env, TRIPTYCH_DRAIN_MS: '3000', TRIPTYCH_WARM_UP: 'on' },
+  });
 });
 afterAll(() => cluster.end());
 

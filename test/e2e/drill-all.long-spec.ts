@@ -1,8 +1,8 @@
 /**
  * Runs drills, each on a cluster of its own, at 30% of this machine's capacity: `npm run drill -- --all`. Each must keep all promises. The
- * loss and the partition of a zone run every time, the others by turns (by-turns.ts).
+ * loss and the partition of a zone run every time, the others in rotation (rotation.ts).
  * Latency goals may be missed here, since they depend on the machine and its load; docs/DRILL.md has figures of an idle one.
- * Set TRIPTYCH_DRILL_REPORT to a directory to keep the report.
+ * Set TRIPTYCH_DRILL_REPORT to a directory to keep the reports.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { isTurn } from '../support/by-turns.js';
+import { isSelected } from '../support/rotation.js';
 
 const ALWAYS = ['zone-kill', 'zone-partition'];
 const IN_TURN = [
@@ -26,7 +26,7 @@ const IN_TURN = [
   'lossy-link',
   'overload',
 ];
-const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => isTurn(index))];
+const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => isSelected('test/e2e/drill-all.long-spec.ts', index))];
 /** The figures of a drill that do not depend on the machine's speed. */
 const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 
@@ -38,25 +38,31 @@ interface Report {
   readonly bands: readonly unknown[];
 }
 
-let code: number | null;
-let reports: readonly Report[];
-let output = '';
+/** A drill takes a fixed time and leaves most of the machine idle, so two run side by side. */
+const BATCHES = [0, 1].map((batch) => DRILLS.filter((_, index) => index % 2 === batch));
+
+let runs: readonly Awaited<ReturnType<typeof runBatch>>[];
 const kept = process.env['TRIPTYCH_DRILL_REPORT'];
 const directory = kept ?? mkdtempSync(path.join(tmpdir(), 'triptych-drill-all-'));
-const reportOf = (drill: string): Report => reports.find((report) => report.drill === drill)!;
+const reportOf = (drill: string): Report => runs.flatMap(({ reports }) => reports).find((report) => report.drill === drill)!;
 
-beforeAll(async () => {
+async function runBatch(drills: readonly string[], index: number) {
+  const reportDirectory = path.join(directory, String(index + 1));
   const child = spawn(
     process.execPath,
-    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), '--all', ...DRILLS, '--report', directory],
+    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), '--all', ...drills, '--report', reportDirectory],
     { stdio: ['inherit', 'pipe', 'inherit'] },
   );
-  child.stdout.on('data', (chunk: Buffer) => {
-    output += chunk.toString();
-    process.stdout.write(chunk);
-  });
-  [code] = (await once(child, 'close')) as [number | null];
-  reports = JSON.parse(readFileSync(path.join(directory, 'all.json'), 'utf8')) as Report[];
+  let output = '';
+  child.stdout.setEncoding('utf8').on('data', (text: string) => (output += text));
+  const [code] = (await once(child, 'close')) as [number | null];
+  process.stdout.write(output);
+  const read = (name: string): string => readFileSync(path.join(reportDirectory, name), 'utf8');
+  return { drills, code, output, reports: JSON.parse(read('all.json')) as Report[], page: read('all.html') };
+}
+
+beforeAll(async () => {
+  runs = await Promise.all(BATCHES.map(runBatch));
 }, 25 * 60_000);
 afterAll(() => {
   if (kept === undefined) rmSync(directory, { recursive: true, force: true });
@@ -64,13 +70,15 @@ afterAll(() => {
 
 describe('drills', () => {
   it('have run', () => {
-    expect(reports.map(({ drill }) => drill)).toEqual(DRILLS);
-    expect(code).toBeOneOf([0, 1, 3]);
-    expect(readFileSync(path.join(directory, 'all.html'), 'utf8')).toContain('</svg>');
+    for (const { drills, code, reports, page } of runs) {
+      expect(reports.map(({ drill }) => drill)).toEqual(drills);
+      expect(code).toBeOneOf([0, 1, 3]);
+      expect(page).toContain('</svg>');
+    }
   });
 
   it('show how far the start of their cluster is', () => {
-    expect(output).toMatch(/^ {2}Loaded \d+ films/m);
+    for (const { output } of runs) expect(output).toMatch(/^ {2}Loaded \d+ films/m);
   });
 
   it.each(DRILLS)(

@@ -1,6 +1,7 @@
 /** The main use case with real processes: add through one zone, read through another. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { concurrently, eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { concurrently, eventually, type LocalCluster } from '../support/local-cluster.js';
+import { restartSharedCluster, sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'];
 
@@ -8,22 +9,21 @@ describe('a cluster of three zones', () => {
   let cluster: LocalCluster;
 
   beforeAll(async () => {
-    cluster = await localCluster();
+    cluster = await sharedCluster();
   });
-  afterAll(() => cluster.end());
 
   it('shows an add through any zone at once in every other, in the same order', async () => {
     for (const [i, zone] of ZONES.entries()) {
       const added = await cluster
         .at(zone)
-        .put(`/v1/users/ann/favorites/film-${i}`)
+        .put(`/v1/users/amy/favorites/film-${i}`)
         .send({ device: `tv-${zone}` })
         .expect(200);
       expect(added.body).toMatchObject({ filmId: `film-${i}`, addedFrom: { zone: `zone-${zone}`, device: `tv-${zone}` } });
       for (const other of ZONES)
-        expect(await cluster.films(other, 'ann')).toEqual(ZONES.slice(0, i + 1).map((_, k) => `film-${k}`));
+        expect(await cluster.films(other, 'amy')).toEqual(ZONES.slice(0, i + 1).map((_, k) => `film-${k}`));
     }
-    const list = await cluster.at('b').get('/v1/users/ann/favorites').expect(200);
+    const list = await cluster.at('b').get('/v1/users/amy/favorites').expect(200);
     expect(list.headers['served-by']).toMatch(/zone-b/);
     expect(list.headers['consistency-achieved']).toMatch(/quorum/i);
   });
@@ -80,9 +80,7 @@ describe('a cluster of three zones', () => {
 
   it('keeps everything across a restart', async () => {
     const before = await cluster.films('a', 'crowd');
-    const { dataDirectory } = cluster;
-    await cluster.end({ keepData: true });
-    cluster = await localCluster({ dataDirectory });
+    cluster = await restartSharedCluster();
     for (const zone of ZONES) expect(await cluster.films(zone, 'crowd')).toEqual(before);
     expect(await cluster.films('b', 'bob')).toEqual(['z', 'y']);
   });

@@ -9,8 +9,9 @@ import { connect, type Socket } from 'node:net';
 import { adminToken } from '@app/admin-api';
 import { PATTERNS } from '@app/contracts';
 import type { CallAccount, CallInFlight } from '@app/wire';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 /** Marks the requests of this test in every process that works for them. */
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
@@ -23,26 +24,25 @@ const READ_PATTERNS = [PATTERNS.list, PATTERNS.get, PATTERNS.count];
 let cluster: LocalCluster;
 const devices: Socket[] = [];
 beforeAll(async () => {
-  cluster = await localCluster();
+  cluster = await sharedCluster();
 });
 beforeEach(async () => {
   for (const zone of ['a', 'b', 'c'])
     await eventually(async () => (await fetch(`${cluster.gateway(zone)}/health/ready`)).ok, 30_000, `gateway ${zone} is ready`);
-  await fetch(`${cluster.gateway('a')}/v1/users/ann/favorites/alien-1979`, { method: 'PUT' });
+  await fetch(`${cluster.gateway('a')}/v1/users/hal/favorites/alien-1979`, { method: 'PUT' });
 });
 afterEach(async () => {
   hangUp();
   await Promise.all(stores().map(({ name }) => admin(name, 'DELETE', 'faults')));
 });
-afterAll(() => cluster.end());
 
 const READS: [string, string][] = [
-  ['a page of a list', '/v1/users/ann/favorites'],
+  ['a page of a list', '/v1/users/hal/favorites'],
   ['a film', '/v1/films/alien-1979'],
   ['a page of films', '/v1/films'],
   ['a count', '/v1/films/alien-1979/favorites-count'],
-  ['a bookmark', '/v1/users/ann/bookmarks/alien-1979'],
-  ['ratings', '/v1/users/ann/ratings'],
+  ['a bookmark', '/v1/users/hal/bookmarks/alien-1979'],
+  ['ratings', '/v1/users/hal/ratings'],
 ];
 
 describe('a device that disconnects', () => {
@@ -91,7 +91,7 @@ describe('a device that disconnects', () => {
   });
 
   it('ends its event stream at the store node that serves it', async () => {
-    const device = ask('GET', '/v1/users/ann/favorites/events', 'Accept: text/event-stream\r\n');
+    const device = ask('GET', '/v1/users/hal/favorites/events', 'Accept: text/event-stream\r\n');
     const watching = async () => (await working('served')).filter(({ pattern }) => pattern === PATTERNS.watch);
     await eventually(async () => (await watching()).length > 0, 5_000, 'a node watches');
     const before = await cancels();
@@ -103,7 +103,7 @@ describe('a device that disconnects', () => {
   it('during a write leaves no coordinator waiting, but the write still completes', async () => {
     await hold([], [PATTERNS.peer]);
     await seenAt(
-      () => ask('PUT', '/v1/users/ann/favorites/brazil-1985'),
+      () => ask('PUT', '/v1/users/hal/favorites/brazil-1985'),
       async () => (await working('served')).filter(({ pattern }) => pattern === PATTERNS.commit),
     );
     hangUp();
@@ -113,8 +113,8 @@ describe('a device that disconnects', () => {
       'no process waits for the write',
     );
     await Promise.all(stores().map(({ name }) => admin(name, 'DELETE', 'faults')));
-    await eventually(async () => (await cluster.films('b', 'ann')).includes('brazil-1985'), 30_000, 'the write has completed');
-    expect(await cluster.films('c', 'ann')).toContain('brazil-1985');
+    await eventually(async () => (await cluster.films('b', 'hal')).includes('brazil-1985'), 30_000, 'the write has completed');
+    expect(await cluster.films('c', 'hal')).toContain('brazil-1985');
   });
 });
 
@@ -123,7 +123,7 @@ describe('a request whose deadline passes', () => {
     await hold(READ_PATTERNS, [PATTERNS.peer]);
     let answer = '';
     const askedMs = performance.now();
-    ask('GET', '/v1/users/ann/favorites').on('data', (text: string) => (answer += text));
+    ask('GET', '/v1/users/hal/favorites').on('data', (text: string) => (answer += text));
     await eventually(() => answer !== '', DEADLINE_MS + SOON_MS, 'the answer');
     expect(answer).toMatch(/^HTTP\/1.1 50[34]/);
     expect(performance.now() - askedMs).toBeGreaterThan(DEADLINE_MS / 2);
@@ -140,7 +140,7 @@ describe('a request whose deadline passes', () => {
       Math.max(...(await calls).map(({ timeLeftMs }) => timeLeftMs!));
     // Checked from the gateway inwards, so each later look can only find less time.
     const [leastMs] = await seenAt(
-      () => ask('GET', '/v1/users/ann/favorites'),
+      () => ask('GET', '/v1/users/hal/favorites'),
       async () => {
         const [gateway, served, made] = [await most(gatewayWork()), await most(working('served')), await most(working('made'))];
         return made > 0 && made <= served && served <= gateway ? [made] : [];
@@ -155,7 +155,7 @@ describe('a request whose deadline passes', () => {
     await eventually(
       async () => {
         answer = '';
-        ask('GET', '/v1/users/ann/home?rows=2&columns=5', 'Deadline-Ms: 150\r\n').on('data', (text: string) => (answer += text));
+        ask('GET', '/v1/users/hal/home?rows=2&columns=5', 'Deadline-Ms: 150\r\n').on('data', (text: string) => (answer += text));
         await eventually(() => answer !== '', 150 + SOON_MS, 'the answer');
         return answer.startsWith('HTTP/1.1 200');
       },

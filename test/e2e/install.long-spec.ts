@@ -5,7 +5,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { ClusterRecord } from '../../libs/cluster-admin/src/cluster-file.js';
-import { isTurn } from '../support/by-turns.js';
+import { isSelected } from '../support/rotation.js';
 import { installPackage, type InstalledPackage } from '../support/installed-package.js';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
 import { eventually } from '../support/local-cluster.js';
@@ -69,7 +69,7 @@ it.each([
   },
 );
 
-it.runIf(isTurn(2))('installs the same from a git URL', async () => {
+it.runIf(isSelected('test/e2e/install.long-spec.ts'))('installs the same from a git URL', async () => {
   const fromGit = await installPackage('git');
   try {
     const files = (from: InstalledPackage) =>

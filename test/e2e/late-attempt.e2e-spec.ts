@@ -15,7 +15,8 @@ import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient } from '@app/wire';
 import { lastValueFrom, map } from 'rxjs';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 const COORDINATOR = 'a1';
 const FILM = 'alien-1979';
@@ -30,7 +31,7 @@ let users: AsyncGenerator<User>;
 let probe: User;
 const clients = new Map<string, WireClient>();
 beforeAll(async () => {
-  cluster = await localCluster();
+  cluster = await sharedCluster();
   users = usersOf(COORDINATOR);
   probe = await nextUser();
 });
@@ -49,9 +50,8 @@ afterEach(async () => {
     await admin(name, 'DELETE', 'faults');
   }
 });
-afterAll(async () => {
+afterAll(() => {
   for (const client of clients.values()) client.close();
-  await cluster.end();
 });
 
 describe('a coordinator killed after its own durable write, before the others receive it,', () => {
@@ -120,7 +120,7 @@ interface User {
 
 async function* usersOf(node: string): AsyncGenerator<User> {
   for (let i = 0; ; i++) {
-    const name = `user-${i}`;
+    const name = `late-${i}`;
     const read = { table: 'favorites', row: name, items: [FILM], level: 'ALL' };
     const replicas = await call<GetReply>(node, PATTERNS.get, read).then(
       ({ achieved }) => achieved.replicas as readonly NodeId[] as readonly string[],

@@ -9,6 +9,7 @@ import { checkConvergence, checkHistory } from '@app/history';
 import { SeededRandom } from '@app/time';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import { lacks } from '../support/capability.js';
+import { COMMIT } from '../support/commit-under-test.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { LoopMachine, whyNoLoop } from '../support/loop-machine.js';
 import { RecordedDevices, type DeviceKind } from '../support/recorded-devices.js';
@@ -24,7 +25,7 @@ const DEVICES: readonly DeviceKind[] = [
 ];
 const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 
-const seed = Math.floor(performance.timeOrigin) % 1_000_000;
+const seed = COMMIT.number;
 const random = new SeededRandom(seed);
 let cluster: LocalCluster;
 

@@ -18,6 +18,7 @@ import { planOnPorts } from '../../libs/local-cluster/src/plan/plan-on-ports.js'
 import { SupervisedProcess } from '../../libs/local-cluster/src/supervisor/supervised-process.js';
 import { lacks } from '../support/capability.js';
 import { buildRelease, whyNoRelease } from '../support/former-release.js';
+import { COMMIT } from '../support/commit-under-test.js';
 import { eventually } from '../support/local-cluster.js';
 import { RecordedDevices, type DeviceKind } from '../support/recorded-devices.js';
 
@@ -52,7 +53,7 @@ interface StoreState {
 }
 
 describe.skipIf(lacks('release', whyNoRelease(RELEASE)))(`release ${RELEASE} and today's programs`, () => {
-  const seed = Math.floor(performance.timeOrigin) % 1_000_000;
+  const seed = COMMIT.number;
   const today = path.resolve('dist/apps');
   const running = new Map<string, SupervisedProcess>();
   let scratch: string;

@@ -4,7 +4,8 @@ import { PATTERNS } from '@app/contracts';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 const ZONES = ['a', 'b', 'c'];
 const USERS = Array.from({ length: 40 }, (_, number) => `user-${number}`);
@@ -12,20 +13,16 @@ const USERS = Array.from({ length: 40 }, (_, number) => `user-${number}`);
 let cluster: LocalCluster;
 let lines: string[] = [];
 beforeAll(async () => {
-  const environment = {
-    ...process.env,
-    TRIPTYCH_LOG_LEVEL: 'info',
-    TRIPTYCH_FAULTS: 'on',
-    TRIPTYCH_ENDPOINTS: path.resolve('test/support/experiment-endpoint.ts'),
-  };
-  cluster = await localCluster({ nodesPerZone: 1, environment });
+  cluster = await sharedCluster();
 });
 beforeEach(() => void (lines = []));
-afterAll(() => cluster.end());
+afterAll(async () => {
+  for (const name of ['read-level', 'request-timeout', 'address-limit']) await settings('--unset', name);
+});
 
 const settings = (...words: string[]) => runOn(cluster.dataDirectory, ['settings', ...words], (line) => lines.push(line));
 const levelAt = async (zone: string): Promise<string> => {
-  const { headers } = await cluster.at(zone).get('/v1/users/ann/favorites').expect(200);
+  const { headers } = await cluster.at(zone).get('/v1/users/sue/favorites').expect(200);
   return headers['consistency-achieved']!.split(';')[0]!;
 };
 const takingPart = async (zone: string): Promise<string[]> => {
@@ -44,7 +41,7 @@ describe('settings at run time', () => {
       while (!isOver) {
         const { status, text } = await cluster
           .at(zone)
-          [answered % 2 === 0 ? 'get' : 'put'](`/v1/users/ann/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
+          [answered % 2 === 0 ? 'get' : 'put'](`/v1/users/sue/favorites${answered % 2 === 0 ? '' : '/heat-1995'}`);
         if (status !== 200) failures.push(`${zone}: ${status} ${text}`);
         answered++;
       }
@@ -57,7 +54,7 @@ describe('settings at run time', () => {
     expect(
       Number(/^version 1 of the settings is in force at gateway-a, gateway-b, gateway-c after (\S+) s$/.exec(lines[2]!)?.[1]),
     ).toBeLessThan(1);
-    const own = await cluster.at('a').get('/v1/users/ann/favorites').set('Consistency', 'all').expect(200);
+    const own = await cluster.at('a').get('/v1/users/sue/favorites').set('Consistency', 'all').expect(200);
     expect(own.headers['consistency-achieved']).toMatch(/^all;/);
 
     const few = await takingPart('a');
@@ -76,7 +73,7 @@ describe('settings at run time', () => {
   it('change the time limit of requests', async () => {
     const timeOfTimeout = async (): Promise<number> => {
       const beganMs = performance.now();
-      expect((await cluster.at('a').get('/v1/users/ann/favorites')).status).toBeGreaterThanOrEqual(503);
+      expect((await cluster.at('a').get('/v1/users/sue/favorites')).status).toBeGreaterThanOrEqual(503);
       return performance.now() - beganMs;
     };
     await settings('request-timeout=300ms');
@@ -91,7 +88,7 @@ describe('settings at run time', () => {
 
   it('limit the requests of each address, and lift the limit', async () => {
     const statuses = async (): Promise<number[]> =>
-      (await Promise.all(Array.from({ length: 20 }, () => cluster.at('b').get('/v1/users/ann/favorites')))).map(
+      (await Promise.all(Array.from({ length: 20 }, () => cluster.at('b').get('/v1/users/sue/favorites')))).map(
         ({ status }) => status,
       );
     await eventually(async () => (await statuses()).every((status) => status === 200), 10_000, 'all zones answer again');

@@ -7,7 +7,8 @@ import { firstValueFrom } from 'rxjs';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
-import { isTurn } from '../support/by-turns.js';
+import { isSelected } from '../support/rotation.js';
+import { COMMIT } from '../support/commit-under-test.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
@@ -15,7 +16,7 @@ const ZONES = ['a', 'b', 'c'];
 
 let cluster: LocalCluster;
 beforeAll(async () => {
-  if (isTurn(1)) cluster = await localCluster({ nodesPerZone: 1 });
+  if (isSelected('test/e2e/tls.long-spec.ts')) cluster = await localCluster({ nodesPerZone: 1 });
 });
 afterAll(() => cluster?.end());
 
@@ -69,10 +70,10 @@ function strangerAt(port: number): Promise<number> {
   });
 }
 
-it.runIf(isTurn(1))(
+it.runIf(isSelected('test/e2e/tls.long-spec.ts'))(
   'TLS is turned on and off while the cluster serves: no request of a device that tries a second gateway fails, and connections without it are refused',
   async () => {
-    const seed = Math.floor(performance.timeOrigin) % 1_000_000;
+    const seed = COMMIT.number;
     const devices = new RecordedDevices({
       gateways: ZONES.map((zone) => cluster.gateway(zone)),
       users: ['ann', 'bob'],

@@ -7,6 +7,7 @@ import { SeededRandom } from '@app/time';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { adminCall } from '../../libs/cluster-admin/src/admin-call.js';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
+import { COMMIT } from '../support/commit-under-test.js';
 import { localCluster, type LocalCluster } from '../support/local-cluster.js';
 import { RecordedDevices } from '../support/recorded-devices.js';
 
@@ -52,7 +53,7 @@ async function releases(): Promise<Set<unknown>> {
 it('an upgrade and the way back lose nothing, and fail no request of a device that tries a second gateway', async () => {
   const { release: first } = JSON.parse(readFileSync(path.join(FIRST, 'build.json'), 'utf8')) as { release: string };
   expect(await releases()).toEqual(new Set([first]));
-  const seed = Math.floor(performance.timeOrigin) % 1_000_000;
+  const seed = COMMIT.number;
   const devices = new RecordedDevices({
     gateways: ZONES.map((zone) => cluster.gateway(zone)),
     users: ['ann', 'bob'],

@@ -1,6 +1,7 @@
 /** Kills a zone with SIGKILL while devices add and read through the others. No request may fail, and no add may be lost. */
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
+import { beforeAll, describe, expect, it } from 'vitest';
+import { eventually, type LocalCluster } from '../support/local-cluster.js';
+import { sharedCluster } from '../support/shared-cluster.js';
 
 /** Adds to wait for in each phase: at least a second's worth. */
 const ADDS = 60;
@@ -9,9 +10,8 @@ describe('a zone killed under load', () => {
   let cluster: LocalCluster;
 
   beforeAll(async () => {
-    cluster = await localCluster();
+    cluster = await sharedCluster();
   });
-  afterAll(() => cluster.end());
 
   it.each(['a', 'b', 'c'])(
     'zone-%s causes no failures elsewhere, loses no add, and catches up',

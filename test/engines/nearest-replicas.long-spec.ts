@@ -1,14 +1,14 @@
 import { DATACENTER } from '@app/cassandra-store/local';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
-import { isTurn } from '../support/by-turns.js';
+import { isSelected } from '../support/rotation.js';
 import { lacks } from '../support/capability.js';
 import { NO_CASSANDRA, runCassandra } from '../support/cassandra.js';
 import { eventually } from '../support/local-cluster.js';
 
 const isMissing = lacks('cassandra', NO_CASSANDRA);
 
-describe.runIf(isTurn(2) && !isMissing)('a session with Cassandra', () => {
+describe.runIf(isSelected('test/engines/nearest-replicas.long-spec.ts') && !isMissing)('a session with Cassandra', () => {
   let cassandra: Awaited<ReturnType<typeof runCassandra>>;
   beforeAll(async () => {
     cassandra = await runCassandra({ nodeCount: 2, startCount: 1 });

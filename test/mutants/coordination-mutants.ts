@@ -216,7 +216,7 @@ export const COORDINATION_MUTANTS: readonly Mutant[] = [
     file: COORDINATOR,
     find: 'level,\n      null,',
     replace: "'ONE',\n      null,",
-    foundBy: 'test/simulation/many-adds.spec.ts',
+    foundBy: 'test/mutants/many-adds-seeds.ts',
   },
   {
     name: 'refusal-counts-as-acknowledgement',

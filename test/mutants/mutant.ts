@@ -14,6 +14,18 @@ export interface Mutant {
   readonly foundBy: string;
 }
 
+/** What seeds.ts looks for: a violation of `rule`, or of any rule, in the first `seeds` seeds. */
+export interface SeedSearch {
+  readonly rule?: string;
+  readonly seeds?: number;
+}
+
+declare module 'vitest' {
+  export interface ProvidedContext {
+    seedSearch: SeedSearch;
+  }
+}
+
 /** Simulates seeds until one has a violation. */
 export const SEEDS = 'test/mutants/seeds.ts';
 /** A bug that no seed up to this one finds has survived. Takes about a minute. */

@@ -1,150 +1,76 @@
 /**
- * Plants bugs one by one, runs the test that must find each, two at a time, and prints which test failed first. A bug that survives
- * fails the suite. `npm run sim:mutants`, or TRIPTYCH_ALL_MUTANTS=1, plants all of them, `npm run test:long` a selection: selection.ts.
- * The simulator must find some of them too, by the rule named in broken-rules.ts. TRIPTYCH_ALSO_SEEDS=50 runs 50 seeds with every
- * planted bug, to measure how many the simulator finds.
+ * Plants each bug, runs the test file that must find it, and prints the first test that failed. A bug that survives fails the suite.
+ * A bug is planted if its source file, its test or its definition has changed, and otherwise on a third of all commits (rotation.ts).
+ * TRIPTYCH_ALL_MUTANTS=1, or `npm run sim:mutants`, plants all of them. TRIPTYCH_ALSO_SEEDS=50 also simulates 50 seeds with each bug, to
+ * measure how many the simulator finds.
  */
-import { spawn } from 'node:child_process';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { globSync, readFileSync } from 'node:fs';
+import { afterAll, describe, expect, it } from 'vitest';
+import { COMMIT } from '../support/commit-under-test.js';
+import { isDue } from '../support/rotation.js';
 import { BROKEN_RULES } from './broken-rules.js';
+import { MutantRunner, type MutantRun } from './mutant-runner.js';
 import { SEEDS, type Mutant } from './mutant.js';
 import { MUTANTS } from './mutants.js';
-import { dayOfYear, recentChanges, selectMutants, type Selection } from './selection.js';
 
-const AT_ONCE = 2;
-const BROKEN = Object.entries(BROKEN_RULES).map(([rule, by]) => ({ rule, mutant: MUTANTS.find(({ name }) => name === by)! }));
-const alsoSeeds = process.env.TRIPTYCH_ALSO_SEEDS;
-const SELECTED: Selection =
-  process.env.TRIPTYCH_ALL_MUTANTS === '1'
-    ? { mutants: MUTANTS, summary: `planting all ${MUTANTS.length} bugs, as asked` }
-    : selectMutants(MUTANTS, recentChanges(), dayOfYear(new Date()));
+const { TRIPTYCH_ALL_MUTANTS: plantsAll, TRIPTYCH_ALSO_SEEDS: alsoSeeds } = process.env;
+const RUNNERS = 2;
 
-interface Report {
-  readonly testResults: readonly {
-    readonly message: string;
-    readonly assertionResults: readonly {
-      readonly status: string;
-      readonly fullName: string;
-      readonly failureMessages: readonly string[];
-    }[];
-  }[];
-}
-interface Finding {
-  /** Null where the bug survived. */
-  readonly foundBy: string | null;
-  readonly alsoAt: string;
-  readonly output: string;
-}
+const definitions = globSync('test/mutants/*-mutants.ts').map((file) => ({ file, text: readFileSync(file, 'utf8') }));
+const coveredBy = ({ name, file, foundBy }: Mutant): string[] => [
+  file,
+  foundBy,
+  ...definitions.filter(({ text }) => text.includes(`'${name}'`)).map((definition) => definition.file),
+];
+const SELECTED = MUTANTS.filter((mutant, index) => plantsAll === '1' || isDue(COMMIT, coveredBy(mutant), index));
 
-/** A test that timed out proves nothing: a busy machine causes that too. */
-const TIMED_OUT = /^TestTimeoutError: /;
+const runners = Array.from({ length: RUNNERS }, () => new MutantRunner());
+const idle = [...runners];
+const table: string[] = [];
 
-/** Runs a test file with the bug planted. Returns the first test that failed, or the seed and its rule, and the output. */
-function runWith(
-  mutant: Mutant,
-  testFile: string,
-  more: Record<string, string> = {},
-): Promise<{ failed: string | null; output: string }> {
-  const folder = mkdtempSync(path.join(tmpdir(), 'triptych-mutant-'));
-  const reportFile = path.join(folder, 'report.json');
-  const child = spawn(
-    process.execPath,
-    [
-      'node_modules/vitest/vitest.mjs',
-      'run',
-      '--config',
-      'vitest.config.mutant.ts',
-      '--reporter=default',
-      '--reporter=json',
-      `--outputFile.json=${reportFile}`,
-    ],
-    {
-      env: {
-        ...process.env,
-        TRIPTYCH_MUTANT: mutant.name,
-        TRIPTYCH_MUTANT_FOUND_BY: testFile,
-        ...more,
-        TRIPTYCH_PROPERTY_FACTOR: '',
-        VITEST: undefined,
-      },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    },
-  );
-  let output = '';
-  child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (output += chunk.toString()));
-  return new Promise((resolve) =>
-    child.on('close', () => {
-      // A run that crashed leaves no report: it found nothing, and its output says why.
-      const report = existsSync(reportFile) ? (JSON.parse(readFileSync(reportFile, 'utf8')) as Report) : null;
-      rmSync(folder, { recursive: true });
-      const tests = report?.testResults.flatMap((file) => file.assertionResults) ?? [];
-      const first = tests.find(
-        ({ status, failureMessages }) => status === 'failed' && !failureMessages.every((message) => TIMED_OUT.test(message)),
-      );
-      const seed = first?.failureMessages
-        .map((message) => /seed \d+: [a-z-]+/.exec(message)?.[0])
-        .find((found) => found !== undefined);
-      resolve({ failed: first === undefined ? null : testFile === SEEDS ? (seed ?? null) : first.fullName.trim(), output });
-    }),
-  );
+/** Runs on an idle runner. There is always one, because no more tests run at a time than there are runners. */
+async function run(...args: Parameters<MutantRunner['run']>): Promise<MutantRun> {
+  const runner = idle.pop()!;
+  try {
+    return await runner.run(...args);
+  } finally {
+    idle.push(runner);
+  }
 }
 
-async function find(mutant: Mutant): Promise<Finding> {
-  const { failed, output } = await runWith(mutant, mutant.foundBy);
-  const where = failed && `${mutant.foundBy.split('/').at(-1)}: ${failed}`;
-  const also = alsoSeeds === undefined ? null : await runWith(mutant, SEEDS, { TRIPTYCH_MUTANT_SEEDS: alsoSeeds });
-  return { foundBy: where, alsoAt: also === null ? '' : (also.failed ?? `not in ${alsoSeeds} seeds`), output };
-}
+/** Returns the seed and rule with which the simulator failed, such as `seed 4: add-lost`. */
+const seedOf = ({ failure }: MutantRun): string | undefined => /seed \d+: [a-z-]+/.exec(failure?.message ?? '')?.[0];
 
-/** Works on a few items at a time, in their order. Returns the promised result of each. */
-function inLanes<T, R>(items: readonly T[], work: (item: T) => Promise<R>): ReadonlyMap<T, Promise<R>> {
-  const lanes: Promise<unknown>[] = Array.from({ length: AT_ONCE }, () => Promise.resolve());
-  return new Map(
-    items.map((item, index) => {
-      const result = lanes[index % AT_ONCE]!.then(() => work(item));
-      lanes[index % AT_ONCE] = result;
-      return [item, result];
-    }),
-  );
-}
+it('a runner removes the previous bug, so that it cannot fail the next run', async () => {
+  const [first] = MUTANTS as [Mutant];
+  const other = MUTANTS.find(({ file }) => file !== first.file)!;
+  expect((await run(first, first.foundBy)).failure).not.toBeNull();
+  expect(await run({ ...other, replace: other.find }, first.foundBy)).toEqual({ failure: null, errors: [] });
+});
 
-/** Started by the first test that needs them. */
-let findings: ReadonlyMap<Mutant, Promise<Finding>> | null = null;
-let broken: ReadonlyMap<(typeof BROKEN)[number], ReturnType<typeof runWith>> | null = null;
-
-describe('planted bugs', () => {
-  beforeAll(() => console.log(SELECTED.summary));
-
-  it('each change exactly one place in the source', () => {
-    for (const { name, file, find: text } of MUTANTS)
-      expect([name, readFileSync(file, 'utf8').split(text).length - 1]).toEqual([name, 1]);
-    expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
-    expect(MUTANTS.length).toBeGreaterThanOrEqual(30);
+describe.concurrent('planted bugs', () => {
+  it.each(SELECTED)('$name is found: $breaks', async (mutant) => {
+    const result = await run(mutant, mutant.foundBy);
+    const finding = mutant.foundBy === SEEDS ? seedOf(result) : result.failure?.test;
+    const cells = [mutant.name, mutant.breaks, finding ? `${mutant.foundBy.split('/').at(-1)}: ${finding}` : '**survived**'];
+    if (alsoSeeds !== undefined)
+      cells[2] += `; ${seedOf(await run(mutant, SEEDS, { seeds: Number(alsoSeeds) })) ?? `not in ${alsoSeeds} seeds`}`;
+    table.push(`| ${cells.join(' | ')} |`);
+    expect(finding, `the bug survived ${mutant.foundBy}\n${result.errors.join('\n')}`).toBeDefined();
   });
 
-  it.each(SELECTED.mutants)('$name is found: $breaks', { timeout: 30 * 60_000 }, async (mutant) => {
-    findings ??= inLanes(SELECTED.mutants, find);
-    const { foundBy, alsoAt, output } = await findings.get(mutant)!;
-    console.log(`${mutant.name}: ${foundBy ?? 'SURVIVED'}${alsoAt && `; ${alsoAt}`}`);
-    expect(foundBy, output.slice(-4_000)).not.toBeNull();
+  it.each(Object.entries(BROKEN_RULES))('the simulator reports %s for the bug %s', async (rule, name) => {
+    const result = await run(
+      MUTANTS.find((mutant) => mutant.name === name)!,
+      SEEDS,
+      { rule },
+    );
+    expect(seedOf(result) ?? 'no seed', result.errors.join('\n')).toMatch(new RegExp(`: ${rule}$`));
   });
+});
 
-  it.each(BROKEN)('the simulator finds $mutant.name by the rule $rule', { timeout: 30 * 60_000 }, async (each) => {
-    broken ??= inLanes(BROKEN, ({ mutant, rule }) => runWith(mutant, SEEDS, { TRIPTYCH_MUTANT_RULE: rule }));
-    const { failed, output } = await broken.get(each)!;
-    console.log(`${each.mutant.name}: ${failed ?? `no seed broke ${each.rule}`}`);
-    expect(failed, output.slice(-4_000)).toMatch(new RegExp(`: ${each.rule}$`));
-  });
-
-  afterAll(async () => {
-    console.log(`\n${SELECTED.summary}\n\n| planted bug | broken rule | found by |\n|---|---|---|`);
-    for (const [mutant, finding] of findings ?? []) {
-      const { foundBy, alsoAt } = await finding;
-      console.log(`| ${mutant.name} | ${mutant.breaks} | ${foundBy ?? '**survived**'}${alsoAt && `; ${alsoAt}`} |`);
-    }
-  });
+afterAll(async () => {
+  await Promise.all(runners.map((runner) => runner.close()));
+  console.log(`Selected ${SELECTED.length} of ${MUTANTS.length} bugs; base of the comparison: ${COMMIT.base ?? 'none'}\n`);
+  console.log(['| planted bug | broken rule | found by |', '|---|---|---|', ...table].join('\n'));
 });

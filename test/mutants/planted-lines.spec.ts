@@ -12,6 +12,10 @@ it('the line of every planted bug occurs exactly once, and its test exists', () 
   expect(wrong).toEqual([]);
 });
 
+it('planted bugs have unique names', () => {
+  expect(new Set(MUTANTS.map(({ name }) => name)).size).toBe(MUTANTS.length);
+});
+
 it('every bug that the simulator must find exists', () => {
   const planted = MUTANTS.map(({ name }) => name);
   expect(Object.values(BROKEN_RULES).filter((name) => !planted.includes(name))).toEqual([]);

@@ -1,11 +1,11 @@
 /** Runs simulated seeds with a bug planted. Only mutants.long-spec.ts uses it. */
-import { expect, it } from 'vitest';
+import { expect, inject, it } from 'vitest';
 import { simulate } from '../simulation/simulation.js';
 import { SEEDS_AT_MOST } from './mutant.js';
 
 it('no seed has a violation', { timeout: 30 * 60_000 }, () => {
-  const { TRIPTYCH_MUTANT_SEEDS: atMost = SEEDS_AT_MOST, TRIPTYCH_MUTANT_RULE: wanted } = process.env;
-  for (let seed = 1; seed <= Number(atMost); seed++) {
+  const { seeds = SEEDS_AT_MOST, rule: wanted } = inject('seedSearch');
+  for (let seed = 1; seed <= seeds; seed++) {
     // A bug may break several rules, and the wanted one need not come first.
     const violation = simulate(seed).violations.find(({ rule }) => wanted === undefined || rule === wanted);
     expect(violation && `seed ${seed}: ${violation.rule}: ${violation.what.split('\n')[0]}`).toBeUndefined();

@@ -1,27 +1,15 @@
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { rspack } from '@rspack/core';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { clientConfigurationOf } from '../../rspack.config.mjs';
-import { writeClientTypes } from '../../scripts/client-types.mjs';
+import { describe, expect, it } from 'vitest';
 import { errorsInEs2018, isEs2018, platformGlobals } from './chromium-68.js';
 import { readSource, ROOT } from './source-tree.js';
 
 const MAX_BYTES = 10_000;
 
 describe('the bundle of the device client', () => {
-  const folder = mkdtempSync(path.join(tmpdir(), 'triptych-bundle-'));
-  let code: string;
-  beforeAll(async () => {
-    const stats = await new Promise<{ hasErrors(): boolean } | undefined>((resolve, reject) => {
-      rspack(clientConfigurationOf(folder) as never, (error, result) => (error ? reject(error) : resolve(result)));
-    });
-    expect(stats?.hasErrors()).toBe(false);
-    code = readFileSync(path.join(folder, 'client.js'), 'utf8');
-  });
-  afterAll(() => rmSync(folder, { recursive: true }));
+  const folder = path.join(ROOT, 'dist/client');
+  const code = readFileSync(path.join(folder, 'client.js'), 'utf8');
 
   it('is at most 10 kB, compressed', () => {
     expect(code).toContain('createClient');
@@ -45,7 +33,6 @@ describe('the bundle of the device client', () => {
   });
 
   it('has types that an app for browsers can use, and that find its mistakes', () => {
-    writeClientTypes(folder);
     const app = `import { createClient, type Favorite, type ListUpdate } from './client.js';
       const client = createClient({ gateways: ['/'], user: 'ann', fetch, storage: localStorage, token: async () => 'token' });
       export const stop: () => void = client.favorites.follow(({ items }: ListUpdate) => console.log(items[0]?.filmId));

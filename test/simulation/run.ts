@@ -1,5 +1,5 @@
 /**
- * `npm run sim -- --seeds 1000 [--from 1] [--workers 2] [--backups] [--history] [--record]`: simulates one cluster for each seed. Prints coverage,
+ * `npm run sim -- --seeds 1000 [--from 1] [--workers 2] [--backups | --many-adds] [--history] [--record]`: simulates one cluster for each seed. Prints coverage,
  * speed and commit, and for a failing seed the violations and the command that replays it. Exits with 1 if any seed failed.
  * --backups ends every seed with a restore from a backup, instead of a few. --history also prints all operations of failing seeds. --record writes the figures of the run to docs/TESTING.md.
  */
@@ -9,8 +9,9 @@ import { isMainThread } from 'node:worker_threads';
 import { answerHelp } from '@app/terminal';
 import { recordRun, RunTally } from './run-figures.js';
 import { runSeeds, serveSeeds, type SeedReport } from './seed-pool.js';
+import { MANY_ADDS } from './simulation.js';
 
-const USAGE = 'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups] [--history] [--record]';
+const USAGE = 'Usage: npm run sim -- [--seeds 100] [--from 1] [--workers 2] [--backups | --many-adds] [--history] [--record]';
 const LINE_EVERY_MS = 10_000;
 const BAR_EVERY_MS = 200;
 
@@ -19,6 +20,7 @@ interface Options {
   readonly from: number;
   readonly workerCount: number;
   readonly withBackups: boolean;
+  readonly withManyAdds: boolean;
   readonly withHistory: boolean;
   readonly isRecorded: boolean;
 }
@@ -33,6 +35,7 @@ function parseOptions(): Options {
         from: { type: 'string', default: '1' },
         workers: { type: 'string', default: String(Math.min(8, availableParallelism())) },
         backups: { type: 'boolean', default: false },
+        'many-adds': { type: 'boolean', default: false },
         history: { type: 'boolean', default: false },
         record: { type: 'boolean', default: false },
       },
@@ -40,27 +43,36 @@ function parseOptions(): Options {
     const [count, from, workerCount] = [values.seeds, values.from, values.workers].map(Number) as [number, number, number];
     if (![count, from, workerCount].every((value) => Number.isInteger(value) && value >= 1))
       throw new Error('--seeds, --from and --workers must be integers >= 1');
-    return { count, from, workerCount, withBackups: values.backups, withHistory: values.history, isRecorded: values.record };
+    if (values.backups && values['many-adds']) throw new Error('--backups and --many-adds cannot be combined');
+    return {
+      count,
+      from,
+      workerCount,
+      withBackups: values.backups,
+      withManyAdds: values['many-adds'],
+      withHistory: values.history,
+      isRecorded: values.record,
+    };
   } catch (error) {
     console.error(`${(error as Error).message}\n${USAGE}`);
     process.exit(2);
   }
 }
 
-async function main({ count, from, workerCount, withBackups, withHistory, isRecorded }: Options): Promise<void> {
+async function main({ count, from, workerCount, withBackups, withManyAdds, withHistory, isRecorded }: Options): Promise<void> {
+  const options = withManyAdds ? MANY_ADDS : withBackups ? { hasBackups: true } : {};
+  const flag = withManyAdds ? ' --many-adds' : withBackups ? ' --backups' : '';
   const tally = new RunTally();
   const progress = new Progress(count);
   await runSeeds({
-    from,
-    count,
+    runs: Array.from({ length: count }, (_, index) => ({ seed: from + index, options })),
     workerCount,
-    options: withBackups ? { hasBackups: true } : {},
     script: new URL(import.meta.url),
     onSeed: (report) => {
       tally.add(report);
       if (report.violations.length > 0) {
         progress.clear();
-        printFailure(report, withBackups, withHistory);
+        printFailure(report, flag, withHistory);
       }
       progress.show(tally);
     },
@@ -79,10 +91,10 @@ async function main({ count, from, workerCount, withBackups, withHistory, isReco
   process.exitCode = tally.failed.length > 0 ? 1 : 0;
 }
 
-function printFailure({ seed, violations, history }: SeedReport, withBackups: boolean, withHistory: boolean): void {
+function printFailure({ seed, violations, history }: SeedReport, flag: string, withHistory: boolean): void {
   console.log(`seed ${seed}: ${violations.length} ${violations.length === 1 ? 'violation' : 'violations'}`);
   for (const { rule, what } of violations.slice(0, 5)) console.log(`  ${rule}: ${what}`);
-  console.log(`  replay: npm run sim -- --seeds 1 --from ${seed}${withBackups ? ' --backups' : ''} --history`);
+  console.log(`  replay: npm run sim -- --seeds 1 --from ${seed}${flag} --history`);
   if (withHistory) for (const operation of history) console.log(JSON.stringify(operation));
 }
 

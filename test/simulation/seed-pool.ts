@@ -2,10 +2,16 @@
  * Runs seeds in worker threads. Each worker takes the next seed when it has finished one. If a seed hangs, its worker is terminated
  * and the seed reported as failed.
  */
-import { parentPort, Worker, workerData } from 'node:worker_threads';
+import { isDeepStrictEqual } from 'node:util';
+import { parentPort, Worker } from 'node:worker_threads';
 import { config } from 'rxjs';
 import type { Operation, Violation } from '@app/history';
 import { simulate, type SimulationOptions } from './simulation.js';
+
+export interface SeedRun {
+  readonly seed: number;
+  readonly options: SimulationOptions;
+}
 
 /** The result of one seed. `history` is empty unless there are violations. */
 export interface SeedReport {
@@ -14,37 +20,46 @@ export interface SeedReport {
   readonly operations: number;
   readonly faults: number;
   readonly virtualMs: number;
+  readonly traceHash: string;
   readonly coverage: Readonly<Record<string, number>>;
   readonly history: readonly Operation[];
 }
 
 export interface PoolOptions {
-  readonly from: number;
-  readonly count: number;
+  readonly runs: readonly SeedRun[];
   readonly workerCount: number;
-  readonly options: SimulationOptions;
   /** The program that workers run. It must call serveSeeds() in a worker. */
   readonly script: URL;
-  readonly onSeed: (report: SeedReport) => void;
+  readonly onSeed: (report: SeedReport, run: SeedRun) => void;
 }
 
 /** Every 25th seed runs twice, and must leave the same trace. */
-export const TWICE_EVERY = 25;
+const TWICE_EVERY = 25;
 const HUNG_AFTER_MS = 180_000;
 
 const brokenInvariant = (what: string): SeedReport['violations'][number] => ({ rule: 'broken-invariant', what, operations: [] });
 
 /** Simulates a seed, and every 25th seed twice. */
-export function reportOf(seed: number, options: SimulationOptions = {}): SeedReport {
+function reportOf({ seed, options }: SeedRun): SeedReport {
   const { violations, operations, faults, virtualMs, coverage, history, traceHash } = simulate(seed, options);
   const found: SeedReport['violations'][number][] = [...violations];
   const counts = { ...coverage };
   if (seed % TWICE_EVERY === 0) {
-    const again = simulate(seed, options).traceHash;
+    const again = simulate(seed, options);
     counts['seed run twice'] = 1;
-    if (again !== traceHash) found.push(brokenInvariant(`two runs differ: trace ${traceHash}, then ${again}`));
+    if (!isDeepStrictEqual([again.traceHash, again.coverage, again.history], [traceHash, coverage, history]))
+      found.push(brokenInvariant(`two runs differ: trace ${traceHash}, then ${again.traceHash}`));
   }
-  return { seed, violations: found, operations, faults, virtualMs, coverage: counts, history: found.length === 0 ? [] : history };
+  return {
+    seed,
+    violations: found,
+    operations,
+    faults,
+    virtualMs,
+    traceHash,
+    coverage: counts,
+    history: found.length === 0 ? [] : history,
+  };
 }
 
 /** Runs in a worker: simulates each seed it receives, and posts the report. */
@@ -54,8 +69,8 @@ export function serveSeeds(): void {
   // RxJS throws an error without a subscriber in a later turn of the event loop, so the report has to wait for that.
   const unhandledErrors: unknown[] = [];
   config.onUnhandledError = (error) => unhandledErrors.push(error);
-  parentPort!.on('message', (seed: number) => {
-    const report = reportOf(seed, workerData as SimulationOptions);
+  parentPort!.on('message', (run: SeedRun) => {
+    const report = reportOf(run);
     setTimeout(() => {
       const violations = unhandledErrors
         .splice(0)
@@ -65,26 +80,29 @@ export function serveSeeds(): void {
   });
 }
 
-export function runSeeds({ from, count, workerCount, options, script, onSeed }: PoolOptions): Promise<void> {
-  let next = from;
+export function runSeeds({ runs, workerCount, script, onSeed }: PoolOptions): Promise<void> {
+  let next = 0;
   const runWorker = (): Promise<void> =>
     new Promise((resolve, reject) => {
-      const worker = new Worker(script, { workerData: options });
-      let seed = -1;
+      const worker = new Worker(script);
+      let run: SeedRun;
       let watchdog: NodeJS.Timeout;
       const sendNext = (): void => {
         clearTimeout(watchdog);
-        if (next >= from + count) return void worker.terminate().then(() => resolve());
-        seed = next++;
+        if (next === runs.length) return void worker.terminate().then(() => resolve());
+        run = runs[next++]!;
         watchdog = setTimeout(() => {
           const violations = [brokenInvariant(`hangs: not finished after ${HUNG_AFTER_MS / 1_000} s`)];
-          onSeed({ seed, violations, operations: 0, faults: 0, virtualMs: 0, coverage: {}, history: [] });
+          onSeed(
+            { seed: run.seed, violations, operations: 0, faults: 0, virtualMs: 0, traceHash: '', coverage: {}, history: [] },
+            run,
+          );
           void worker.terminate().then(() => runWorker().then(resolve, reject));
         }, HUNG_AFTER_MS);
-        worker.postMessage(seed);
+        worker.postMessage(run);
       };
       worker.on('message', (report: SeedReport) => {
-        onSeed(report);
+        onSeed(report, run);
         sendNext();
       });
       worker.on('error', (error) => {
@@ -93,5 +111,5 @@ export function runSeeds({ from, count, workerCount, options, script, onSeed }: 
       });
       sendNext();
     });
-  return Promise.all(Array.from({ length: Math.min(workerCount, count) }, runWorker)).then(() => undefined);
+  return Promise.all(Array.from({ length: Math.min(workerCount, runs.length) }, runWorker)).then(() => undefined);
 }

@@ -1,15 +1,19 @@
-/** Runs `npm run sim` over seeds 1,001 to 3,001, a third of them each day (by-turns.ts). Needs the build, which the suite makes first. */
+/**
+ * Runs `npm run sim` on every commit, over a third of the seeds 1,001 to 3,001 that the commit hash chooses. TRIPTYCH_ALL_DRILLS=1 runs
+ * all of them. Needs the build.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
-import { isTurn } from '../support/by-turns.js';
+import { COMMIT } from '../support/commit-under-test.js';
+import { TURNS } from '../support/rotation.js';
 
 const THIRD = 667;
-const thirds = [0, 1, 2].filter(isTurn);
-const FIRST = 1_001 + THIRD * thirds[0]!;
-const COUNT = THIRD * thirds.length;
+const runsAll = process.env['TRIPTYCH_ALL_DRILLS'] === '1';
+const FIRST = 1_001 + (runsAll ? 0 : THIRD * (COMMIT.number % TURNS));
+const COUNT = runsAll ? THIRD * TURNS : THIRD;
 
-it(`npm run sim: ${COUNT} seeds keep their promises`, { timeout: 40 * 60_000 }, async () => {
+it(`npm run sim: ${COUNT} seeds keep their guarantees`, { timeout: 40 * 60_000 }, async () => {
   const run = spawn(
     process.execPath,
     ['--enable-source-maps', 'dist/apps/sim/run.js', '--seeds', String(COUNT), '--from', String(FIRST)],

@@ -1,19 +1,118 @@
-import { describe, expect, it } from 'vitest';
-import { expectCleanSeeds } from './clean-seeds.js';
+/**
+ * Simulates all seeds once, in one worker thread that runs the bundle of `npm run sim`. The bundle takes about half as long for a seed as
+ * vitest's modules do, and a single thread optimizes the code only once. Run `npm run build` first to test a change.
+ */
+import { beforeAll, describe, expect, it } from 'vitest';
+import { FAULTS } from './faults.js';
 import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
-import { simulate } from './simulation.js';
+import { RunTally } from './run-figures.js';
+import { runSeeds, type SeedReport, type SeedRun } from './seed-pool.js';
+import { MANY_ADDS, MIN_FAULTS, MIN_OPERATIONS, MIN_VIRTUAL_MS, type SimulationOptions } from './simulation.js';
+
+/** Mechanisms that run in any few dozen seeds. A counter that was renamed fails the test too. */
+const MECHANISMS = [
+  'fault: node is upgraded',
+  'fault: node returns to the older release',
+  'backup',
+  'restored to a moment',
+  'restored without a segment',
+  'read repaired',
+  'read by item names',
+  'profile: values are set',
+  'profile: five copies',
+  'profile: periodic',
+  'profile: more nodes than witnesses',
+  'profile: idle lists',
+  'uncertain write retried',
+  'uncertain write overridden',
+  'commit arrived late',
+  'habit: omitsRetryToken',
+  'habit: repeatsOldWrite',
+  'habit: usesStaleTokens',
+  'habit: sharesTokens',
+  'hints.stored',
+  'hints.replayed',
+  'hints.dropped',
+  'antiEntropy.rowsRepaired',
+  'antiEntropy.equalRounds',
+  'rebuiltRows',
+  'engine.checkpoints',
+  'engine.corruptRecords',
+  'read hedged',
+  'gateway.failovers',
+  'gateway.hedges',
+  'session answered by one replica',
+  'session escalated',
+  'read at LINEARIZABLE with different replicas',
+  'start: from the log',
+  'start: of a torn log',
+  'start: after a clean stop',
+  'membership.gossip.rounds',
+  'asked.promise',
+  'asked.keep',
+  'scrub.passes',
+  'slotSync.syncedSlots',
+  'slotSync.rowsPulled',
+];
+
+const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
+  Array.from({ length: count }, (_, index) => ({ seed: index + 1, options }));
+/** test/mutants plants bugs in the same seeds, and relies on their passing without one. */
+const PLAIN_RUNS = firstSeeds(100, {});
+const MANY_ADDS_RUNS = firstSeeds(40, MANY_ADDS);
+const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
+  seed,
+  found,
+  options: isErratic ? {} : { habits: ORDINARY },
+}));
+
+const reports = new Map<SeedRun, SeedReport>();
+beforeAll(async () => {
+  await runSeeds({
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...PAST_RUNS],
+    workerCount: 1,
+    script: new URL('../../dist/apps/sim/run.js', import.meta.url),
+    onSeed: (report, run) => reports.set(run, report),
+  });
+}, 15 * 60_000);
+
+/** Expects every run to be long enough and free of violations. Returns the coverage counters of all runs together. */
+function expectClean(runs: readonly SeedRun[], flag = ''): Record<string, number> {
+  const tally = new RunTally();
+  for (const run of runs) {
+    const report = reports.get(run)!;
+    expect(report.violations, `npm run sim -- --seeds 1 --from ${run.seed}${flag} --history`).toEqual([]);
+    expect(report.operations).toBeGreaterThanOrEqual(MIN_OPERATIONS);
+    expect(report.faults).toBeGreaterThanOrEqual(MIN_FAULTS);
+    expect(report.virtualMs).toBeGreaterThanOrEqual(MIN_VIRTUAL_MS);
+    tally.add(report);
+  }
+  return tally.coverage;
+}
 
 describe('simulated clusters', () => {
-  it('run the same way for the same seed, and differently for another', { timeout: 120_000 }, () => {
-    const { traceHash, coverage, history } = simulate(4);
-    expect(simulate(4)).toMatchObject({ traceHash, coverage, history });
-    expect(simulate(5).traceHash).not.toBe(traceHash);
+  it('keep their guarantees over 100 seeds, which exercise every fault and mechanism', () => {
+    const coverage = expectClean(PLAIN_RUNS);
+    const expected = [...FAULTS.map(({ name }) => `fault: ${name}`), ...MECHANISMS];
+    expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
   });
 
-  it.each(PAST_SEEDS)('pass with seed $seed, which once failed: $found', { timeout: 120_000 }, ({ seed, isErratic }) => {
-    expect(simulate(seed, isErratic ? {} : { habits: ORDINARY }).violations).toEqual([]);
+  it('run the same way for the same seed, and differently for another', () => {
+    // A second run that differs from the first is reported as a violation.
+    const repeated = PLAIN_RUNS.filter((run) => reports.get(run)!.coverage['seed run twice'] === 1);
+    expect(expectClean(repeated)['seed run twice']).toBe(4);
+    expect(new Set(PLAIN_RUNS.map((run) => reports.get(run)!.traceHash)).size).toBe(PLAIN_RUNS.length);
   });
 
-  it('keep their promises over 120 seeds, with every fault met', { timeout: 600_000 }, () => expectCleanSeeds(1, 120));
+  it('give each film of a bulk add the guarantees of a single add', () => {
+    const coverage = expectClean(MANY_ADDS_RUNS, ' --many-adds');
+    expect(coverage['many added: acknowledged']).toBeGreaterThan(20 * MANY_ADDS_RUNS.length);
+    expect(coverage['many added: unknown']).toBeGreaterThan(0);
+    expect(coverage['many added: refused']).toBeGreaterThan(0);
+  });
+
+  it.each(PAST_RUNS)('pass with seed $seed, which once failed: $found', (run) => {
+    expect(reports.get(run)!.violations).toEqual([]);
+  });
 });

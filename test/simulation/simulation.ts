@@ -38,6 +38,9 @@ const LATE_ROUNDS = 5;
 
 export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'hasBackups' | 'habits'>>;
 
+/** Devices also add many films in one request. */
+export const MANY_ADDS: SimulationOptions = { addsMany: true, hasBackups: false };
+
 /** @param options see SeedProfile; the seed decides everything else */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
   const first = new Simulation(seed, options);

@@ -1,34 +1,37 @@
 /** The service as a process: how it starts, fails to start, and stops. */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { closeSync, existsSync, mkdirSync, openSync, readFileSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import { PATTERNS } from '@app/contracts';
 import { DRAIN_GRACE_MS } from '@app/store/server';
 import { systemClock } from '@app/time';
 import { tlsNetwork } from '@app/wire';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
-import { buildService, type BuiltService, type RunningService } from './testing/built-service.js';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { runService, type RunningService } from './testing/built-service.js';
 import { HOST, ROW, storeClient } from './testing/store-client.js';
 
 vi.setConfig({ testTimeout: 60_000, hookTimeout: 60_000 });
 
 const TOKEN = 'a-token-of-at-least-thirty-two-characters';
 
-let service: BuiltService;
-beforeAll(async () => {
-  service = await buildService();
-});
-afterAll(() => service.remove());
-
-let turn = 0;
 let directory: string;
 let tokenFile: string;
 const runs: RunningService[] = [];
 beforeEach(() => {
-  directory = path.join(service.directory, `node-${++turn}`);
-  mkdirSync(directory);
+  directory = mkdtempSync(path.join(tmpdir(), 'favorites-service-'));
   tokenFile = path.join(directory, 'admin.token');
   writeFileSync(tokenFile, `${TOKEN}\n`, { mode: 0o600 });
 });
@@ -37,6 +40,7 @@ afterEach(async () => {
     child.kill('SIGKILL');
     await ended;
   }
+  rmSync(directory, { recursive: true });
 });
 
 const dataOf = () => path.join(directory, 'data');
@@ -53,7 +57,7 @@ async function freePort(): Promise<number> {
 async function run(over: NodeJS.ProcessEnv = {}, output?: number, limit?: string): Promise<RunningService & { port: number }> {
   const [port, adminPort] = [await freePort(), await freePort()];
   const member = { node: 'a1', zone: 'zone-a', region: 'local', host: HOST, port, weight: 1 };
-  const started = service.run(
+  const started = runService(
     {
       TRIPTYCH_NODE_ID: 'a1',
       TRIPTYCH_ZONE: 'zone-a',
@@ -68,6 +72,7 @@ async function run(over: NodeJS.ProcessEnv = {}, output?: number, limit?: string
       TRIPTYCH_SEEDS: `${HOST}:${port}`,
       TRIPTYCH_REPLICATION_FACTOR: '1',
       TRIPTYCH_DATA_DIR: dataOf(),
+      TRIPTYCH_WARM_UP: 'off',
       ...over,
     },
     output,
@@ -86,7 +91,7 @@ const identity = (): Record<string, unknown> => JSON.parse(readFileSync(path.joi
 
 describe('a favorites-service', () => {
   it('serves, tells its supervisor so, warns that there is no access control, and exits cleanly on SIGTERM', async () => {
-    const { child, listening, ended, logged, port } = await run();
+    const { child, listening, ended, logged, port } = await run({ TRIPTYCH_WARM_UP: 'on' });
     const { wire, admin } = await listening;
     expect(wire).toBe(port);
     expect(await stateOf(admin)).toMatchObject({ node: 'a1', faults: 'off', recovery: { isNew: true } });
@@ -138,7 +143,7 @@ describe('a favorites-service', () => {
   });
 
   it('closes its data even if it is told to stop while it starts', async () => {
-    const { child, ended } = await run();
+    const { child, ended } = await run({ TRIPTYCH_WARM_UP: 'on' });
     // Now there is something to close.
     await vi.waitUntil(() => existsSync(path.join(dataOf(), 'identity.json')), { timeout: 30_000, interval: 1 });
     child.kill('SIGTERM');
@@ -147,7 +152,7 @@ describe('a favorites-service', () => {
   });
 
   it('closes its data and ends if its supervisor goes before the program is loaded', async () => {
-    const { child, ended } = await run();
+    const { child, ended } = await run({ TRIPTYCH_WARM_UP: 'on' });
     child.disconnect();
     expect(await ended).toEqual({ code: 0, signal: null, err: '' });
     expect(identity()).toMatchObject({ cleanStopLsn: expect.any(Number) });

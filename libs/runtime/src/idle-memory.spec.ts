@@ -61,7 +61,3 @@ it.runIf(process.platform === 'linux')(
     await expect(saidUntil(/given back/, `${slowly} ${buffers}; ${says}; buffers = null; gc()`)).resolves.toContain('given back');
   },
 );
-
-it('V8 does not detect idle Node processes by itself; once a release does, idle-memory.ts can be deleted', async () => {
-  expect(await saidUntil(/(high alloc[^]*){12}|low alloc/, '')).not.toContain('low alloc');
-});

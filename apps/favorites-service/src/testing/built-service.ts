@@ -1,21 +1,9 @@
-/** The favorites-service built like `npm run build` does, and run in processes that tests may kill. */
+/** Runs the built favorites-service in a process that a test may kill. */
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import path from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { rspack, type RspackOptions } from '@rspack/core';
 
-const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
-
-export interface BuiltService {
-  /** For files that tests write. Deleted by `remove`. */
-  readonly directory: string;
-  /** @param output the file for its log; default: `logged` has it   @param limit an option of prlimit, such as `--as=1000000` */
-  readonly run: (environment: NodeJS.ProcessEnv, output?: number, limit?: string) => RunningService;
-  readonly remove: () => void;
-}
+const PROGRAM = fileURLToPath(new URL('../../../../dist/apps/favorites-service/main.js', import.meta.url));
 
 export interface RunningService {
   readonly child: ChildProcess;
@@ -27,39 +15,15 @@ export interface RunningService {
   readonly logged: () => Record<string, unknown>[];
 }
 
-export async function buildService(): Promise<BuiltService> {
-  const directory = mkdtempSync(path.join(tmpdir(), 'favorites-service-'));
-  const configurationFile = path.join(ROOT, 'rspack.config.mjs');
-  const { configurationOf } = (await import(configurationFile)) as {
-    configurationOf: (entry: Record<string, string>) => RspackOptions;
-  };
-  const configuration = configurationOf({ main: path.join(ROOT, 'apps/favorites-service/src/main.ts') });
-  await new Promise<void>((resolve, reject) => {
-    rspack({ ...configuration, output: { ...configuration.output, path: directory } }, (error, stats) => {
-      if (error) reject(error);
-      else if (stats?.hasErrors()) reject(new Error(stats.toString({ preset: 'errors-only' })));
-      else resolve();
-    });
-  });
-  writeFileSync(path.join(directory, 'package.json'), '{ "type": "module" }');
-  symlinkSync(path.join(ROOT, 'node_modules'), path.join(directory, 'node_modules'));
-  return {
-    directory,
-    run: (environment, output, limit) => running(path.join(directory, 'main.js'), environment, output, limit),
-    remove: () => rmSync(directory, { recursive: true, force: true }),
-  };
-}
-
-function running(
-  program: string,
-  environment: NodeJS.ProcessEnv,
-  output: number | 'pipe' = 'pipe',
-  limit?: string,
-): RunningService {
+/**
+ * @param output file descriptor for the log; by default `logged` returns the log
+ * @param limit an option of prlimit, such as `--as=1000000`
+ */
+export function runService(environment: NodeJS.ProcessEnv, output: number | 'pipe' = 'pipe', limit?: string): RunningService {
   const limited = limit !== undefined && { execPath: 'prlimit', execArgv: [limit, process.execPath] };
-  const child = fork(program, [], {
+  const child = fork(PROGRAM, [], {
     ...limited,
-    env: { PATH: process.env['PATH'], ...environment },
+    env: { PATH: process.env['PATH'], NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'], ...environment },
     stdio: ['ignore', output, 'pipe', 'ipc'],
   });
   const said = { out: '', err: '' };

@@ -5,15 +5,13 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { registerHooks } from 'node:module';
 import { fileURLToPath } from 'node:url';
-import ts from 'typescript';
+import { experiments } from '@rspack/core';
 
 const libs = new URL('../../../', import.meta.url);
-const compilerOptions = {
-  module: ts.ModuleKind.ESNext,
-  target: ts.ScriptTarget.ES2023,
-  experimentalDecorators: true,
-  emitDecoratorMetadata: true,
-  inlineSourceMap: true,
+const jsc = {
+  target: 'es2023',
+  parser: { syntax: 'typescript', decorators: true },
+  transform: { legacyDecorator: true, decoratorMetadata: true },
 };
 
 registerHooks({
@@ -28,8 +26,8 @@ registerHooks({
   },
   load(url, context, next) {
     if (!url.startsWith('file:') || !url.endsWith('.ts')) return next(url, context);
-    const fileName = fileURLToPath(url);
-    const { outputText } = ts.transpileModule(readFileSync(fileName, 'utf8'), { fileName, compilerOptions });
-    return { format: 'module', source: outputText, shortCircuit: true };
+    const filename = fileURLToPath(url);
+    const { code } = experiments.swc.transformSync(readFileSync(filename, 'utf8'), { filename, jsc, sourceMaps: 'inline' });
+    return { format: 'module', source: code, shortCircuit: true };
   },
 });
