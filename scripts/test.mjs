@@ -66,7 +66,7 @@ function run(command, args, { write, isBackground }, variables = {}) {
 
 /**
  * @typedef {{ passed: number, failed: number, failures?: string[], files?: { file: string, ms: number }[] }} Result
- * @typedef {{ name: string, run(lane: { write(output: string | Buffer): void, isBackground: boolean }): Promise<Result> }} Stage
+ * @typedef {{ name: string, run(lane: { write(output: string | Uint8Array): void, isBackground: boolean }): Promise<Result> }} Stage
  */
 
 /** @returns {Stage} */
