@@ -1,6 +1,7 @@
 /**
- * Counts the calls of JavaScript functions that a request costs in all processes of a cluster, with V8's precise coverage. Unlike times,
- * counts are nearly the same on every machine. The processes must run with `NODE_OPTIONS=--inspect=0`: each prints its debugger's address.
+ * Counts the JavaScript function calls that a request causes across all processes of a cluster, using V8's precise coverage.
+ * Unlike timings, the counts are nearly the same on every machine. Start the processes with `NODE_OPTIONS=--inspect=0`, so that
+ * each logs its debugger's address.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +13,7 @@ interface Coverage {
 
 type Debugger = (method: string, parameters?: object) => Promise<unknown>;
 
-/** The debuggers of all gateways and store nodes. */
+/** Attaches to the debugger of every gateway and store node. */
 export function debuggersOf({ processes, dataDirectory }: LocalCluster): Promise<readonly Debugger[]> {
   const counted = processes.filter(({ role }) => role === 'gateway' || role === 'store');
   return Promise.all(
@@ -42,7 +43,7 @@ async function attach(address: string): Promise<Debugger> {
   return call;
 }
 
-/** Counts from now on: each call of the result returns how many calls there were since the last one. */
+/** Starts counting. The returned function returns the number of calls since it was last invoked. */
 async function counter(debuggers: readonly Debugger[]): Promise<() => Promise<number>> {
   await Promise.all(debuggers.map((call) => call('Profiler.startPreciseCoverage', { callCount: true, detailed: false })));
   return async () => {
@@ -55,11 +56,11 @@ async function counter(debuggers: readonly Debugger[]): Promise<() => Promise<nu
   };
 }
 
-/** Enough to know how busy the processes are by themselves: heartbeats, gossip, comparisons. */
+/** Sample size for the rate of background work, such as heartbeats, gossip and anti-entropy. */
 const OWN_CALLS = 20_000;
 const OWN_CALLS_WITHIN_MS = 30_000;
 
-/** What the processes do without requests, calls per ms. */
+/** Measures the background rate of the idle processes, in calls per millisecond. */
 async function ownRate(take: () => Promise<number>): Promise<number> {
   await take();
   const beganMs = performance.now();
@@ -73,8 +74,9 @@ async function ownRate(take: () => Promise<number>): Promise<number> {
 }
 
 /**
- * Calls for one request, without those that the processes make by themselves: the fewer of before and after. So what disturbs the count can
- * only raise it. @param request gets 0 to `count` - 1
+ * Returns the average number of calls per request, excluding background work. The background rate is measured before and after,
+ * and the lower one is subtracted, so noise can only raise the result.
+ * @param request called with 0 to `count` - 1
  */
 export async function callsPerRequest(
   debuggers: readonly Debugger[],

@@ -1,6 +1,6 @@
 /**
- * A cluster that counts the reads and writes of its engines and the messages between its nodes. It counts at the ports, so the
- * figures are the same on every machine; list-costs.long-spec.ts measures times.
+ * A cluster that counts engine reads and writes, and messages between nodes. It counts at the ports, so the results are the same
+ * on every machine. list-costs.long-spec.ts measures CPU time instead.
  */
 import { favorites, TestCluster } from '@app/store/testing';
 import type { StorageEngine } from '../../libs/store/src/ports/storage-engine.js';
@@ -39,7 +39,7 @@ export class CountedCluster {
     for (const name of this.cluster.nodes) this.#countEngine(this.cluster.engine(name));
   }
 
-  /** The cost of `act` at all nodes, until everything that it started has ended. */
+  /** Returns the total cost of `act` on all nodes, including the work that it leaves running. */
   costOf(act: () => void): Cost {
     this.cluster.advance(200);
     this.#cost = { ...NOTHING };
@@ -50,7 +50,7 @@ export class CountedCluster {
     return { ...this.#cost, messages, messageBytes: bytes };
   }
 
-  /** Applies deltas at every replica of a user's list, in batches of a thousand. */
+  /** Applies deltas to every replica of a user's list, in batches of 1,000. */
   apply(user: string, deltas: readonly Delta[]): void {
     for (let from = 0; from < deltas.length; from += 1_000) {
       for (const name of this.cluster.replicasOf(user))
@@ -90,5 +90,5 @@ export class CountedCluster {
   }
 }
 
-/** Internal records of a node, except hints and the token index. */
+/** Returns whether a key belongs to a node's internal records, other than hints and the token index. */
 const isHousekeeping = (key: Uint8Array): boolean => key[0] === 0 && !/^\0(hint|t)\0/.test(Buffer.from(key).toString('latin1'));

@@ -1,4 +1,4 @@
-/** Creates the history of lists without a cluster. */
+/** Generates list histories without a cluster. */
 import { SeededRandom } from '@app/time';
 import { actorIdFrom, type ActorId } from '../../libs/store/src/core/causality/dot.js';
 import type { Delta } from '../../libs/store/src/core/row/delta.js';
@@ -6,14 +6,14 @@ import { lastPosition } from '../../libs/store/src/core/row/position.js';
 
 export const VALUE = Buffer.from('\u0001{"zone":"zone-a","device":"tv in the kitchen"}');
 
-/** Deltas as coordinators create them: films are added last, and a removal names the add that it removes. */
+/** Creates deltas as a coordinator would: an add appends a film, and a remove supersedes its add. */
 export class Films {
   #hlc = 1_700_000_000_000 * 1_024;
   #names = 0;
   #counter = 0;
   #actor: ActorId = actorOf(1);
 
-  /** The next deltas come from a restarted node. */
+  /** Makes the following deltas come from a restarted node. */
   restarted(incarnation: number): void {
     this.#actor = actorOf(1 + incarnation);
     this.#counter = 0;
@@ -45,7 +45,9 @@ const CATALOG_FILMS = 100_000;
 const DAY_MS = 86_400_000;
 const DEVICES = ['tv in the kitchen', 'tv in the bedroom', 'phone of somebody', 'tablet on a couch'];
 
-/** A realistic list: random films, added days apart from various devices through various nodes, with restarts in between. */
+/**
+ * Returns a realistic list: random films, added days apart from several devices, through several nodes that restart in between.
+ */
 export function anyFilms(random: SeededRandom, count: number): Delta[] {
   const items = new Set<string>();
   while (items.size < count) items.add(`film-${String(random.below(CATALOG_FILMS)).padStart(6, '0')}`);

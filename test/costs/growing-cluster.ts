@@ -6,10 +6,10 @@ import { OPERATIONS, type Passed, Traffic } from './traffic.js';
 
 const ZONES = ['a', 'b', 'c'];
 const USERS_PER_NODE = 10;
-/** Time until Merkle trees are built, directories are witnessed, and all nodes know each other. */
+/** Time for the nodes to build their Merkle trees, get witnesses for their directories, and discover each other. */
 const WARM_UP_SECONDS = 15;
 
-/** Background traffic: the kinds of requests of each mechanism. */
+/** The request kinds of each background mechanism. */
 export const BACKGROUND = {
   gossip: ['gossip', 'learn'],
   'anti-entropy': ['tree', 'leaves'],
@@ -18,7 +18,7 @@ export const BACKGROUND = {
 } as const;
 export type Mechanism = keyof typeof BACKGROUND;
 
-/** Per second, six quiet peers get a heartbeat and six get the log position; requests and answers both count. */
+/** Each second, a node sends heartbeats to six quiet peers and its log position to six. Requests and responses both count. */
 export const MOST_MESSAGES = { heartbeats: 12, witnesses: 12 } as const;
 
 export class GrowingCluster {
@@ -46,7 +46,7 @@ export class GrowingCluster {
     }
   }
 
-  /** Average traffic per operation, over many rows. */
+  /** Returns the average traffic per operation, over many rows. */
   perOperation(kind: 'add' | 'list', count: number): Passed {
     this.#traffic.reset();
     for (let operation = 0; operation < count; operation++) {
@@ -57,7 +57,7 @@ export class GrowingCluster {
     return each(this.#traffic.of(OPERATIONS), count);
   }
 
-  /** Background traffic per node and second, while adds go on. */
+  /** Returns the background traffic per node and second, while adds continue. */
   background(seconds: number): Readonly<Record<Mechanism, Passed>> {
     this.#traffic.reset();
     this.run(seconds);

@@ -1,6 +1,6 @@
 /**
- * Traffic between the nodes of a simulated cluster, by kind of message, in the bytes that the wire would send: frame, head and
- * payload, with object shapes already known. Counted at the nodes' port, so the figures are the same on every machine.
+ * Counts the traffic between simulated nodes by message kind. Sizes are those on the wire (frame, head and payload) once object
+ * shapes have been exchanged. Counting at the port gives the same results on every machine.
  */
 import { tap } from 'rxjs';
 import { PATTERNS, type CallContext, type NodeId } from '@app/contracts';
@@ -16,7 +16,7 @@ export interface Passed {
   readonly bytes: number;
 }
 
-/** Requests between replicas that belong to operations. Heartbeats and gossip are sent in any case. */
+/** The requests between replicas that operations cause, as opposed to heartbeats and gossip. */
 export const OPERATIONS = ['apply', 'digest', 'pull', 'push'] as const;
 
 const NOTHING: Passed = { messages: 0, bytes: 0 };
@@ -42,7 +42,7 @@ export class Traffic {
     this.#passed = new Map();
   }
 
-  /** Requests of these kinds, with their answers. */
+  /** Returns the total for requests of these kinds and their responses. */
   of(kinds: Iterable<string>): Passed {
     let sum = NOTHING;
     for (const kind of kinds) {

@@ -1,4 +1,4 @@
-/** Receives traces as an OpenTelemetry collector does, by OTLP over HTTP. Only spans in JSON are decoded. */
+/** A stand-in for an OpenTelemetry collector that receives OTLP over HTTP. It decodes only JSON. */
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -8,13 +8,13 @@ interface ReceivedSpan {
   readonly spanId: string;
   readonly parent: string | undefined;
   readonly name: string;
-  /** The process that recorded it. */
+  /** The process that recorded the span. */
   readonly instance: string | undefined;
   readonly resource: Readonly<Record<string, string | undefined>>;
   readonly isFailed: boolean;
 }
 
-/** The part of an export that is used here. */
+/** The fields of an OTLP export request that are read here. */
 interface Export {
   readonly resourceSpans: readonly {
     readonly resource: { readonly attributes: readonly { readonly key: string; readonly value: { readonly stringValue?: string } }[] };
@@ -25,7 +25,7 @@ interface Export {
 export class TraceCollector {
   readonly spans: ReceivedSpan[] = [];
   readonly requests: { readonly url: string | undefined; readonly headers: IncomingHttpHeaders; readonly body: Buffer }[] = [];
-  /** Of its responses. */
+  /** The HTTP status to respond with. */
   status = 200;
 
   private constructor(private readonly server: Server) {

@@ -1,10 +1,10 @@
 /**
- * For each rule by which the simulator checks histories, a planted bug that it must find by that very rule. Without this, a check that
- * never runs or cannot fail would go unnoticed, because all seeds would be clean.
+ * Names, for each rule of the history checker, a planted bug that the simulator must report under that rule. Otherwise a check
+ * that never runs, or cannot fail, would go unnoticed.
  */
 import type { Rule } from '@app/history';
 
-/** Violations that are not found in a history. */
+/** Rules that are not checked against a history. */
 type NotInHistory = 'false-claim' | 'context-grew' | 'no-progress' | 'leak' | 'broken-invariant';
 
 export const BROKEN_RULES: Readonly<Record<Exclude<Rule, NotInHistory>, string>> = {

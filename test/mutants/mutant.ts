@@ -1,10 +1,12 @@
 /**
- * A planted bug breaks one rule of the store, and names the test file that must then fail. A rule that no test protects could be lost
- * with the next change.
+ * A planted bug (mutant) breaks one rule of the store and names a test file that must fail as a result. This proves that a test
+ * protects the rule.
  */
 export interface Mutant {
   readonly name: string;
-  /** The rule that the bug breaks, after its mark in libs/store/SPEC.md or docs/row-model.md, or the letter of its chapter. */
+  /**
+   * The rule that the bug breaks, prefixed with its id or chapter letter from libs/store/SPEC.md or docs/internals/row-model.md.
+   */
   readonly breaks: string;
   readonly file: string;
   /** Text that occurs exactly once in the file. */
@@ -28,7 +30,7 @@ declare module 'vitest' {
 
 /** Simulates seeds until one has a violation. */
 export const SEEDS = 'test/mutants/seeds.ts';
-/** A bug that no seed up to this one finds has survived. Takes about a minute. */
+/** A bug has survived if none of this many seeds finds it. Simulating them takes about a minute. */
 export const SEEDS_AT_MOST = 100;
 
 export const MAP = 'libs/store/src/core/row/causal-map.ts';

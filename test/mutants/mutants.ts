@@ -1,4 +1,3 @@
-/** All planted bugs. */
 import { BACKUP_MUTANTS } from './backup-mutants.js';
 import { COORDINATION_MUTANTS } from './coordination-mutants.js';
 import { LEVEL_MUTANTS } from './level-mutants.js';

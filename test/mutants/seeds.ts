@@ -1,4 +1,4 @@
-/** Runs simulated seeds with a bug planted. Only mutants.long-spec.ts uses it. */
+/** Simulates seeds until one has a violation. Runs only with a planted bug. */
 import { expect, inject, it } from 'vitest';
 import { simulate } from '../simulation/simulation.js';
 import { SEEDS_AT_MOST } from './mutant.js';

@@ -1,4 +1,4 @@
-/** Bugs in recognizing lost and old disks, in syncing rows, and in durability. */
+/** Bugs in detecting lost and outdated disks, in syncing rows, and in durability. */
 import type { Mutant } from './mutant.js';
 
 export const SYNC_MUTANTS: readonly Mutant[] = [

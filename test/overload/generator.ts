@@ -1,12 +1,11 @@
 /**
- * A load generator in its own process, so that it can have its own core: `node generator.ts '<orders as JSON>'` runs a phase and
- * prints the report as JSON. It imports nothing of ours, so Node can run it directly; it must not use TypeScript features that need
- * compiling, such as parameter properties.
+ * A load generator that runs as a separate process, so that it can have its own core. `node generator.ts '<orders as JSON>'` runs
+ * one phase and prints a JSON report. Node runs this file directly, so it must not import project code or use TypeScript features
+ * that need compiling, such as parameter properties.
  *
- * In a closed loop each of a fixed number of devices sends its next request when the last was answered, which finds the capacity of a
- * cluster. In an open loop requests come at a fixed rate, whether or not earlier ones were answered, as from a million devices.
- * Devices hang up after a second. An idle connection is reused, and otherwise a new one is opened, so that no small pool protects a
- * slow cluster.
+ * In a closed loop, a fixed number of devices each wait for a response before sending again, which measures capacity. In an open
+ * loop, requests arrive at a fixed rate regardless of responses, as they would from a million devices. Devices disconnect after
+ * one second. A request reuses an idle connection or opens a new one, so that no connection pool shields a slow cluster.
  */
 import { connect, type Socket } from 'node:net';
 
@@ -25,17 +24,17 @@ export type Phase =
 export interface PhaseReport {
   readonly seconds: number;
   readonly sent: number;
-  /** Answered with 2xx within a second of the due time. */
+  /** Number of 2xx responses that arrived within one second of the request's scheduled time. */
   readonly good: number;
-  /** Requests by status; 0: no answer within the second, -1: the connection failed. */
+  /** Number of requests by status. 0 means no response within one second, and -1 a failed connection. */
   readonly byStatus: Readonly<Record<string, number>>;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly refusedP50Ms: number;
-  /** Good and sent requests for each quarter of a second, by due time. */
+  /** Good and sent requests per quarter second, by scheduled time. */
   readonly quarters: readonly { readonly good: number; readonly sent: number }[];
   readonly connections: number;
-  /** The longest delay of the generator itself, ms. */
+  /** The longest that the generator itself fell behind schedule, in ms. */
   readonly latestMs: number;
 }
 
@@ -115,7 +114,7 @@ class LoadGenerator {
     this.#orders = orders;
   }
 
-  /** Sends the next request: every second one adds a film that is new to its list, the others read a list. */
+  /** Sends the next request, alternating between adding a new film and reading a list. */
   send(timeLeftMs: number, answer: Answer): void {
     const { gateways, prefix, users } = this.#orders;
     const index = this.#index++;
@@ -177,7 +176,7 @@ async function runPhase(phase: Phase, load: LoadGenerator): Promise<PhaseReport>
     const device = (): void => {
       if (performance.now() < endMs) request(performance.now(), device);
     };
-    // Each device goes on until the time is over. The phase ends with the last answer.
+    // Each device continues until the time is up. The phase ends with the last response.
     for (let i = 0; i < phase.devices; i++) device();
   } else {
     const gapMs = 1_000 / phase.ratePerSecond;
@@ -186,15 +185,15 @@ async function runPhase(phase: Phase, load: LoadGenerator): Promise<PhaseReport>
       const nowMs = performance.now();
       for (; dueMs <= nowMs && dueMs < endMs; dueMs += gapMs) {
         latestMs = Math.max(latestMs, nowMs - dueMs);
-        // Arrivals that the generator missed are dropped, since real devices would not arrive all at once. `sent` shows the
-        // difference.
+        // Drop the arrivals that the generator missed, because real devices would not send them in a burst. `sent` shows the
+        // shortfall.
         if (nowMs - dueMs > MISSED_MS) continue;
         request(dueMs, () => {});
       }
       await new Promise((resolve) => setTimeout(resolve, 2));
     }
   }
-  // Requests in flight still have their second.
+  // Requests in flight still get their full second.
   if (open > 0) await new Promise<void>((resolve) => (settled = resolve));
   return {
     seconds: phase.seconds,

@@ -1,4 +1,4 @@
-/** A gateway in a zone of a simulated cluster: the production store client that HTTP requests use. */
+/** A gateway in one zone of a simulated cluster, reduced to the production store client. */
 import { NEVER } from 'rxjs';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { zoneId, type CallContext, type ConsistencyLevel, type Operation } from '@app/contracts';

@@ -1,4 +1,4 @@
-/** Shared by the tests of this folder: cutting the network, running operations to their end, and comparing replicas. */
+/** Functions that the tests in this folder use to cut links, complete operations and compare replicas. */
 import { expect, vi } from 'vitest';
 import type { PrepareReply } from '@app/contracts';
 import { HINT_SETTINGS } from '../../libs/store/src/node/replication/hinted-handoff.js';
@@ -10,10 +10,10 @@ vi.setConfig({ testTimeout: 60_000 });
 /** Turns hints off, so that only read repair and anti-entropy deliver missed writes. */
 export const NO_HINTS = { ...HINT_SETTINGS, maxBytes: 0 };
 
-/** Errors for too few replicas. */
+/** Error codes that mean too few replicas responded. */
 const REFUSALS = ['STORE_QUORUM_UNAVAILABLE', 'STORE_READ_TIMEOUT', 'STORE_WRITE_TIMEOUT', 'STORE_WRITE_UNCERTAIN'];
 
-/** Whether `act` succeeds, or fails for lack of replicas. Any other error fails the test. */
+/** Returns whether `act` succeeds or fails for lack of replicas. Any other error fails the test. */
 export function outcomeOf(act: () => unknown): 'works' | 'refused' {
   const code = codeOf(act);
   if (code === 'none') return 'works';
@@ -26,12 +26,12 @@ export function cut(cluster: TestCluster, from: readonly string[], to: readonly 
   for (const sender of from) for (const receiver of to) cluster.network.cut(sender, receiver);
 }
 
-/** Nodes of one zone, by its letter. */
+/** Returns the nodes of the zone with this letter. */
 export const nodesIn = (cluster: TestCluster, zone: string): string[] => cluster.nodes.filter((name) => name.startsWith(zone));
 
 export const users = (count: number): string[] => Array.from({ length: count }, (_, i) => `user-${i}`);
 
-/** Lets time pass until an operation has ended, and returns its result. @throws the error that it failed with */
+/** Advances time until an operation ends, and returns its result or throws its error. */
 export function ended<T>(cluster: TestCluster, pending: Pending<T>): T {
   cluster.clock.runUntil(() => pending.state !== 'waiting', 60_000);
   return pending.result;
@@ -47,11 +47,11 @@ export function preparedAdd(
   return ended(cluster, cluster.prepare(user, film, addOf(options), options)) as PrepareReply & { delta: Uint8Array };
 }
 
-/** Whether the lists of these users are equal on all replicas, including context and order. */
+/** Returns whether all replicas of these users' lists are equal, including context and order. */
 export const areEqual = (cluster: TestCluster, names: readonly string[]): boolean =>
   names.every((user) => new Set(cluster.replicasOf(user).map((name) => cluster.digestAt(name, user))).size === 1);
 
-/** Lets time pass until the lists of these users are equal on all replicas. Returns how long that took, ms, or Infinity. */
+/** Advances time until all replicas of these users' lists are equal. Returns the elapsed time in ms, or Infinity on timeout. */
 export function convergenceMs(cluster: TestCluster, names: readonly string[], withinMs = 60_000, stepMs = 50): number {
   for (let passedMs = 0; passedMs < withinMs; passedMs += stepMs) {
     if (areEqual(cluster, names)) return passedMs;
@@ -60,7 +60,7 @@ export function convergenceMs(cluster: TestCluster, names: readonly string[], wi
   return Infinity;
 }
 
-/** Prints a figure for the docs if TRIPTYCH_PRINT is set. */
+/** Prints a measurement for the docs if TRIPTYCH_PRINT is set. */
 export function print(what: string, figures: unknown): void {
   if (process.env.TRIPTYCH_PRINT) console.log(what, figures);
 }

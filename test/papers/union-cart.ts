@@ -47,7 +47,10 @@ export class UnionCart {
     return Math.max(...[...this.#versions.values()].flat().map(({ clock }) => clock.size));
   }
 
-  /** Reads the cart at a replica, edits it, and writes it back. @param coordinator whose clock entry is incremented */
+  /**
+   * Reads the cart from a replica, edits it, and writes it back.
+   * @param coordinator the node whose clock entry is incremented
+   */
   change(replica: string, edit: (items: Set<string>) => void, coordinator = replica): void {
     const { items, clock } = this.read(replica);
     const edited = new Set(items);

@@ -1,9 +1,10 @@
 /**
- * A process that writes to a data directory and reports what was acknowledged. Each batch is a function of its number, which is also
- * its LSN. So that number alone determines what the directory must contain, and on opening every record is compared.
+ * A process that writes to a data directory and reports each acknowledged batch. A batch's content is derived from its LSN, so
+ * the last LSN determines what the directory must contain. Every record is verified at startup.
  *
- * Arguments: the directory, then `honest`, or `lying` for a disk whose syncs do nothing. Output, one JSON object per line: {"opened":
- * recovery}, {"wrong": what}, {"acknowledged": lsn}, {"failed": code, "intact": boolean}.
+ * Arguments: the directory, then `honest`, or `lying` for a disk whose syncs do nothing. Prints one JSON object per line:
+ *
+ *     {"opened": recovery}, {"wrong": what}, {"acknowledged": lsn} or {"failed": code, "intact": boolean}
  */
 import { systemClock } from '@app/time';
 import { openLmdbEngine } from '../../libs/store/src/adapters/lmdb-engine.js';
@@ -26,7 +27,7 @@ function batchOf(lsn: number): Mutation[] {
   return batch;
 }
 
-/** The first difference between the engine and the result of batches 1 to `lsn`; null when there is none. */
+/** Returns the first difference between the engine and the result of batches 1 to `lsn`, or null. */
 function differenceFrom(engine: StorageEngine, lsn: number): string | null {
   const expected = new Map<string, Uint8Array>();
   for (let n = 1; n <= lsn; n++) {

@@ -1,10 +1,10 @@
 /**
- * Whether code runs in Chromium 68, which many TVs have and which is never updated there. It knows ES2018, so TypeScript has nothing to
- * rewrite in such code, and all methods are in the types of ES2018.
+ * Checks that code runs in Chromium 68, which many TVs ship and never update. It supports ES2018, so compatible code is unchanged
+ * by compiling it to ES2018, and type-checks against the ES2018 library.
  */
 import ts from 'typescript';
 
-/** Whether there is no newer syntax, such as `a?.b`. */
+/** Returns whether the code is free of newer syntax, such as `a?.b`. */
 export function isEs2018(code: string): boolean {
   const [old, latest] = [ts.ScriptTarget.ES2018, ts.ScriptTarget.ESNext].map(
     (target) =>
@@ -15,8 +15,9 @@ export function isEs2018(code: string): boolean {
 }
 
 /**
- * Compiles files with the types of ES2018 alone: none of browsers, and none of Node.
- * @param extra the text of one more file, by its path   @param lib other types to compile with
+ * Type-checks files against the ES2018 library alone, without browser or Node types.
+ * @param extra the contents of additional files, by path
+ * @param lib type libraries to use instead
  * @returns the errors as `file.ts: message`
  */
 export function errorsInEs2018(
@@ -49,7 +50,7 @@ export function errorsInEs2018(
   });
 }
 
-/** The names in a script that ES2018 does not know: globals of the platform. */
+/** Returns the globals that a script uses and ES2018 does not define, which the platform must provide. */
 export function platformGlobals(code: string): string[] {
   const errors = errorsInEs2018([], { '/script.mjs': code });
   return [...new Set(errors.flatMap((error) => /Cannot find name '(\w+)'/.exec(error)?.[1] ?? []))].sort();

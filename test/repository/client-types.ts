@@ -1,4 +1,7 @@
-/** Writes the types of the device client from the gateway's OpenAPI description, which comes from the schemas that validate requests. */
+/**
+ * Generates the device client's types from the gateway's OpenAPI description, which is derived from the request validation
+ * schemas.
+ */
 
 interface Schema {
   readonly $ref?: string;
@@ -17,14 +20,14 @@ export interface Description {
   readonly components: { readonly schemas: Readonly<Record<string, Schema>> };
 }
 
-/** The client turns events into updates with types of its own. */
+/** Event schemas are omitted, because the client converts events to its own update types. */
 const OF_EVENTS = /^(?:\w+Event|WholeList|(?:Placed|Changed|Removed)Favorite)$/;
 const LINE_MAX = 140;
 const HEAD = `/**
  * The data of the REST API. Generated from the gateway's schemas: \`npx vitest run test/repository/client-types -u\` writes this file.
  */`;
 
-/** @throws Error for a schema that it cannot write as a type */
+/** @throws Error if a schema cannot be expressed as a type */
 export function clientTypes({ components: { schemas } }: Description): string {
   const { Problem, Health, ...data } = schemas;
   const codes = Problem?.properties?.['code']?.enum;

@@ -11,7 +11,7 @@ export interface EntryPoint {
   readonly wholesale: readonly string[];
 }
 
-/** @param read returns a file by its path; needed for `export *` */
+/** @param read reads a file by path; used to follow `export *` */
 export function readEntryPoint(index: SourceFile, read: (at: string) => SourceFile): EntryPoint {
   const names: string[] = [];
   const wholesale: string[] = [];

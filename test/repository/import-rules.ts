@@ -1,6 +1,6 @@
 /**
- * Which files may import which others, as tables. Decisions must be easy to read and to simulate, so `core` imports only itself, and `node`
- * uses ports but not their adapters. Nest stays in an outer layer that could be removed, and no library imports an application.
+ * The import rules. Decision logic must be easy to read and simulate, so `core` imports only itself, and `node` uses ports but
+ * not their adapters. Nest is confined to a removable outer layer, and no library imports an application.
  */
 import path from 'node:path';
 import ts from 'typescript';
@@ -9,7 +9,7 @@ import { readSource, type SourceFile } from './source-tree.js';
 interface Import {
   readonly specifier: string;
   readonly typeOnly: boolean;
-  /** Imported names as the imported file calls them, or null for all. */
+  /** The imported names as they are exported, or null if the whole module is imported. */
   readonly names: readonly string[] | null;
 }
 
@@ -124,8 +124,8 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /**
- * The layers of libs/store/src: the folders, packages and built-in modules that each may use. `typesOf` names folders of which it may only
- * import types.
+ * A layer of libs/store/src, with the folders, packages and built-in modules that it may import. From the folders in `typesOf` it
+ * may import only types.
  */
 interface Layer {
   readonly own: readonly string[];
@@ -151,7 +151,7 @@ const ABOVE: Readonly<Record<string, readonly string[]>> = {
 const VOCABULARY =
   /^(TriptychError|InvariantViolation|assert|ERRORS|ID_PATTERN|nodeId|zoneId|CONSISTENCY_LEVELS|PATTERNS|FILM_TABLES|[A-Z_]+_(?:MAX|MS))$/;
 
-/** `@app/store` and the like, each with its index.ts: the aliases of tsconfig.json. */
+/** Maps each alias in tsconfig.json, such as `@app/store`, to its entry file. */
 export const ENTRY_POINTS: Readonly<Record<string, string>> = Object.fromEntries(
   Object.entries(
     (JSON.parse(readSource('tsconfig.json').text) as { compilerOptions: { paths: Record<string, string[]> } }).compilerOptions
@@ -176,16 +176,16 @@ const CONFINED: readonly (readonly [packages: RegExp, to: RegExp])[] = [
   [/^msgpackr$/, /^libs\/wire\/|^apps\//],
 ];
 
-/** Runs on devices: no packages, no modules of Node, and a core that can be simulated. */
+/** The device client may import neither packages nor Node modules, and its core must be simulatable. */
 const CLIENT = 'libs/client/src/';
 
 const isTest = (at: string) => TEST_FILE.test(at);
-/** `libs/store`, `apps/gateway`, `test`. */
+/** Returns the project of a path, such as `libs/store`, `apps/gateway` or `test`. */
 const packageOf = (at: string) => /^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;
 const libraryOf = (specifier: string) => specifier.split('/')[1] ?? '';
 
-/** One line for each import of `file` that breaks a rule. */
+/** Returns one line for each import of `file` that breaks a rule. */
 export function forbiddenImports(file: SourceFile): string[] {
   return importsOf(file).flatMap((imported) => {
     const fault = faultOf(file.path, imported);
@@ -201,7 +201,7 @@ function faultOf(from: string, imported: Import): string | null {
 
   const target = specifier.startsWith('.') ? path.posix.join(path.posix.dirname(from), specifier) : null;
   if (target !== null && target !== 'package.json' && packageOf(target) !== home) {
-    // Tests of the whole may look into any part of it, since nothing depends on them.
+    // System tests and benchmarks may import any file, because nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
     // The tests of a library may drive it through the command line.
     if (isTest(from) && /^apps\/cli\//.test(target)) return null;
@@ -252,8 +252,8 @@ function layerFaultOf(from: string, { specifier, typeOnly, names }: Import, targ
 }
 
 /**
- * The files of one import cycle, the first one again at its end; null when there is none. Type imports count: they do no harm at run
- * time, but files that need each other's types cannot be read or moved one by one.
+ * Returns the files of one import cycle, with the first repeated at the end, or null. Type imports count too: they are harmless
+ * at run time, but files that need each other's types cannot be read or moved separately.
  */
 export function importCycle(files: readonly SourceFile[]): string[] | null {
   const targets = new Map(
@@ -277,7 +277,7 @@ export function importCycle(files: readonly SourceFile[]): string[] | null {
   return null;
 }
 
-/** The path of the imported file, or the name of a package. */
+/** Returns the path of the imported file, or the package name. */
 const targetOf = (from: string, specifier: string): string =>
   specifier.startsWith('.')
     ? path.posix.join(path.posix.dirname(from), specifier).replace(/\.js$/, '.ts')
@@ -286,7 +286,7 @@ const targetOf = (from: string, specifier: string): string =>
 /** Parsing all files takes seconds, and several rules need it. */
 const parsedImports = new WeakMap<SourceFile, readonly Import[]>();
 
-/** All imports and re-exports, including dynamic ones. Leaves out the types in a mixed import, which are harmless. */
+/** Returns all imports and re-exports, including dynamic ones. Type names in a mixed import are omitted. */
 export function importsOf(file: SourceFile): readonly Import[] {
   const known = parsedImports.get(file);
   if (known !== undefined) return known;

@@ -1,6 +1,6 @@
 /**
- * Finds what no tracked file may contain: paths of the machine it was written on, and hosts of package registries, since these differ
- * between users. So the lock file records names, versions and checksums of packages, but not where they came from.
+ * Finds machine-specific paths and package registry hosts, which no tracked file may contain because they differ between users.
+ * For the same reason, the lock file records package names, versions and checksums, but no URLs.
  */
 import type { SourceFile } from './source-tree.js';
 
@@ -15,7 +15,7 @@ const FORBIDDEN: readonly (readonly [what: string, pattern: RegExp])[] = [
   ['where a package was fetched', /"resolved":\s*"/],
 ];
 
-/** One line for each occurrence in `file`. */
+/** Returns one line for each occurrence in `file`. */
 export function machinePathsIn(file: SourceFile): string[] {
   return file.text.split('\n').flatMap((line, index) =>
     FORBIDDEN.flatMap(([what, pattern]) => {

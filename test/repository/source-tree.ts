@@ -12,7 +12,7 @@ export interface SourceFile {
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const NOT_OURS = /^(node_modules|\.git|dist.*|\.triptych.*|coverage)$/;
 
-/** Paths of all files below `folder` (relative to the root), sorted. */
+/** Returns the sorted paths of all files below `folder`, relative to the root. */
 export function filesBelow(folder = ''): string[] {
   return readdirSync(path.join(ROOT, folder), { withFileTypes: true })
     .flatMap((entry) => {

@@ -1,6 +1,6 @@
 /**
- * Simulated code must take time and randomness from its ports. After a single call of `Date.now`, or a single promise, the same seed no
- * longer gives the same run. Promises are forbidden because they resume on the event loop, which virtual time does not control.
+ * Simulated code must get time and randomness from its ports, because a single `Date.now()` makes a seed irreproducible. Promises
+ * are forbidden too: they resume on the event loop, which virtual time does not control.
  */
 import ts from 'typescript';
 import { importsOf, parse } from './import-rules.js';
@@ -64,7 +64,7 @@ const FROM_RXJS = [
 const BUILTINS =
   /^node:(timers|timers\/promises|perf_hooks|fs|fs\/promises|net|http|https|child_process|worker_threads|dgram|dns)$/;
 
-/** One line for each use of real time or randomness in `file`. */
+/** Returns one line for each use of real time or randomness in `file`. */
 export function realTimeIn(file: SourceFile): string[] {
   const found: string[] = [];
   const source = parse(file);
@@ -102,12 +102,15 @@ function realTime(node: ts.Node): string | null {
     if (node.expression.text === 'Date' && (node.arguments ?? []).length === 0) return 'new Date()';
   }
   if (ts.isCallExpression(node) && ts.isIdentifier(node.expression) && node.expression.text === 'Date') return 'Date()';
-  // Passing setTimeout on as a value counts like a call.
+  // Passing setTimeout as a value counts as a call.
   const isUse = ts.isIdentifier(node) && FUNCTIONS.includes(node.text) && !isNameOnly(node);
   return isUse ? node.text : null;
 }
 
-/** Whether `fetch` is just a name: `interface X { fetch(): void }`, `x.fetch()`, `{ fetch: 1 }`. Imports are checked by their module. */
+/**
+ * Returns whether an identifier is a member name rather than a global, as in `x.fetch()` or `{ fetch: 1 }`. Imports are checked
+ * separately.
+ */
 function isNameOnly(node: ts.Identifier): boolean {
   const { parent } = node;
   return ts.isImportSpecifier(parent) || ('name' in parent && parent.name === node);

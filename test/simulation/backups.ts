@@ -1,6 +1,6 @@
 /**
- * Backups of a simulated cluster while it is used and harmed: what `npm run cluster -- backup` does, on simulated disks. One may fail or end at
- * any point. It then leaves files behind, and the next one goes on with them.
+ * Performs the steps of `triptych backup` on simulated disks while the cluster is under load and faults. A backup can fail or be
+ * interrupted at any point, and the next one resumes from the files that it left.
  */
 import { judgeMark, latestOf, markNode, type Mark, type MarkAnswer } from '@app/store';
 import type { TestCluster } from '@app/store/testing';
@@ -19,7 +19,10 @@ export interface BackupScene {
   count(what: string): void;
 }
 
-/** Of the simulation's clock, ms. What was acknowledged before `fromMs` is in the backup, and what began after `toMs` is not. */
+/**
+ * An interval of simulated time, in ms. The backup contains every write acknowledged before `fromMs`, and none that began after
+ * `toMs`.
+ */
 export interface Span {
   readonly fromMs: number;
   readonly toMs: number;
@@ -33,23 +36,23 @@ export interface RestorePoint {
 const EVERY_MS: readonly [number, number] = [3_000, 15_000];
 const ANSWER_WITHIN_MS = 10_000;
 const POLL_EVERY_MS = 10;
-/** Of the request to a node. */
+/** Latency of the mark request to a node. */
 const LATENCY_MS: readonly [number, number] = [0, 20];
 const COPYING_BEGINS_MS: readonly [number, number] = [0, 1_500];
 const INTERRUPTED_SHARE = 0.15;
-/** How exact a time between two moments is. */
+/** Precision of a restore to a time between two restore points. */
 const CUT_TOLERANCE_MS = 1_000;
 
 export class Backups {
   readonly #moments: Moment[] = [];
   readonly #folders = new Map<string, MemoryArchive>();
-  /** Those that were taken during a membership change. */
+  /** Restore points taken during a membership change. */
   readonly #joint: Moment[] = [];
   readonly #spans = new Map<string, Span>();
   #runCount = 0;
   #isRunning = false;
 
-  /** @param random of its own, so that other seeds run as before */
+  /** @param random a separate generator, so that backups do not change the rest of a seed's run */
   constructor(
     private readonly scene: BackupScene,
     private readonly random: SeededRandom,
@@ -63,11 +66,11 @@ export class Backups {
     });
   }
 
-  /** The last moment, an earlier one, or a time between two. Null without any. */
+  /** Chooses the latest restore point, an earlier one, or a time between two. Returns null if there is no restore point. */
   choose(): RestorePoint | null {
     const last = this.#moments.at(-1);
     if (last === undefined) return null;
-    // Few are taken during a membership change, so they are preferred.
+    // Prefer restore points taken during a membership change, because they are rare.
     const moment = this.random.fraction() < 0.25 ? last : this.random.pick(this.#joint.length > 0 ? this.#joint : this.#moments);
     if (this.#joint.includes(moment)) this.scene.count('restored to a membership change');
     const { sentAtMs } = moment.mark;
@@ -80,7 +83,10 @@ export class Backups {
     return between ?? { chains: this.#chainsAt(sentAtMs).chains, span: this.#spans.get(moment.mark.id)! };
   }
 
-  /** A backup that lacks a part of a node's log must be refused. Returns the segment without which this one was not. */
+  /**
+   * Removes a log segment from a backup, which must make the restore fail. Returns the segment's name if the restore succeeds
+   * anyway.
+   */
   gapAccepted({ chains }: RestorePoint): string | null {
     const long = chains.filter(({ names }) => logsIn(names).length > 2);
     if (long.length === 0) return null;
@@ -95,7 +101,7 @@ export class Backups {
     }
   }
 
-  /** Null if that time cannot be restored because a member or a clock changed around it. */
+  /** Returns null if the time cannot be restored because the membership or a clock changed around it. */
   #between(atMs: number): RestorePoint | null {
     try {
       const { moment, chains } = this.#chainsAt(atMs);
@@ -151,7 +157,7 @@ export class Backups {
     });
   }
 
-  /** Adds a moment, unless the cluster could not be restored to it. */
+  /** Copies the nodes' files and adds a restore point, unless the result could not be restored. */
   #copy(mark: Mark, span: Span, answers: ReadonlyMap<string, MarkAnswer>, copiers: ReadonlyMap<string, MemoryCopier>): void {
     const count = (what: string): void => this.scene.count(what);
     if (answers.size === 0) return count('backup refused: too few nodes');

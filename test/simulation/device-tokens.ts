@@ -2,7 +2,7 @@
 import type { WriteOperation } from '@app/history';
 import type { PendingWrite } from '@app/list-store';
 
-/** What a retry token holds, and the operation that the history has for it. */
+/** The content of a retry token, and the corresponding operation in the history. */
 export interface UnfinishedWrite {
   readonly write: PendingWrite;
   readonly operation: WriteOperation;
@@ -10,9 +10,9 @@ export interface UnfinishedWrite {
 
 export class DeviceTokens {
   constructor(
-    /** By user. */
+    /** Session tokens by user. */
     readonly sessions = new Map<string, Uint8Array>(),
-    /** The last write to each film, if its outcome is unknown. By `keyOf`. */
+    /** The last write to each film, if its outcome is unknown. Keyed by `keyOf`. */
     readonly unfinished = new Map<string, UnfinishedWrite>(),
   ) {}
 

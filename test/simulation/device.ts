@@ -1,7 +1,8 @@
 /**
- * A device performs one operation after another, each through a random gateway. Two pauses in five last only milliseconds, so that
- * operations of different devices overlap. After a write it often reads at once through another zone, where a lost write would show.
- * Some requests have short deadlines, and some are cancelled midway, which leaves their outcome unknown. habits.ts has the rest.
+ * A simulated device performs one operation at a time, each through a random gateway. 40% of its pauses last only milliseconds,
+ * so that operations of different devices overlap. After a write, it often reads immediately through another zone, which would
+ * expose a lost write. Some requests have short deadlines and some are cancelled, which leaves their outcome unknown. See
+ * habits.ts for further behavior.
  */
 import type {
   CallContext,
@@ -52,14 +53,14 @@ const PAUSE_MS: readonly [number, number] = [100, 2_000];
 const LOST_COMMIT_TIMEOUT_MS = 50;
 const LATE_COMMIT_SHARE = 0.7;
 const LATE_COMMIT_MS: readonly [number, number] = [50, 8_000];
-/** How many old tokens and old writes a device may return to. */
+/** Number of old tokens and old writes that a device can reuse. */
 const REMEMBERED = 8;
 
 export class Device {
   #tokens = new DeviceTokens();
   /** Whether this device keeps session tokens. */
   readonly #hasToken: boolean;
-  /** Rises when the device drops a token that no replica covers, or changes to other tokens: a new session begins. */
+  /** Incremented when a new session begins, because the device switches tokens or drops one that no replica covers. */
   #sessionNumber = 0;
   #lastValue = 0;
   #lastTarget: { readonly list: ListProfile; readonly film: string } | null = null;
@@ -90,7 +91,7 @@ export class Device {
     this.scheduleNext();
   }
 
-  /** Repeats a write of unknown outcome, however late. Returns false if there is none. */
+  /** Retries one write of unknown outcome, however old it is. Returns false if there is none. */
   repeatOne(): boolean {
     const [unfinished] = this.#tokens.unfinished.values();
     if (unfinished !== undefined) this.#retry(unfinished);
@@ -215,7 +216,7 @@ export class Device {
     this.#send(recorded, operation, this.#hasToken && this.#happens('omitsRetryToken') ? undefined : earlier?.write);
   }
 
-  /** Adds all films in one request, without a session token. The history has one operation for each. */
+  /** Adds all films in one request, without a session token. The history records one operation per film. */
   #addAll(list: ListProfile): void {
     const { random, history, clients, profile } = this.world;
     const { user } = list;
@@ -250,7 +251,7 @@ export class Device {
     this.#maybeHangUp(call);
   }
 
-  /** Retries a write, perhaps through another gateway. The history still has one operation. */
+  /** Retries a write, possibly through another gateway. The history still records a single operation. */
   #retry({ write, operation }: UnfinishedWrite): void {
     this.world.count('uncertain write retried');
     const isLast = this.#tokens.unfinished.get(keyOf(operation.user, operation.film))?.operation === operation;
@@ -333,7 +334,7 @@ export class Device {
     return seen === undefined ? {} : { seen };
   }
 
-  /** Keeps the token of a reply. Returns whether the reply covers all that the session had seen. */
+  /** Stores the token of a response. Returns whether the response covers everything that the session had seen. */
   #updateToken(user: string, seen: Uint8Array, tokenAhead: boolean): boolean {
     if (!this.#hasToken) return false;
     this.#tokens.sessions.set(user, seen);
@@ -344,7 +345,7 @@ export class Device {
   }
 
   #finish(operation: Operation, level: Level, outcome: Operation['outcome'], keptToken = false): void {
-    // A write may be repeated after its acknowledgement, and by another session than the one that began it.
+    // A write can be repeated after it was acknowledged, even by a different session.
     if (operation.outcome === 'unknown')
       this.world.history.ended(operation, outcome, keptToken && operation.session === this.#session);
     this.world.count(`${operation.kind} at ${level}: ${operation.outcome}`);
@@ -361,7 +362,7 @@ function remember<T>(recent: T[], next: T): void {
 
 const textOf = (value: Uint8Array): string => Buffer.from(value).toString();
 
-/** The films and values of a reply, as a history records them. */
+/** Returns the films and values of a response in the form that a history records. */
 export function shownOf(items: readonly (Item | null)[], { isSet }: SeedProfile): Pick<ReadOperation, 'films' | 'values'> {
   const found = items.filter((item) => item !== null);
   return {

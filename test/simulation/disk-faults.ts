@@ -1,6 +1,6 @@
 /**
- * Faults that lose acknowledged data: a record rots, a disk is lost, or an old disk is swapped back in. The store's promises cover
- * one such replica of a row at a time, so the next fault waits until that replica has recovered.
+ * Faults that lose acknowledged data: a record is corrupted, a disk is lost, or an old disk is swapped back in. The guarantees
+ * allow one such replica per row at a time, so the next fault waits until that replica has recovered.
  */
 import { between, isPresent, isWitnessed, NOTHING_TO_UNDO, startIfDown, type Fault, type FaultScene } from './fault.js';
 
@@ -42,8 +42,8 @@ export const DISK_FAULTS: readonly Fault[] = [
     },
   },
   oldDisk('old disk swapped in, a copy', 'copy', () => true),
-  // A node detects a rolled-back disk by the log position that its peers remember. Positions are sent once a second, and half of the
-  // peers are asked at a start. So the fault waits until all peers have the latest position.
+  // A node detects a rolled-back disk from the log position that its peers remember. It sends its position once a second, and
+  // asks half of its peers at startup. The fault therefore waits until all peers have the latest position.
   oldDisk('disk rolled back', 'rollback', ({ cluster }, victim) => cluster.isUp(victim) && isWitnessed(cluster, victim)),
 ];
 

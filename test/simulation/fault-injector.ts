@@ -1,4 +1,4 @@
-/** Strikes a running cluster with one fault after another, and springs the traps that faults have set for messages. */
+/** Injects a sequence of faults into a running cluster, and triggers the message traps that faults have set. */
 import { between, type FaultScene, type Trap } from './fault.js';
 import { pickFault } from './faults.js';
 
@@ -36,7 +36,7 @@ export class FaultInjector {
     this.scene.after(withinMs, () => this.#traps.delete(set));
   }
 
-  /** Passes a message that arrives to the traps. Returns whether it is delivered. */
+  /** Offers an arriving message to the traps. Returns whether to deliver it. */
   springTraps(message: Parameters<Trap>[0]): boolean {
     for (const set of this.#traps) {
       const fate = this.scene.isHarming ? set.trap(message) : null;

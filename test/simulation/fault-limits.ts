@@ -1,6 +1,6 @@
 /**
- * Keeps the faults of a run within what the store promises to survive: one replica of a row may have lost data at a time. Faults ask here
- * before they strike.
+ * Keeps faults within what the store is guaranteed to survive: at most one replica of a row has lost data at any time. Faults
+ * check here before they take effect.
  */
 import type { TestCluster } from '@app/store/testing';
 import { isPresent, isWitnessed, type FaultScene } from './fault.js';
@@ -19,13 +19,13 @@ export interface LimitedRun {
 export class FaultLimits implements Pick<FaultScene, 'mayLoseDataAt' | 'mayLosePowerAt' | 'mayChangeMembers'> {
   /** The node that may have lost data and has not recovered yet. */
   #incomplete: string | null = null;
-  /** Whether that node may have lost more than single records. */
+  /** Whether that node may have lost more than individual records. */
   #hasLostMore = false;
   #diskFaultCount = 0;
 
   constructor(private readonly run: LimitedRun) {}
 
-  /** How often a node was allowed to lose data. */
+  /** Number of times that a node was allowed to lose data. */
   get diskFaultCount(): number {
     return this.#diskFaultCount;
   }
@@ -55,15 +55,17 @@ export class FaultLimits implements Pick<FaultScene, 'mayLoseDataAt' | 'mayLoseP
     return mayChange;
   }
 
-  /** Whether the node has recovered everything it may have lost. Reads all its rows, so that unread damage is found now. */
+  /**
+   * Returns whether the node has recovered everything that it may have lost. Reads all of its rows, to expose undetected damage.
+   */
   isWhole(name: string): boolean {
     const { cluster, users } = this.run;
     if (!cluster.isUp(name)) return false;
     for (const user of users) cluster.touch(name, user);
-    // Headers are cached in memory, so only the scrubber finds one that rots on disk.
+    // Headers are cached in memory, so only the scrubber detects a corrupt header on disk.
     if (users.some((user) => cluster.hasDamagedRecord(name, user))) return false;
     const { damagedRows, slotSync } = cluster.node(name).stats();
-    // All peers know its log position and none objected, so an old disk would have been noticed by now.
+    // Once all peers have accepted its log position, an outdated disk would have been detected.
     return isWitnessed(cluster, name) && damagedRows === 0 && slotSync.waitingSlots === 0;
   }
 

@@ -1,4 +1,4 @@
-/** The interface of a fault, and what faults share. */
+/** The interface of a fault, and functions that faults share. */
 import type { TriptychError } from '@app/contracts';
 import type { SimMessage, TestCluster } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
@@ -14,27 +14,30 @@ export interface FaultScene {
   readonly isHarming: boolean;
   /** Counts a fault that took effect after `begin` had returned. */
   recordFault(fault: string): void;
-  /** Passes each message of the next `withinMs` to the trap until one springs it. Then it counts as the fault `name`. */
+  /**
+   * Passes each message to the trap for `withinMs`, or until the trap triggers. A triggered trap is recorded as the fault `name`.
+   */
   trap(name: string, withinMs: number, trap: Trap): void;
   /**
-   * Whether this node may lose acknowledged data now. If so, it is reserved as the only such node until it has recovered.
-   * The store's promises hold while fewer than W replicas of a row have lost data: one of three. With five copies it is one here too.
+   * Returns whether this node may lose acknowledged data now. If so, no other node may until this one has recovered. The
+   * guarantees hold while fewer than W replicas of a row have lost data. That allows one of three, and the simulator keeps to one
+   * with five replicas too.
    */
   mayLoseDataAt(name: string, loses?: 'a record' | 'more'): boolean;
   /**
-   * Whether these nodes may lose unsynced data at the same moment. That only matters in a `periodic` table, which acknowledges before it
-   * syncs.
+   * Returns whether these nodes may lose unsynced data simultaneously. This matters only for a `periodic` table, which
+   * acknowledges writes before it syncs them.
    */
   mayLosePowerAt(...names: readonly string[]): boolean;
   /**
-   * Whether the members may change now: no other change is in progress, no replica is being rebuilt (some seeds allow a single
-   * row), and all gateways know the last change. A gateway that misses the replacement of every node it knew needs new seeds from an
-   * administrator.
+   * Returns whether the membership may change now: no other change is in progress, no replica is being rebuilt (some seeds allow
+   * a single row), and all gateways know the last change. A gateway that misses the replacement of every node it knows needs new
+   * seeds from an administrator.
    */
   mayChangeMembers(): boolean;
 }
 
-/** Called with each message that arrives. Returns null if the trap does not spring, otherwise whether the message is delivered. */
+/** Called for each arriving message. Returns null if the trap does not trigger, and otherwise the fate of the message. */
 export type Trap = (message: SimMessage) => 'delivered' | 'lost' | null;
 
 export interface Fault {
@@ -53,14 +56,14 @@ export const allProcesses = ({ cluster, clients }: FaultScene): { name: string; 
   ...clients,
 ];
 
-/** False if the machine was removed after its node had left the cluster. */
+/** Returns false if the machine was discarded after its node left the cluster. */
 export const isPresent = (cluster: TestCluster, name: string): boolean => cluster.nodes.includes(name);
 
-/** Also true for a node that is about to join or to leave. False for one whose join was refused. */
+/** Returns whether the node is a member, including while it joins or leaves. A node whose join was rejected is not. */
 export const isMember = ({ membership: { members, next } }: TestCluster, name: string): boolean =>
   [...members, ...(next ?? [])].some(({ node }) => node === name);
 
-/** Whether all members know the latest log position of this node, and none remembers a later one. */
+/** Returns whether all members know this node's latest log position, and none remembers a later one. */
 export function isWitnessed(cluster: TestCluster, name: string): boolean {
   const { witness } = cluster.node(name).stats();
   const { members, next } = cluster.membership;
@@ -71,7 +74,7 @@ export function isWitnessed(cluster: TestCluster, name: string): boolean {
 
 const START_AGAIN_MS = 500;
 
-/** Starts the node unless it is up. If its disk fails, it tries again later, as a supervisor would. */
+/** Starts the node if it is down. If its disk fails, retries later, as a supervisor would. */
 export function startIfDown(cluster: TestCluster, name: string): void {
   if (!isPresent(cluster, name) || cluster.isUp(name)) return;
   try {

@@ -1,6 +1,6 @@
 /**
- * All faults of the simulator. They follow what broke other stores: Jepsen's nemeses, the simulators of TigerBeetle and FoundationDB,
- * and issues of Cassandra, ScyllaDB and Riak. A group is drawn by its weight, then a fault of the group evenly.
+ * All simulated faults. They are modeled on Jepsen's nemeses, the simulators of TigerBeetle and FoundationDB, and bug reports for
+ * Cassandra, ScyllaDB and Riak. A group is chosen by weight, and then one of its faults uniformly.
  */
 import { GOOD_LINK } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';

@@ -1,6 +1,6 @@
 /**
- * The checks at the end of a run, once all faults are over. Replicas must become equal by themselves, every list must have what its history
- * says and accept writes, and nothing may leak.
+ * The checks that run after all faults have ended. Replicas must converge without help, every list must match its history and
+ * accept writes, and nothing may leak.
  */
 import type { Observable } from 'rxjs';
 import type { CallContext } from '@app/contracts';
@@ -17,15 +17,15 @@ export interface CheckedRun {
   readonly cluster: TestCluster;
   readonly profile: SeedProfile;
   readonly clients: readonly Gateway[];
-  /** All users, and those whose lists were written once. */
+  /** All users, including the idle ones, whose lists were written only once. */
   readonly users: readonly string[];
   readonly idleUsers: readonly string[];
   readonly history: HistoryRecorder;
   readonly coverage: Record<string, number>;
-  /** Found so far. The checks add theirs. */
+  /** Violations found so far. The checks append to this list. */
   readonly violations: Violation[];
   readonly limits: FaultLimits;
-  /** More actors than this in a context would mean that it grows without end. */
+  /** A context with more actors than this is growing without bound. */
   readonly actorsAtMost: number;
   context(): CallContext;
   count(what: string, times?: number): void;
@@ -35,10 +35,10 @@ export interface CheckedRun {
 export const REQUEST_TIMEOUT_MS = 2_000;
 /** The only film of an idle list. */
 export const IDLE_FILM = 'f0';
-/** A cluster without faults or traffic must be quiet by then. That includes waiting times, rebuilding, and slow anti-entropy rounds. */
+/** Time for a cluster without faults or traffic to settle, including backoff, rebuilds and slow anti-entropy rounds. */
 const MAX_RECOVERY_MS = 180_000;
 const POLL_EVERY_MS = 1_000;
-/** Longer than any deadline of a node, so all its work ends within this time of its stop. */
+/** Exceeds every deadline in a node, so all of a stopped node's work ends within this time. */
 const SHUTDOWN_MS = 70_000;
 
 export class FinalChecks {
@@ -75,8 +75,8 @@ export class FinalChecks {
   }
 
   /**
-   * Reads each used list through every gateway, at ALL. One that was only used at LINEARIZABLE is read at that level, since the stricter
-   * check of such lists needs it.
+   * Reads each active list through every gateway at ALL. A list that was read only at LINEARIZABLE is read at that level, which
+   * its stricter check requires.
    */
   readBack(when: string): ReadOperation[] {
     const { profile, clients } = this.run;
@@ -104,7 +104,7 @@ export class FinalChecks {
     );
   }
 
-  /** Lets time pass until the cluster is quiet, or the time for recovery is over. */
+  /** Advances time until the cluster is quiet, for at most MAX_RECOVERY_MS. */
   #waitUntilQuiet(): void {
     const { clock } = this.run.cluster;
     const untilMs = clock.monotonicMs() + MAX_RECOVERY_MS;
@@ -118,7 +118,7 @@ export class FinalChecks {
     return users.every((user) => new Set(cluster.replicasOf(user).map((name) => cluster.digestAt(name, user))).size === 1);
   }
 
-  /** Machines whose node is a member. A node whose join was refused is not. */
+  /** The machines whose nodes are members. Excludes nodes whose join was rejected. */
   get #memberNames(): string[] {
     const { cluster } = this.run;
     return cluster.membership.members.map(({ node }) => node as string).filter((name) => isPresent(cluster, name));
@@ -131,7 +131,7 @@ export class FinalChecks {
     return JSON.stringify({ damagedRows, slotSync, witness });
   }
 
-  /** The digest and films of each list at each of its replicas. */
+  /** Returns the digest and films of each list on each of its replicas. */
   #replicaStates(): Map<string, Map<string, { digest: string; films: string[] }>> {
     const { cluster, users } = this.run;
     return new Map(
@@ -146,7 +146,9 @@ export class FinalChecks {
     );
   }
 
-  /** Idle lists must be on their present replicas, although membership may have changed and no request ever repaired them. */
+  /**
+   * Checks that idle lists are on their current replicas, even though no request has repaired them since the membership changed.
+   */
   #checkIdle(): void {
     const { cluster, idleUsers } = this.run;
     for (const user of idleUsers) {
@@ -205,7 +207,7 @@ export class FinalChecks {
     }
   }
 
-  /** Stops everything. No timer and no call may be left. */
+  /** Stops everything, and checks that no timer or call remains. */
   #stop(): void {
     const { cluster, clients, coverage } = this.run;
     this.#endedMs = cluster.clock.monotonicMs();

@@ -10,11 +10,11 @@ export interface Habits {
   readonly delaysCommit: number;
   /** The next operation concerns the same film as the last one, so that writes of unknown outcome form chains. */
   readonly staysWithFilm: number;
-  /** The next write to a film whose last write has an unknown outcome is a retry of that write. */
+  /** After a write of unknown outcome, the next write to the same film is a retry. */
   readonly retries: number;
   /** A write that follows one of unknown outcome carries only the session token, and not the retry token. */
   readonly omitsRetryToken: number;
-  /** The device repeats an old write that it has since overridden or seen acknowledged. */
+  /** The device repeats an old write that has since been overridden or acknowledged. */
   readonly repeatsOldWrite: number;
   /** The device goes back to tokens that it held earlier. */
   readonly usesStaleTokens: number;

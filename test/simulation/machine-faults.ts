@@ -1,6 +1,6 @@
 /**
- * Faults of a machine that lose no synced data: crashes, restarts and paused processes; power loss, also during a write; slow, stalled
- * or full disks and failing syncs; clocks that jump by up to a month.
+ * Machine faults that lose no synced data: crashes, restarts, paused processes, power loss (even during a write), slow, stalled
+ * or full disks, failing syncs, and clock jumps of up to a month.
  */
 import { NOTHING_TO_UNDO, ifPresent, restartIfFailed, startIfDown, type Fault } from './fault.js';
 

@@ -1,6 +1,6 @@
 /**
- * Membership changes during normal use and other faults: a node joins, leaves, is replaced or gets another weight. Any node that is up
- * may receive the request. The cluster may refuse it or take a while.
+ * Membership changes under load and other faults: a node joins, leaves, is replaced or changes weight. Any running node may
+ * receive the request, and the cluster may reject or delay it.
  */
 import { nodeId } from '@app/contracts';
 import { isMember, isPresent, NOTHING_TO_UNDO, type Fault, type FaultScene } from './fault.js';
@@ -14,8 +14,8 @@ const LEAVE_TIMEOUT_MS = 60_000;
 type Change = Parameters<FaultScene['cluster']['beginChange']>[0];
 
 /**
- * Requests a change. A leaving node is discarded once an epoch without it is known. A joining node always keeps running: a change
- * that failed for lack of replies may still take effect later.
+ * Requests a change. A leaving node is discarded once an epoch without it is known. A joining node always keeps running, because
+ * a change that timed out can still take effect.
  */
 function change(scene: FaultScene, via: string, wanted: Change, leaving: string | null = null): void {
   const { cluster } = scene;
@@ -51,7 +51,7 @@ export const MEMBERSHIP_FAULTS: readonly Fault[] = [
   }),
   membershipFault('node leaves', (scene, victim) => {
     const { cluster, random } = scene;
-    // Removing the last node of a zone is refused, so it is tried only sometimes.
+    // The cluster rejects removing the last node of a zone, so try that only occasionally.
     const others = cluster.membership.members.filter(
       ({ zone }) => cluster.membership.members.filter((member) => member.zone === zone).length > 1,
     );

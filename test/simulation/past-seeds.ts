@@ -1,6 +1,6 @@
 /**
- * Seeds that once failed, and why. Every `npm test` runs them. A change to the simulator changes what a seed does, so an important
- * schedule also needs a test of its own: found-schedules.spec.ts.
+ * Seeds that once failed, with the cause. `npm test` runs all of them. Changing the simulator changes what a seed does, so an
+ * important schedule also needs its own test in found-schedules.spec.ts.
  */
 export const PAST_SEEDS: readonly { readonly seed: number; readonly found: string; readonly isErratic?: true }[] = [
   { seed: 35, found: 'a node that could not start because its disk failed was never started again' },

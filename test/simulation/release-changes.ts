@@ -1,16 +1,16 @@
 /**
- * Takes a simulated cluster from an older release to a newer one, node after node and under faults. Now and then a node goes back, as
- * long as another one is still to be upgraded. The older release lacks a table; no member may be shut out because others use it too early.
+ * Performs a rolling upgrade of a simulated cluster under faults. Until the last node is upgraded, nodes are occasionally rolled
+ * back. The old release lacks one table, and no member may be locked out because the others use that table too early.
  *
- * Only members go back. The cluster waits for no other node before it uses the table: one whose join was refused may never become a member,
- * and it has no rows. With the older release it would rightly be shut out. docs/OPERATIONS.md (Upgrade) tells operators so.
+ * Only members are rolled back. The cluster does not wait for non-members before it uses the table, because a node whose join was
+ * rejected has no rows and may never join. Locking out such a node is correct; see docs/operate/upgrade.md.
  */
 import type { TableSchema } from '@app/store';
 import type { Violation } from '@app/history';
 import { between, isMember, isPresent, startIfDown, type FaultScene } from './fault.js';
 import type { SeedProfile } from './seed-profile.js';
 
-/** Long enough that nobody relies on what a node said before it was restarted. */
+/** Long enough for the other nodes to stop relying on what a node reported before its restart. */
 const CHANGE_EVERY_MS: readonly [number, number] = [3_000, 9_000];
 const DOWN_MS: readonly [number, number] = [100, 3_000];
 const GOES_BACK_SHARE = 0.25;
@@ -24,10 +24,10 @@ export interface ReleaseScene extends FaultScene {
 export class ReleaseChanges {
   readonly #tables: readonly TableSchema[];
   readonly #olderTables: readonly TableSchema[];
-  /** Nodes that run the older release. Those that join later never do. */
+  /** Nodes that run the old release. Nodes that join later always run the new one. */
   readonly #older = new Set<string>();
 
-  /** @param tables those of the newer release */
+  /** @param tables the tables of the new release */
   constructor({ olderRelease, copies, nodesPerZone }: SeedProfile, tables: readonly TableSchema[]) {
     const isAdded = ({ name }: TableSchema): boolean => (name === 'favorites') === (olderRelease === 'without these lists');
     const added = olderRelease === 'none' ? undefined : tables.find(isAdded);

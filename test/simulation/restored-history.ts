@@ -1,8 +1,11 @@
-/** What devices did before a cluster was restored from a backup, as far as the restored one must account for it. */
+/** Derives the history that a restored cluster must be consistent with from the history of the original cluster. */
 import type { HistoryRecorder, Operation, ReadOperation, WriteOperation } from '@app/history';
 import type { Span } from './backups.js';
 
-/** Writes that were under way at the moment may be in the backup or not. Reads that ended later may have shown some of those. */
+/**
+ * Writes in flight at the restore point may or may not be in the backup, so their outcome becomes unknown. Reads that ended later
+ * are dropped, because they may have seen those writes.
+ */
 export function historyUntil(operations: readonly Operation[], { fromMs, toMs }: Span): Operation[] {
   return operations.flatMap((operation): Operation[] => {
     const isBefore = (operation.endMs ?? Infinity) < fromMs;
@@ -13,7 +16,10 @@ export function historyUntil(operations: readonly Operation[], { fromMs, toMs }:
   });
 }
 
-/** An unfinished write in the restored history. If it began after the restore point, it is recorded as beginning at the restore. */
+/**
+ * Returns an unfinished write's entry in the restored history. A write that began after the restore point is recorded as
+ * beginning at the restore.
+ */
 export function resumed(write: WriteOperation, history: HistoryRecorder): WriteOperation {
   const { kind, session, user, film, level, value } = write;
   return history.operations.includes(write)

@@ -1,4 +1,4 @@
-/** Sums up the reports of a run of many seeds, and writes the figures to docs/TESTING.md. */
+/** Aggregates the reports of many seeds, and records the totals in the docs. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { FAULTS } from './faults.js';
@@ -68,7 +68,7 @@ export class RunTally {
   }
 }
 
-/** The checked-out commit, with a + if files outside docs/ differ from it. */
+/** Returns the checked-out commit, followed by `+` if files outside docs/ are modified. */
 export function commit(): string {
   const git = (...what: string[]): string =>
     execFileSync('git', what, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim();
@@ -82,7 +82,10 @@ export function commit(): string {
 const ROW_BEGINS = '<!-- latest run: written by npm run sim -- --record -->\n';
 const ROW_ENDS = '<!-- end of run -->';
 
-/** Replaces the figures of the last run in docs/TESTING.md. @throws Error if the page has no markers for them */
+/**
+ * Replaces the results of the last recorded run in a page.
+ * @throws Error if the page lacks the markers around them
+ */
 export function recordRun(figures: RunFigures, page = 'docs/TESTING.md'): void {
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [text.indexOf(ROW_BEGINS), text.indexOf(ROW_ENDS)];

@@ -1,7 +1,11 @@
 /**
- * `npm run sim -- --seeds 1000 [--from 1] [--workers 2] [--backups | --many-adds] [--history] [--record]`: simulates one cluster for each seed. Prints coverage,
- * speed and commit, and for a failing seed the violations and the command that replays it. Exits with 1 if any seed failed.
- * --backups ends every seed with a restore from a backup, instead of a few. --history also prints all operations of failing seeds. --record writes the figures of the run to docs/TESTING.md.
+ * `npm run sim` simulates one cluster per seed, and prints coverage, speed and the commit. For each failing seed it prints the
+ * violations and a replay command, and it then exits with 1.
+ *
+ *     --backups    ends every seed with a restore from a backup, instead of only a few
+ *     --many-adds  makes devices also add many films in one request
+ *     --history    prints every operation of a failing seed
+ *     --record     writes the results to the docs
  */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';

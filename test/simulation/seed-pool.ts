@@ -1,7 +1,4 @@
-/**
- * Runs seeds in worker threads. Each worker takes the next seed when it has finished one. If a seed hangs, its worker is terminated
- * and the seed reported as failed.
- */
+/** Runs seeds in a pool of worker threads. If a seed hangs, its worker is terminated and the seed is reported as failed. */
 import { isDeepStrictEqual } from 'node:util';
 import { parentPort, Worker } from 'node:worker_threads';
 import { config } from 'rxjs';
@@ -33,13 +30,12 @@ export interface PoolOptions {
   readonly onSeed: (report: SeedReport, run: SeedRun) => void;
 }
 
-/** Every 25th seed runs twice, and must leave the same trace. */
+/** Every 25th seed runs twice, and both runs must be identical. */
 const TWICE_EVERY = 25;
 const HUNG_AFTER_MS = 180_000;
 
 const brokenInvariant = (what: string): SeedReport['violations'][number] => ({ rule: 'broken-invariant', what, operations: [] });
 
-/** Simulates a seed, and every 25th seed twice. */
 function reportOf({ seed, options }: SeedRun): SeedReport {
   const { violations, operations, faults, virtualMs, coverage, history, traceHash } = simulate(seed, options);
   const found: SeedReport['violations'][number][] = [...violations];
@@ -64,9 +60,9 @@ function reportOf({ seed, options }: SeedRun): SeedReport {
 
 /** Runs in a worker: simulates each seed it receives, and posts the report. */
 export function serveSeeds(): void {
-  // Errors are normal here, and most of their cost is a stack trace that nobody reads.
+  // Errors are routine here, and capturing their stack traces is most of their cost.
   Error.stackTraceLimit = 0;
-  // RxJS throws an error without a subscriber in a later turn of the event loop, so the report has to wait for that.
+  // RxJS reports an unhandled error in a later turn of the event loop, so the report waits for that turn.
   const unhandledErrors: unknown[] = [];
   config.onUnhandledError = (error) => unhandledErrors.push(error);
   parentPort!.on('message', (run: SeedRun) => {

@@ -1,14 +1,14 @@
 /**
- * Everything that a seed decides besides its faults. The choices are biased, because unbiased search misses the interesting cases:
- * there are only one or two lists and a few films, so that operations conflict. In three of four seeds repair is slowed down, so that
- * replicas differ long enough for faults to hit them in that state.
+ * Everything that a seed determines besides its faults. The choices are biased, because a uniform search misses the interesting
+ * cases. There are only one or two lists and a few films, so that operations conflict. Three out of four seeds slow down repair,
+ * so that replicas stay divergent long enough for faults to hit them.
  */
 import type { Level } from '@app/history';
 import { INLINE_ROW_BYTES, type TestClusterOptions } from '@app/store/testing';
 import type { SeededRandom } from '@app/time';
 import { erraticHabits, ORDINARY, type Habits } from './habits.js';
 
-/** The levels at which a list is used. One that is named twice is drawn twice as often. */
+/** The consistency levels used for a list. Repeating a level increases its probability. */
 export interface ListProfile {
   readonly user: string;
   readonly reads: readonly Level[];
@@ -21,19 +21,21 @@ export interface SeedProfile {
   readonly habits: Habits;
   readonly lists: readonly ListProfile[];
   readonly films: readonly string[];
-  /** How many more lists are written once at the start and never used again. */
+  /** Number of additional lists that are written once at the start and never used again. */
   readonly idleLists: number;
-  /** Members may change while one of them has a rotten record. Otherwise they wait until it is repaired. */
+  /** Whether the membership may change while a member has a corrupt record, instead of waiting for its repair. */
   readonly changesMembersBesideRot: boolean;
-  /** The size up to which a row is a single record: as in production, 0, or so small that rows outgrow it. */
+  /** Maximum size of a row that is stored as one record: the production value, 0, or a value that rows soon outgrow. */
   readonly inlineRowBytes: number;
   /** An add overwrites the value (bookmarks). Otherwise an existing item keeps its value (favorites). */
   readonly isSet: boolean;
-  /** Copies of a row, each in a zone of its own. */
+  /** Number of replicas per row, each in its own zone. */
   readonly copies: 3 | 5;
-  /** How many peers remember a node's log position. With two nodes a zone, 3 are fewer than all, as in a large cluster. */
+  /**
+   * Number of peers that remember a node's log position. With two nodes per zone, 3 is a proper subset, as in a large cluster.
+   */
   readonly witnesses: number;
-  /** Writes are acknowledged before they are synced, so a power loss loses the last of them. */
+  /** Writes are acknowledged before they are synced, so a power loss loses the most recent ones. */
   readonly isPeriodic: boolean;
   /** The table allows sloppy quorums: other nodes may stand in for replicas. */
   readonly isSloppy: boolean;
@@ -41,13 +43,13 @@ export interface SeedProfile {
   readonly addsMany: boolean;
   readonly repair: keyof typeof REPAIR;
   /**
-   * The cluster begins with nodes of an older release, which are upgraded one by one, and sometimes go back. It lacks a table: the one that
-   * all lists are in, or another.
+   * Whether the cluster starts on an old release and goes through a rolling upgrade with occasional rollbacks. The old release
+   * lacks either the table that holds the lists, or another table.
    */
   readonly olderRelease: 'none' | 'without these lists' | 'without another table';
-  /** Backups are taken, and in the end a new cluster is restored from one. Devices go on there. */
+  /** Backups are taken during the run. At the end, a new cluster is restored from one, and the devices continue there. */
   readonly hasBackups: boolean;
-  /** As in production, or with logs so small that segments close and checkpoints are taken all the time. */
+  /** Production settings, or a log so small that segments roll over and checkpoints are taken constantly. */
   readonly engine: NonNullable<TestClusterOptions['engine']>;
 }
 
@@ -107,7 +109,9 @@ const MIXED_RELEASES_SHARE = 0.12;
 const BACKUPS_SHARE = 0.06;
 const ERRATIC_SHARE = 0.4;
 
-/** @param addedRandom draws the fields that were added later. Drawing them from `random` would change what every older seed does. */
+/**
+ * @param addedRandom the generator for fields that were added later; drawing them from `random` would change every existing seed
+ */
 export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit<SeedProfile, 'addsMany'> {
   const films = ['f1', 'f2', 'f3', 'f4', 'f5'].slice(0, random.pick([1, 2, 3, 4, 5]));
   const users = random.fraction() < 0.5 ? ['ann'] : ['ann', 'bob'];
@@ -135,7 +139,7 @@ export function profileOf(random: SeededRandom, addedRandom: SeededRandom): Omit
   } as const;
   const isMixed = addedRandom.fraction() < MIXED_RELEASES_SHARE;
   const olderRelease = isMixed ? addedRandom.pick(['without these lists', 'without another table'] as const) : 'none';
-  // Idle lists are written at the very start, when only the older release is there.
+  // Idle lists are written at the very start, so they are omitted if the old release lacks their table.
   const hasBackups = addedRandom.fraction() < BACKUPS_SHARE;
   const habits = addedRandom.fraction() < ERRATIC_SHARE ? erraticHabits(addedRandom) : ORDINARY;
   return { ...profile, habits, olderRelease, hasBackups, ...(olderRelease === 'without these lists' && { idleLists: 0 }) };

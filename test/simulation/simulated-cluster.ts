@@ -1,4 +1,4 @@
-/** What a seed's profile means for its cluster. */
+/** Translates a seed's profile into cluster options. */
 import { FILM_TABLES } from '@app/contracts';
 import type { TableSchema } from '@app/store';
 import type { TestClusterOptions } from '@app/store/testing';
@@ -34,7 +34,7 @@ export function clusterOptions({
   };
 }
 
-/** For the coverage of a run. */
+/** Returns the coverage counters for a profile. */
 export const profileCounts = ({
   isSet,
   olderRelease,

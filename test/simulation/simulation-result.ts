@@ -10,18 +10,18 @@ export interface SimulationResult {
   readonly virtualMs: number;
   /** How often each fault and mechanism ran. */
   readonly coverage: Readonly<Record<string, number>>;
-  /** Hash of every message with its time, and of every operation's result. Equal for equal runs. */
+  /** Hash of every message, its time, and every operation's result. Identical runs have the same hash. */
   readonly traceHash: string;
   readonly history: readonly Operation[];
 }
 
-/** Adds the counts of one run to those of others. "At most" marks a maximum; all others are sums. */
+/** Adds one run's counters to a total. Counters whose name ends in "at most" are maxima, and all others are sums. */
 export function addCoverage(into: Record<string, number>, coverage: SimulationResult['coverage']): void {
   for (const [what, times] of Object.entries(coverage))
     into[what] = what.endsWith('at most') ? Math.max(into[what] ?? 0, times) : (into[what] ?? 0) + times;
 }
 
-/** The result of a seed whose cluster was lost in the end, and restored from a backup. */
+/** Combines the result of a seed's original cluster with that of the cluster restored from its backup. */
 export function withRestored(first: SimulationResult, restored: SimulationResult): SimulationResult {
   const coverage = { ...first.coverage };
   addCoverage(coverage, restored.coverage);

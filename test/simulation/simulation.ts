@@ -1,8 +1,8 @@
 /**
- * Simulates a minute or more of a cluster from a seed. Devices add, move, remove and read films through gateways in all zones while
- * faults strike. Then all faults end, and the cluster must work again with equal replicas. The production code runs from the gateway's
- * store client down to the bytes on the simulated disk, and the same seed gives the same run, message for message. The profile
- * (seed-profile.ts), devices and faults are biased towards cases that are rare at random.
+ * Simulates at least a minute of a cluster from a seed. Devices add, move, remove and read films through gateways in all zones
+ * while faults are injected. Then the faults end, and the cluster must recover and converge. Production code runs from the
+ * gateway's store client down to the bytes on the simulated disk, and a seed always produces the same run, message for message.
+ * The profile (seed-profile.ts), devices and faults are biased towards rare cases.
  */
 import { assert, type CallContext } from '@app/contracts';
 import { HistoryRecorder, type Violation } from '@app/history';
@@ -28,7 +28,7 @@ import { withRestored, type SimulationResult } from './simulation-result.js';
 export const MIN_OPERATIONS = 300;
 export const MIN_FAULTS = 5;
 export const MIN_VIRTUAL_MS = 60_000;
-/** A restored cluster adds this to it. */
+/** Minimum length of the additional run on a restored cluster. */
 const RESTORED = { operations: 60, faults: 2, virtualMs: 10_000 };
 
 /** Zones with a gateway. */
@@ -41,7 +41,7 @@ export type SimulationOptions = Partial<Pick<SeedProfile, 'addsMany' | 'hasBacku
 /** Devices also add many films in one request. */
 export const MANY_ADDS: SimulationOptions = { addsMany: true, hasBackups: false };
 
-/** @param options see SeedProfile; the seed decides everything else */
+/** @param options overrides for the seed's profile */
 export function simulate(seed: number, options: SimulationOptions = {}): SimulationResult {
   const first = new Simulation(seed, options);
   const result = first.run();
@@ -55,7 +55,7 @@ export function simulate(seed: number, options: SimulationOptions = {}): Simulat
   }
 }
 
-/** The moment to which a cluster is restored from a backup, and the cluster that was lost. */
+/** The restore point of a restored cluster, and the original cluster. */
 interface Restored extends RestorePoint {
   readonly former: Simulation;
 }
@@ -158,7 +158,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     };
   }
 
-  /** Null if the cluster has no backup, or did not pass. */
+  /** Returns null if the cluster has no backup, or had a violation. */
   restorePoint(): RestorePoint | null {
     if (this.violations.length > 0 || !this.profile.hasBackups) return null;
     const point = this.#backups.choose();
@@ -220,7 +220,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
 
   // ---- used by the final checks
 
-  /** Adds the statistics of a process that ends, and how it had started. */
+  /** Collects the statistics of an ending process, including how it recovered at startup. */
   collectStats(name: string): void {
     const { isNew, cleanStop, replayedBatches, tornBytes } = this.cluster.recovery(name);
     collectCounts(this.cluster.node(name).stats(), this.coverage);
@@ -254,7 +254,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     for (const device of this.devices) device.scheduleNext();
   }
 
-  /** The lists must be as they were at the moment. Then the devices of the former cluster go on in this one. */
+  /** Reads the lists, which must match the restore point, and moves the original cluster's devices to this one. */
   #goOn({ former }: Restored): void {
     this.history.operations.push(...this.#checks.readBack('restored'));
     this.devices = former.devices;
@@ -262,7 +262,7 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     for (const device of this.devices) device.moveTo(this, lastWriter);
   }
 
-  /** Ends all faults. Then replicas must become equal by themselves, every list must be usable, and nothing may leak. */
+  /** Ends all faults and runs the final checks. */
   #recover(): void {
     const { clock } = this.cluster;
     this.isHarming = false;
@@ -274,7 +274,10 @@ class Simulation implements FaultScene, DeviceWorld, CheckedRun {
     this.#checks.checkAll();
   }
 
-  /** If a dot was minted again since the restore, the write that had it first has no effect now. */
+  /**
+   * Retries the writes left over from before the restore. If a dot has been reused since, its original write has no effect, which
+   * the checks detect.
+   */
   #repeatUnfinished(): void {
     for (let round = 0; round < LATE_ROUNDS && this.devices.filter((device) => device.repeatOne()).length > 0; round++)
       this.cluster.clock.advance(REQUEST_TIMEOUT_MS);

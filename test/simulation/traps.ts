@@ -1,6 +1,6 @@
 /**
- * Faults that wait for a critical moment: between a replica's acknowledgement and the reply, during a read repair, during a write to
- * disk. Random faults hit these moments too rarely to find bugs there.
+ * Faults that wait for a critical window: between a replica's acknowledgement and the response, during a read repair, or during a
+ * disk write. Random faults hit these windows too rarely to find bugs there.
  */
 import type { SimMessage } from '@app/store/testing';
 import { between, isPresent, ifPresent, startIfDown, type Fault, type FaultScene } from './fault.js';
@@ -39,7 +39,9 @@ const FAILURES: readonly ((scene: FaultScene, node: string, lastsMs: number) => 
   },
 ];
 
-/** Waits for a matching message, skipping up to three, and strikes its sender or receiver. The message may get lost too. */
+/**
+ * Waits for a matching message, skipping up to three, and makes its sender or receiver fail. The message itself may be lost too.
+ */
 function trap(
   name: string,
   fits: (message: SimMessage) => boolean,

@@ -1,6 +1,6 @@
 /**
- * A session with Cassandra whose answers are there when the call returns. With it, tests in virtual time run over a real server: no time passes
- * while it works. A worker holds the connection, and this thread sleeps until it has the answer.
+ * A synchronous Cassandra session, which lets tests in virtual time use a real server: no virtual time passes during a query. A
+ * worker thread holds the connection, and the calling thread blocks until the response arrives.
  */
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';

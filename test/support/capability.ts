@@ -1,7 +1,7 @@
 /**
- * What some tests need and not every machine has: root for loop mounts, a browser, a server, an earlier release in git's history.
- * Without it they are skipped with a message. If TRIPTYCH_REQUIRE names it (a list such as `loop,chromium`), they fail instead; CI
- * names what it installs, so a skip cannot go unnoticed there.
+ * Prerequisites that not every machine has, such as root for loop mounts, a browser, a server, or an earlier release in the git
+ * history. A test whose prerequisite is missing is skipped with a message, or fails if TRIPTYCH_REQUIRE lists the prerequisite
+ * (for example `loop,chromium`). CI lists everything that it installs, so it cannot skip a test unnoticed.
  */
 export type Capability =
   | 'loop'
@@ -16,9 +16,9 @@ export type Capability =
   | 'debian';
 
 /**
- * For `describe.skipIf(lacks('loop', reason))`.
- * @param reason why this machine lacks it; null when it has it
- * @throws Error when it is missing and required
+ * Returns whether a capability is missing, for `describe.skipIf(lacks('loop', reason))`.
+ * @param reason why it is missing, or null if it is available
+ * @throws Error if it is missing and required
  */
 export function lacks(
   capability: Capability,

@@ -11,7 +11,7 @@ import { eventually } from './local-cluster.js';
 
 const found = findJava(process.env);
 let jars = '';
-/** Why this machine cannot run it; null if it can. For `lacks('cassandra', NO_CASSANDRA)`. Fetches it, if that was never done. */
+/** Why Cassandra cannot run here, or null. Importing this module downloads Cassandra if it is not cached. */
 export const NO_CASSANDRA: string | null =
   found.java === null
     ? found.why
@@ -28,13 +28,13 @@ const HEAP_MB = { lean: 256, usual: 1_024 };
 
 export interface RunningCassandra {
   readonly contactPoints: readonly { readonly host: string; readonly port: number }[];
-  /** Of the nodes that run. */
+  /** Returns the process ids of the running nodes. */
   readonly pids: () => readonly number[];
-  /** SIGKILL to all nodes at the same moment; settles once they have ended. */
+  /** Sends SIGKILL to all nodes at once, and resolves when they have exited. */
   kill(): Promise<void>;
-  /** In order: the node has on its disk what it has acknowledged. */
+  /** Stops a node gracefully, so that all its acknowledged writes are on disk. */
   stop(node: number): Promise<void>;
-  /** Starts nodes that have ended, on their data; settles once all running nodes can read from each other. */
+  /** Starts stopped nodes on their existing data. Resolves when all running nodes can read from each other. */
   start(...nodes: readonly number[]): Promise<void>;
   /** Kills all nodes and deletes their data. */
   end(): Promise<void>;
@@ -42,14 +42,14 @@ export interface RunningCassandra {
 
 interface Nodes {
   readonly nodeCount?: number;
-  /** How many to start at once; the others are left to `start`. By default all. */
+  /** Number of nodes to start immediately; `start` starts the others. Default: all. */
   readonly startCount?: number;
   readonly settings?: LocalNode['settings'];
-  /** Quick to start and small, but slow. Default: true. */
+  /** Trades throughput for fast startup and low memory use. Default: true. */
   readonly isLean?: boolean;
 }
 
-/** Settles once the nodes can read from each other. */
+/** Starts Cassandra, and resolves when its nodes can read from each other. */
 export async function runCassandra({
   nodeCount = 1,
   startCount = nodeCount,
@@ -60,7 +60,7 @@ export async function runCassandra({
   const [cqlPort, storagePort] = [await freePort(), await freePort()];
   const running = new Map<number, ChildProcess>();
   const all = Array.from({ length: nodeCount }, (_, index) => index);
-  // Nothing is left behind by a test run that is interrupted, however it ends.
+  // Kills the nodes if the test process dies.
   const guard = new OrphanGuard();
   const pids = (): number[] => [...running.values()].flatMap(({ pid }) => pid ?? []);
   const watch = (): void => guard.watch(pids());
@@ -124,7 +124,7 @@ export async function runCassandra({
   return { contactPoints: all.map((index) => ({ host: addressOf(index), port: cqlPort })), pids, kill, stop, start, end };
 }
 
-/** Nodes accept connections some seconds before they know who else holds a row, and that the others are alive. */
+/** Waits until a node knows its peers and considers them alive, which happens some seconds after it accepts connections. */
 async function untilInTouch({ host, port }: { readonly host: string; readonly port: number }, nodeCount: number): Promise<void> {
   const contactPoints = [`${host}:${port}`];
   const onlyThis = new policies.loadBalancing.AllowListPolicy(new policies.loadBalancing.RoundRobinPolicy(), contactPoints);
@@ -137,7 +137,7 @@ async function untilInTouch({ host, port }: { readonly host: string; readonly po
   const { one, two, three } = types.consistencies;
   const isInTouch = async (): Promise<boolean> => {
     const { rowLength } = await client.execute('SELECT tokens FROM system.peers_v2');
-    // A table of Cassandra's own, with three replicas.
+    // A system table with three replicas.
     await client.execute(
       "SELECT status FROM system_distributed.view_build_status WHERE keyspace_name = '' AND view_name = ''",
       [],

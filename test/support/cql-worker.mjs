@@ -1,11 +1,11 @@
-/** Holds a session with Cassandra for a thread that waits for each answer (blocking-session.ts). */
+/** The worker thread that holds the Cassandra connection for blocking-session.ts. */
 import { workerData } from 'node:worker_threads';
 
 const { port, signal, driver, options } = workerData;
 const { openCqlSession } = await import(driver);
 const opened = openCqlSession(options);
 
-/** Errors lose their fields between threads. */
+/** Converts an error to a plain object, because an Error loses its custom fields between threads. */
 const plain = ({ name, message, code, required, alive, received, blockFor, innerErrors }) => ({
   name,
   message,

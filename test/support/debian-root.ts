@@ -1,6 +1,6 @@
 /**
- * An empty Debian in a directory, in which commands run as in a container: they see its files, their own processes, and, if asked to, no network.
- * Needs root and mmdebstrap.
+ * A minimal Debian in a directory. Commands run in it as in a container, with their own files and processes, and optionally
+ * without a network. Needs root and mmdebstrap.
  */
 import { execFile } from 'node:child_process';
 import { copyFileSync, cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
@@ -9,7 +9,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 
 const run = promisify(execFile);
-/** As in the official images of Node. */
+/** The PATH of the official Node images. */
 const PATHS = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 export interface CommandInRoot {
@@ -23,12 +23,15 @@ export interface CommandInRoot {
 export class DebianRoot {
   private constructor(readonly directory: string) {}
 
-  /** @param suite such as bookworm   @throws Error if it cannot be made, for example without a network */
+  /**
+   * @param suite a Debian release, such as bookworm
+   * @throws Error if it cannot be created, for example without a network
+   */
   static async make(suite: string): Promise<DebianRoot> {
     if (process.getuid?.() !== 0) throw new Error('only root can make it');
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-debian-'));
     try {
-      // A mirror may be a copy from some weeks ago.
+      // The mirror may be a snapshot that is weeks old.
       await run('mmdebstrap', ['--quiet', '--variant=apt', '--aptopt=Acquire::Check-Valid-Until "false"', suite, directory]);
       return new DebianRoot(directory);
     } catch (error) {
@@ -37,7 +40,7 @@ export class DebianRoot {
     }
   }
 
-  /** Copies the Node and the npm of this machine to where the official images of Node have theirs. */
+  /** Copies this machine's Node and npm to their locations in the official Node images. */
   async addNode(): Promise<void> {
     const outside = { env: { ...process.env, PATH: PATHS } };
     const node = (await run('node', ['-p', 'process.execPath'], outside)).stdout.trim();
@@ -51,7 +54,7 @@ export class DebianRoot {
     for (const name of ['npm', 'npx']) symlinkSync(`../lib/node_modules/npm/bin/${name}-cli.js`, path.join(place, 'bin', name));
   }
 
-  /** What a shell command printed. Fails with that if its exit code is not 0. */
+  /** Runs a shell command and returns its output. Rejects with the output if the exit code is not 0. */
   async run(
     command: string,
     { environment = {}, user = '0:0', directory = '/', isOffline = false }: CommandInRoot = {},
@@ -69,7 +72,7 @@ export class DebianRoot {
       '-c',
       command,
     ];
-    // What is mounted here ends with the command.
+    // The mount lasts only as long as the command.
     const script = 'mount -t proc proc "$0/proc" && exec "$@"';
     const { stdout, stderr } = await run(
       'unshare',
@@ -79,7 +82,10 @@ export class DebianRoot {
     return stdout + stderr;
   }
 
-  /** @param file on this machine   @param to absolute, in the root */
+  /**
+   * @param file a path on this machine
+   * @param to an absolute path inside the root
+   */
   copy(file: string, to: string): void {
     const place = path.join(this.directory, to);
     mkdirSync(path.dirname(place), { recursive: true });

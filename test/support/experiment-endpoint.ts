@@ -1,4 +1,4 @@
-/** An endpoint that gateways load (TRIPTYCH_ENDPOINTS). It says whether a user takes part in an experiment. */
+/** A custom endpoint for TRIPTYCH_ENDPOINTS that reports whether a user is in an experiment. */
 import { of, type Observable } from 'rxjs';
 import { z } from 'zod';
 

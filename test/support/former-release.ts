@@ -1,4 +1,4 @@
-/** An earlier release, built from this repository's history, to run beside today's programs. */
+/** Builds an earlier release from the git history, to run beside the current programs. */
 import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-/** Run in the release's own directory, with its own bundler configuration. */
+/** Runs in the release's directory, with the release's own bundler configuration. */
 const BUILD = `
   import { rspack } from '@rspack/core';
   import { configurationOf } from './rspack.config.mjs';
@@ -17,7 +17,7 @@ const BUILD = `
     if (error || stats.hasErrors()) throw error ?? new Error(stats.toString('errors-only'));
   });`;
 
-/** Why a release cannot be built here; null when it can. */
+/** Returns why a release cannot be built here, or null. */
 export function whyNoRelease(commit: string): string | null {
   try {
     execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -28,9 +28,9 @@ export function whyNoRelease(commit: string): string | null {
 }
 
 /**
- * Builds the gateway and the store node of a release, with today's packages.
- * @param directory for its sources; created
- * @returns the directory of its programs, as `entriesIn` takes it
+ * Builds the gateway and store node of a release against the current dependencies.
+ * @param directory where to extract the sources; created if missing
+ * @returns the directory of the programs, for `entriesIn`
  */
 export async function buildRelease(commit: string, directory: string): Promise<string> {
   mkdirSync(directory, { recursive: true });

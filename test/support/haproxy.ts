@@ -3,10 +3,10 @@ import { spawn, spawnSync } from 'node:child_process';
 import { createServer, type AddressInfo } from 'node:net';
 import { eventually } from './local-cluster.js';
 
-/** Why this machine cannot run it; null if it can. For `lacks('haproxy', NO_HAPROXY)`. */
+/** Why HAProxy cannot run here, or null. */
 export const NO_HAPROXY: string | null = spawnSync('haproxy', ['-v']).status === 0 ? null : 'haproxy is not installed';
 
-/** @param gateways host and port of those of zone a, b and c   @returns its URL, once it listens, and a function that ends it */
+/** Starts HAProxy in front of the gateways of zones a, b and c, each given as `host:port`. Resolves when it is listening. */
 export async function balancerOver([a, b, c]: readonly string[]): Promise<{ url: string; end: () => Promise<void> }> {
   const balancer = `127.0.0.1:${await freePort()}`;
   const child = spawn('haproxy', ['-db', '-f', 'deploy/haproxy.cfg'], {

@@ -1,4 +1,7 @@
-/** The package as users get it: packed here, and installed into an empty project elsewhere. Everything there runs with the machine's own Node. */
+/**
+ * Packs this repository and installs it into an empty project, as a user would. Commands in the project use the machine's own
+ * Node.
+ */
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,17 +14,23 @@ export interface InstalledPackage {
   /** The directory of the project. */
   readonly project: string;
   readonly installMs: number;
-  /** Runs a command in the project, to its end. Returns what it printed; fails if its exit code is not 0. */
+  /** Runs a command in the project and returns its output. Rejects if the exit code is not 0. */
   run(command: string, ...words: string[]): Promise<string>;
-  /** Starts a command in the project, in a process group of its own. */
+  /** Starts a command in the project, in its own process group. */
   start(environment: NodeJS.ProcessEnv, command: string, ...words: string[]): ChildProcess;
   write(file: string, text: string): void;
-  /** Type-checks a TypeScript file strictly, with the packages of the project, and writes the JavaScript beside it. Fails with the errors. */
+  /**
+   * Compiles a TypeScript file in strict mode against the project's packages, and writes the JavaScript beside it. Rejects with
+   * the compiler's errors.
+   */
   compile(file: string): Promise<void>;
   remove(): void;
 }
 
-/** @param from the file of `npm pack`, or the git URL of this clone   @throws Error if npm cannot pack or install it */
+/**
+ * @param from whether to install the tarball of `npm pack`, or the git URL of this clone
+ * @throws Error if npm cannot pack or install it
+ */
 export async function installPackage(from: 'file' | 'git' = 'file'): Promise<InstalledPackage> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-installed-'));
   const env = userEnvironment(path.join(directory, 'cache'));
@@ -72,7 +81,7 @@ export async function installPackage(from: 'file' | 'git' = 'file'): Promise<Ins
   }
 }
 
-/** As in a shell of the user's, although npm may run this test. */
+/** Returns the environment of a user's shell, without the variables that npm and vitest added. */
 function userEnvironment(cache: string): NodeJS.ProcessEnv {
   const env: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env))

@@ -10,11 +10,11 @@ import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/s
 export { concurrently } from '../../apps/drill/src/concurrently.js';
 
 export interface LocalCluster extends ClusterHandle {
-  /** URL of a zone's gateway. @param zone a, b or c */
+  /** Returns the URL of the gateway in zone a, b or c. */
   gateway(zone: string): string;
   readonly roundRobin: string;
   at(zone: string): ReturnType<typeof supertest>;
-  /** The film ids of a list, read through a zone. */
+  /** Returns the film ids of a list, read through a zone's gateway. */
   films(zone: string, user: string, level?: string): Promise<string[]>;
   /** Stops all processes and deletes the data, unless `keepData` is set. */
   end(options?: { keepData?: boolean }): Promise<void>;
@@ -72,7 +72,10 @@ export async function localCluster(options: Partial<ClusterOptions> = {}): Promi
   });
 }
 
-/** Polls until `holds` returns true. @throws after `withinMs` */
+/**
+ * Polls until `holds` returns true.
+ * @throws Error after `withinMs`
+ */
 export async function eventually(holds: () => boolean | Promise<boolean>, withinMs: number, what: string): Promise<void> {
   const deadlineMs = performance.now() + withinMs;
   while (!(await holds())) {

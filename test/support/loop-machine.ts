@@ -1,6 +1,7 @@
 /**
- * A disk that can lose power: a loop-mounted ext4 image. SIGKILL alone keeps the page cache, so it never tests a sync. Afterwards the
- * image is therefore copied from below the page cache, and the copy is mounted: it lacks everything that was not synced.
+ * A disk that can lose power, implemented as a loop-mounted ext4 image. SIGKILL alone leaves the page cache intact, so it cannot
+ * reveal a missing sync. To simulate power loss, the image is copied from below the page cache, and the copy, which lacks all
+ * unsynced data, is mounted instead.
  */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
@@ -15,7 +16,10 @@ export class LoopMachine {
   #image: string;
   #copies = 0;
 
-  /** @param scratch directory for the images  @param mountPoint created if missing */
+  /**
+   * @param scratch directory for the images
+   * @param mountPoint created if missing
+   */
   constructor(
     private readonly scratch: string,
     private readonly name: string,
@@ -32,7 +36,7 @@ export class LoopMachine {
     return path.join(this.mountPoint, 'data');
   }
 
-  /** Keeps only what is on the medium at this moment. No process may be using the directory. */
+  /** Discards all unsynced data. No process may be using the directory. */
   losePower(): void {
     const copy = path.join(this.scratch, `${this.name}.${++this.#copies}.img`);
     run('cp', '--sparse=always', this.#image, copy);
@@ -47,7 +51,7 @@ export class LoopMachine {
   }
 }
 
-/** Why this machine cannot mount images; null when it can. */
+/** Returns why this machine cannot mount images, or null. */
 export function whyNoLoop(): string | null {
   if (process.getuid?.() !== 0) return 'not root';
   const scratch = fs.mkdtempSync(path.join(tmpdir(), 'triptych-loop-'));

@@ -1,10 +1,10 @@
-/** Certificates as another product's server has them: with a DNS name and no address. Needs openssl. */
+/** Creates certificates like those of third-party servers, with a DNS name but no IP address. Needs openssl. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import path from 'node:path';
 
 export const HAS_OPENSSL: boolean = spawnSync('openssl', ['version']).status === 0;
 
-/** Paths of PEM files. The certificate signs itself, so it is also its own authority. */
+/** Paths of PEM files. The certificate is self-signed, so it also serves as the CA certificate. */
 export interface NamedCertificate {
   readonly cert: string;
   readonly key: string;

@@ -1,6 +1,6 @@
 /**
- * Store nodes and gateways of three zones as any supervisor could run them: real processes, with only the environment variables of
- * docs/OPERATIONS.md. Each has its data and its certificates in a directory of its own, as if it were on its own machine.
+ * Runs the store nodes and gateways of three zones as a production supervisor would, configured only by the variables in
+ * docs/operate/deploy.md. Each process has its own directory for data and certificates, as if it ran on its own machine.
  */
 import { execFile, spawn, type ChildProcess, type PromiseWithChild } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -20,7 +20,7 @@ export type Variables = Readonly<Record<string, string>>;
 
 export interface OwnClusterOptions {
   readonly clusterId?: string;
-  /** Of a process, beside those that every one has. */
+  /** Returns additional variables for one process. */
   readonly more?: (process: { readonly role: 'store' | 'gateway'; readonly name: string }) => Variables;
 }
 
@@ -28,13 +28,13 @@ export class OwnCluster {
   #running: ChildProcess[] = [];
 
   private constructor(
-    /** For all files; removed at the end. The data of store node a1 is in `data/a1`. */
+    /** Holds all files, and is removed by `end`. Store node a1 keeps its data in `data/a1`. */
     readonly directory: string,
     private readonly port: number,
     private readonly options: OwnClusterOptions,
   ) {}
 
-  /** Runs nothing yet. */
+  /** Creates the directory and secrets without starting any process. */
   static async create(options: OwnClusterOptions = {}): Promise<OwnCluster> {
     const directory = mkdtempSync(path.join(tmpdir(), 'triptych-own-'));
     for (const name of ['secret', 'admin.token'])
@@ -57,7 +57,7 @@ export class OwnCluster {
     }));
   }
 
-  /** Of the cluster, for all its processes and for backups. */
+  /** Variables shared by all processes and by backup commands. */
   get shared(): Variables {
     return {
       TRIPTYCH_CLUSTER_ID: this.options.clusterId ?? 'own',
@@ -66,7 +66,7 @@ export class OwnCluster {
     };
   }
 
-  /** The settings of a store node. */
+  /** Returns the variables of a store node. */
   storeVariables(node: string): Variables {
     const index = this.members.findIndex((member) => member.node === node);
     return {
@@ -80,7 +80,7 @@ export class OwnCluster {
     };
   }
 
-  /** Settles once every gateway is ready. */
+  /** Starts all processes, and resolves when every gateway is ready. */
   async start(): Promise<void> {
     for (const [index, { node }] of this.members.entries()) {
       this.#run('favorites-service', this.storeVariables(node));
@@ -112,12 +112,12 @@ export class OwnCluster {
     rmSync(this.directory, { recursive: true, force: true });
   }
 
-  /** @param index of the zone */
+  /** Returns the URL of the gateway in the zone with this index. */
   gateway(index: number): string {
     return `http://${HOST}:${this.port + 3 + index}`;
   }
 
-  /** The films of a user, or the status of the answer if it is not 200. */
+  /** Returns a user's films, or the response status if it is not 200. */
   async films(index: number, user = 'ann'): Promise<string[] | number> {
     const response = await fetch(`${this.gateway(index)}/v1/users/${user}/favorites?limit=500`);
     return response.status === 200
@@ -125,7 +125,7 @@ export class OwnCluster {
       : response.status;
   }
 
-  /** `/admin/state` of a store node. @param index of its zone */
+  /** Returns `/admin/state` of the store node in the zone with this index. */
   async state(index: number): Promise<unknown> {
     const token = readFileSync(this.in('admin.token'), 'utf8');
     return (
@@ -155,7 +155,7 @@ export class OwnCluster {
   }
 }
 
-/** Runs `triptych backup` or `triptych restore`. Rejects if it exits with another code than 0. */
+/** Runs `triptych backup` or `triptych restore`. Rejects if the exit code is not 0. */
 export function runMachinesProgram(
   words: readonly string[],
   variables: Variables,

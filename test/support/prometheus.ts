@@ -1,11 +1,14 @@
-/** Prometheus and its own checker of metrics and rules, from Debian's package `prometheus`. */
+/** Runs promtool, which checks metrics and rules. Debian ships it in the `prometheus` package. */
 import { spawnSync } from 'node:child_process';
 
 const REASON = 'there is no promtool: install prometheus';
 /** For `lacks('prometheus', NO_PROMETHEUS)`. */
 export const NO_PROMETHEUS = spawnSync('promtool', ['--version']).error === undefined ? null : REASON;
 
-/** What promtool says; empty if it has no objection to a check of metrics. @throws Error if it cannot run */
+/**
+ * Returns promtool's verdict and output. The output of a successful metrics check is empty.
+ * @throws Error if promtool cannot run
+ */
 export function promtool(args: readonly string[], input = ''): { readonly ok: boolean; readonly said: string } {
   const { status, stdout, stderr, error } = spawnSync('promtool', args, { input, encoding: 'utf8' });
   if (error !== undefined) throw error;

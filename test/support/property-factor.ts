@@ -1,6 +1,6 @@
 /**
- * In the long suite every property makes TRIPTYCH_PROPERTY_FACTOR times as many runs as in `npm test`, with new seeds.
- * vitest.config.ts loads this file when the variable is set.
+ * Multiplies the number of runs of every property by TRIPTYCH_PROPERTY_FACTOR. vitest.config.ts loads this file if the variable
+ * is set, as it is in the long suite.
  */
 import type * as FastCheck from 'fast-check';
 import { vi } from 'vitest';

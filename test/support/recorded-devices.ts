@@ -1,10 +1,10 @@
 /**
- * Devices that use a running cluster over HTTP as real ones do, and record what they did and saw for the checkers of libs/history.
- * Each device is a session that sends one request after another, each through any zone.
+ * Devices that use a running cluster over HTTP and record a history for the checkers in libs/history. Each device is a session
+ * that sends one request at a time, through a random zone.
  *
- * A device repeats a write of unknown outcome with its Retry-Token through other zones, as the same operation, and gives up after
- * some attempts. Without any answer there is no token, so it repeats the write as a new operation. A request that was never sent
- * (connection refused) simply goes elsewhere.
+ * A device retries a write of unknown outcome through other zones with its Retry-Token, as the same operation, up to a limit. If
+ * there was no response, it has no token, so the retry is a new operation. A request that was never sent (connection refused)
+ * simply goes to another gateway.
  */
 import { ERRORS, type ErrorCode } from '@app/contracts';
 import { HistoryRecorder, type Level, type Operation, type WriteOperation } from '@app/history';
@@ -22,14 +22,14 @@ export interface DevicesOptions {
   readonly films: readonly string[];
   readonly devices: readonly DeviceKind[];
   readonly random: SeededRandom;
-  /** How often a device sends a request before it gives up, each time through another gateway. Default: a read once, a write 6 times. */
+  /** Number of attempts per operation, each through a different gateway than the last. Default: 1 for a read, 6 for a write. */
   readonly attempts?: number;
 }
 
 interface Session {
   readonly name: string;
   readonly level: Level;
-  /** Undefined if it keeps none. */
+  /** Undefined if the device does not keep session tokens. */
   token?: string | null;
 }
 
@@ -38,7 +38,7 @@ type Answered =
       readonly status: number;
       readonly code: ErrorCode | null;
       readonly retryToken: string | null;
-      /** The request carried the session's token, and the answer covers it. */
+      /** Whether the request carried the session's token, and the response covers it. */
       readonly keptToken: boolean;
       readonly body: unknown;
     }
@@ -48,7 +48,7 @@ type Answered =
 const REQUEST_TIMEOUT_MS = 4_000;
 const WRITE_ATTEMPTS = 6;
 const PAUSE_MS = 60;
-/** Longest pause before each operation, ms. On two cores, the processes that are starting need their share. */
+/** Maximum pause before each operation, in ms. On two cores, it leaves CPU time for processes that are starting. */
 const THINK_MS = 60;
 
 export class RecordedDevices {
@@ -63,7 +63,7 @@ export class RecordedDevices {
     return this.#recorder.operations;
   }
 
-  /** Operations that failed at the last attempt too. */
+  /** Operations whose last attempt failed. */
   get givenUp(): readonly Operation[] {
     return this.#givenUp;
   }
@@ -77,22 +77,26 @@ export class RecordedDevices {
     );
   }
 
-  /** Waits until `count` more operations have ended. @throws after a minute */
+  /**
+   * Waits until `count` more operations have ended.
+   * @throws Error after one minute
+   */
   async answered(count: number): Promise<void> {
     const ended = (): number => this.operations.filter(({ endMs }) => endMs !== null).length;
     const wanted = ended() + count;
     await eventually(() => ended() >= wanted, 60_000, `${count} more operations have ended`);
   }
 
-  /** Settles when every device has received its last answer. */
+  /** Stops the devices, and resolves when each has received its last response. */
   async stop(): Promise<void> {
     this.#isOver = true;
     await this.#running;
   }
 
   /**
-   * Reads every list through every gateway, and retries until each is answered: a circuit that opened while its node was away only
-   * allows calls again after a second. @throws when a list cannot be read within 10 s
+   * Reads every list through every gateway. Retries each read, because a circuit that opened during an outage stays open for a
+   * second.
+   * @throws Error if a list cannot be read within 10 s
    */
   async readAll(name: string, level: Level): Promise<ReadonlyMap<string, ReadonlyMap<string, readonly string[]>>> {
     const lists = new Map<string, Map<string, readonly string[]>>();
@@ -148,7 +152,7 @@ export class RecordedDevices {
     return read;
   }
 
-  /** @returns the last operation, since a write that got no answer at all is repeated as a new one */
+  /** Returns the last operation; there are several if a write got no response and was repeated as a new one. */
   async #write(session: Session, user: string, film: string, kind: 'add' | 'remove'): Promise<Operation> {
     const begin = (): WriteOperation =>
       this.#recorder.beginWrite({ session: session.name, user, level: session.level, film, kind });
@@ -181,7 +185,7 @@ export class RecordedDevices {
     return ended(retryToken === null ? 'refused' : 'unknown');
   }
 
-  /** A gateway for each attempt, never the same twice in a row. */
+  /** Yields a gateway for each attempt, never the same one twice in a row. */
   *#gateways(attempts: number): Iterable<string> {
     const { random, gateways } = this.options;
     for (let last = '', left = attempts; left > 0; left--)

@@ -21,7 +21,10 @@ const FOLDERS = [
   '.Trash-1000',
 ];
 
-/** Leaves in a directory what operating systems and file servers leave. Creates the directory if needed. @returns the names */
+/**
+ * Adds the files and folders that operating systems and file servers leave in a directory, and returns their names. Creates the
+ * directory if needed.
+ */
 export function addSystemFiles(directory: string): string[] {
   for (const name of FOLDERS) mkdirSync(path.join(directory, name, 'inner'), { recursive: true });
   for (const name of FILES) writeFileSync(path.join(directory, name), 'system');

@@ -1,4 +1,4 @@
-/** Starts and stops single processes of an OwnCluster, each with a metrics port, and reads their logs, health and state. */
+/** Starts and stops individual processes of an OwnCluster, each with a metrics port, and reads their logs, health and state. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
@@ -27,7 +27,10 @@ export class WatchedProcesses {
     return new WatchedProcesses(cluster, await freePortBlock(HOST, PROCESSES_MAX * PORTS.length));
   }
 
-  /** @param name `a1` and `a2` are store nodes in zone-a, `gateway-a` is a gateway there. Its log begins anew */
+  /**
+   * Starts a process with an empty log.
+   * @param name for example `a1` or `a2` for a store node in zone-a, or `gateway-a` for its gateway
+   */
   start(name: string, more: Variables = {}): void {
     const isGateway = name.startsWith('gateway-');
     const variables = {
@@ -45,7 +48,7 @@ export class WatchedProcesses {
     this.#logs.set(name, lines);
   }
 
-  /** Settles when they have ended and their logs are complete. @param names default: all that run */
+  /** Stops the named processes, or all by default. Resolves when they have exited and their logs are complete. */
   async stop(...names: string[]): Promise<void> {
     const ended = (names.length > 0 ? names : [...this.#running.keys()]).map((name) => {
       const child = this.#running.get(name)!;
@@ -62,12 +65,12 @@ export class WatchedProcesses {
     return this.firstPort + this.#names.indexOf(name) * PORTS.length + PORTS.indexOf(kind);
   }
 
-  /** The lines with this message since the last start of the process. */
+  /** Returns the log lines with this message since the process last started. */
   logged(name: string, message: string | RegExp): LoggedLine[] {
     return this.#logs.get(name)!.filter(({ msg }) => (typeof message === 'string' ? msg === message : message.test(msg)));
   }
 
-  /** `200`, `503 REASON`, or `no response`. */
+  /** Returns `200`, `503 REASON` or `no response`. */
   async health(name: string, probe: 'ready' | 'live' = 'ready'): Promise<string> {
     const response = await fetch(`http://${HOST}:${this.port(name, 'METRICS')}/health/${probe}`).catch(() => null);
     if (response === null) return 'no response';
