@@ -136,7 +136,11 @@ export function pageConfigurationOf(outputPath = path.join(root, 'dist')) {
     devtool: false,
     entry: { console: path.join(page, 'src/main.ts') },
     output: { path: path.join(outputPath, 'apps/console'), filename: '[name].js', module: true, chunkFormat: 'module' },
-    resolve: { extensions: ['.ts', '.js'], extensionAlias: { '.js': ['.ts', '.js'] } },
+    resolve: {
+      extensions: ['.ts', '.js'],
+      extensionAlias: { '.js': ['.ts', '.js'] },
+      tsConfig: path.join(root, 'tsconfig.json'),
+    },
     module: {
       rules: [
         { test: /\.ts$/, loader: 'builtin:swc-loader', options: { jsc: { target: 'es2023', parser: { syntax: 'typescript' } } } },

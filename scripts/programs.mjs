@@ -26,7 +26,6 @@ export const PROGRAMS = {
     'cluster/sdk-bucket': 'libs/backup/src/storage/s3/sdk-bucket.ts',
     'drill/generator': 'apps/drill/src/generator.ts',
     'drill/undo-guard': 'apps/drill/src/undo-guard.ts',
-    'drill/main': 'apps/drill/src/main.ts',
   },
   client: { client: BROWSER },
   sim: { 'sim/run': 'test/simulation/run.ts' },

@@ -67,7 +67,7 @@ it('lets the console write to a list', async () => {
 });
 
 it('lets the drill load it', async () => {
-  const { code, output } = await run('drill/main.js', '--peak', '--users', '5', '--list-size', '2');
+  const { code, output } = await run('cli/main.js', 'drill', '--peak', '--users', '5', '--list-size', '2');
   expect([code, output]).toEqual([0, expect.stringMatching(/^peak: [1-9]\d* operations per second/m)]);
 }, 60_000);
 

@@ -50,7 +50,7 @@ async function runBatch(drills: readonly string[], index: number) {
   const reportDirectory = path.join(directory, String(index + 1));
   const child = spawn(
     process.execPath,
-    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), '--all', ...drills, '--report', reportDirectory],
+    ['--enable-source-maps', path.resolve('dist/apps/cli/main.js'), 'drill', '--all', ...drills, '--report', reportDirectory],
     { stdio: ['inherit', 'pipe', 'inherit'] },
   );
   let output = '';

@@ -35,7 +35,7 @@ afterAll(async () => {
 function drill(...words: string[]): { child: ChildProcess; said: () => string; code: Promise<number | null> } {
   const child = spawn(
     process.execPath,
-    ['--enable-source-maps', path.resolve('dist/apps/drill/main.js'), ...words, '--report', scratch],
+    ['--enable-source-maps', path.resolve('dist/apps/cli/main.js'), 'drill', ...words, '--report', scratch],
     { stdio: ['ignore', 'pipe', 'pipe'] },
   );
   children.push(child);
@@ -141,9 +141,9 @@ describe('a drill', () => {
 
 describe('an invalid drill exits with 2 and one line', () => {
   it.each([
-    [['zone-fire'], /no drill "zone-fire"/],
-    [['--script', 'no-such-file.json'], /no-such-file\.json cannot be read/],
-    [['zone-kill', '--data', tmpdir()], /is not the data directory of a running cluster/],
+    [['zone-fire'], /unknown drill "zone-fire"/],
+    [['--script', 'no-such-file.json'], /cannot read no-such-file\.json/],
+    [['zone-kill', '--data', tmpdir()], /no cluster is running in/],
   ])('%o', async (words, fault) => {
     const { said, code } = drill(...words);
     expect(await code).toBe(2);
@@ -152,8 +152,8 @@ describe('an invalid drill exits with 2 and one line', () => {
   });
 
   it.each([
-    ['--target', 'http://127.0.0.1:1', 'zone-b', /zone-b cannot be harmed without/],
-    ['--data', '', 'zone-x', /there is no "zone-x" here/],
+    ['--target', 'http://127.0.0.1:1', 'zone-b', /cannot inject a fault into zone-b without/],
+    ['--data', '', 'zone-x', /unknown target "zone-x"/],
   ])('if its script has an unknown or unreachable target: %s', async (option, value, target, fault) => {
     const script = scriptOf('nothing-to-harm', 5, { atS: 2, forS: 1, fault: { kind: 'kill', target } });
     const { said, code } = drill(option, value || cluster.dataDirectory, '--script', script);

@@ -53,6 +53,7 @@ describe('the import rules', () => {
     ['apps/gateway/src/main.ts', "import { Token } from '@app/ring'", 'one of its entry points'],
     ['apps/gateway/src/main.ts', "import { Test } from '@nestjs/testing'", 'only a few files'],
     ['apps/gateway/src/main.ts', "import { SimDisk } from '@app/store/testing'", 'must not import testing/'],
+    ['apps/gateway/src/main.ts', "import { runDrills } from '@app/drill'", 'only the command line'],
     ['libs/time/src/clock.ts', "import { NodeId } from '@app/contracts'", 'must not use this library'],
     ['libs/wire/src/frame.ts', "import { Server } from '@nestjs/microservices'", 'only a few files'],
     ['libs/client/src/calls.ts', "import { map } from 'rxjs'", 'has no dependencies'],

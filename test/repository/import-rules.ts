@@ -219,6 +219,7 @@ function faultOf(from: string, imported: Import): string | null {
   if (specifier.startsWith('@app/')) {
     const library = libraryOf(specifier);
     if (!(specifier in ENTRY_POINTS)) return 'import a library through one of its entry points';
+    if (specifier === '@app/drill' && home !== 'apps/cli') return 'only the command line may import the drill';
     if (ENTRY_POINTS[specifier]!.startsWith('libs/compat/') && !isTest(from)) return 'this alias exists only for released code';
     if (specifier.endsWith('/testing') && !isTest(from)) return 'production code must not import testing/';
     const allowed = LIBRARIES[home.slice('libs/'.length)];

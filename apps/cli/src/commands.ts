@@ -3,6 +3,7 @@ import type { CommandUnknownOpts } from '@commander-js/extra-typings';
 import { backup } from './commands/backup.js';
 import { certificates } from './commands/certificates.js';
 import { completion } from './commands/completion.js';
+import { drill } from './commands/drill.js';
 import { generate } from './commands/new.js';
 import { gateway, node, store } from './commands/processes.js';
 import { members } from './commands/members.js';
@@ -31,5 +32,5 @@ export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
 
   'Import and migration': [importCommand, migrate],
 
-  'Testing and development': [generate, node, completion],
+  'Testing and development': [drill, generate, node, completion],
 };

@@ -42,7 +42,7 @@ function start(root: object): void {
     while (!signal.aborted && token !== null) {
       try {
         const url = `/console/events?user=${encodeURIComponent(model.user)}`;
-        await readEvents(url, token, signal, ({ event, data }) => show(withEvent(model, event, data)));
+        await readEvents(url, token, signal, (event, data) => show(withEvent(model, event, data)));
       } catch (error) {
         if (error instanceof TokenRefused) return show({ ...model, connection: 'refused', state: null });
       }

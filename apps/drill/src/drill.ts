@@ -1,69 +1,67 @@
 /** Runs one drill: load and faults side by side, then recovery and reading every list back. Returns the evidence for the judge. */
 import { unlessAborted } from '@app/runtime';
+import { type DrillPorts, inPhase } from './drill-ports.js';
 import { FaultInjector } from './faults/fault-injector.js';
-import type { UndoList } from './faults/undo-list.js';
-import type { GeneratorProcess } from './generator-process.js';
+import { startGenerator } from './generator-process.js';
 import { divergentLists } from './judge/divergence.js';
 import type { Evidence } from './judge/evidence.js';
+import { liveView } from './live-view.js';
 import type { ListsByGateway } from './load/generator-calls.js';
 import type { LoadPlan } from './load/load-plan.js';
 import { machineClock as clock } from './load/machine-clock.js';
 import { allUsers } from './load/population.js';
+import type { Load } from './plan-load.js';
 import type { DrillScript } from './script/drill-script.js';
 import { sleepUntil } from './sleep-until.js';
-import type { ClusterTarget } from './target/cluster-target.js';
 import { copiesOf, type ListCopies } from './target/list-copies.js';
+import type { TestedCluster } from './target/tested-cluster.js';
 import { difference, volumesOf } from './target/volumes.js';
-
-export interface DrillPorts {
-  readonly script: DrillScript;
-  readonly plan: LoadPlan;
-  readonly zones: readonly string[];
-  readonly generator: GeneratorProcess;
-  /** Null when only gateway URLs are known: then nothing can be harmed. */
-  readonly cluster: ClusterTarget | null;
-  readonly undoList: UndoList;
-  readonly peakPerS: number | null;
-  readonly log: (line: string) => void;
-  /** Aborted when the user interrupts the drill. */
-  readonly signal: AbortSignal;
-}
 
 const CONVERGE_WITHIN_MS = 45_000;
 const CONVERGE_POLL_MS = 500;
 const COMPARED_MAX = 1_000;
 
 /** @throws the reason of `signal`. Faults may then still be in place; no call to the cluster is under way any more */
-export async function runDrill({
-  script,
-  plan,
-  zones,
-  generator,
-  cluster,
-  undoList,
-  peakPerS,
-  log,
-  signal,
-}: DrillPorts): Promise<Evidence> {
-  const status = cluster === null ? null : await cluster.status();
-  const stores = status?.processes.filter(({ role }) => role === 'store') ?? [];
+export async function runDrill(
+  script: DrillScript,
+  load: Load,
+  { cluster, zones, token }: TestedCluster,
+  { build, output, undoList, signal }: DrillPorts,
+): Promise<Evidence> {
+  output.print(`\n== ${script.name}${script.about && `: ${script.about}`}`);
+  const steps = script.steps.flatMap(({ atS, forS, fault }) =>
+    fault.kind === 'load' ? [{ fromMs: 1_000 * atS, toMs: 1_000 * (atS + forS), factor: fault.factor }] : [],
+  );
+  const plan: LoadPlan = {
+    ...load.plan,
+    steps,
+    durationMs: 1_000 * script.durationS,
+    userPrefix: `d${Date.now().toString(36)}-`,
+  };
+  const processes = (await cluster?.status())?.processes ?? [];
+  const stores = processes.filter(({ role }) => role === 'store');
   const compared = allUsers(plan).slice(0, COMPARED_MAX);
-  const copiesNow = (): Promise<ListCopies[]> => (cluster === null ? Promise.resolve([]) : copiesOf(cluster, stores, compared));
-  const { lists: count, films } = await unlessAborted(generator.prepare(plan), signal);
-  log(`filled ${count} lists with ${films} films`);
-  const copiesBefore = await copiesNow();
-  const volumesBefore = cluster === null ? null : await volumesOf(cluster);
-  const injector = cluster === null || status === null ? null : new FaultInjector(cluster, status, undoList, log, signal);
-  let harmed: Promise<void> = Promise.resolve();
+  const copiesNow = async (): Promise<ListCopies[]> => (cluster === null ? [] : copiesOf(cluster, stores, compared));
+  const phase = <T>(label: string, work: Promise<T>): Promise<T> => inPhase(output, label, unlessAborted(work, signal));
+  const generator = startGenerator(build, token);
+  let injector: FaultInjector | null = null;
+  let injecting: Promise<void> | null = null;
   try {
+    const { lists, films } = await phase('filling lists', generator.prepare(plan));
+    output.print(`      filled ${lists} lists with ${films} films`);
+    const copiesBefore = await copiesNow();
+    const volumesBefore = cluster && (await volumesOf(cluster));
+    const view = liveView(script, zones, output);
+    generator.onLive(view.onFigures);
+    injector = cluster && new FaultInjector(cluster, processes, undoList, view.onEvent, signal);
     const running = generator.run();
-    if (injector !== null) harmed = carryOutScript(script, injector, signal);
-    const [run] = await unlessAborted(Promise.all([running, harmed]), signal);
+    injecting = injector && carryOutScript(script, injector, signal);
+    const [run] = await unlessAborted(Promise.all([running, injecting]), signal).finally(view.end);
     const notUndone = [...(injector?.notRecovered ?? []), ...(await undoList.undoAll())];
-    log('all faults undone: reading every list back through every zone');
-    const volumes = cluster === null || volumesBefore === null ? null : difference(volumesBefore, await volumesOf(cluster));
-    const readBack = await unlessAborted(generator.readLists('QUORUM'), signal);
-    const settled = await converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
+    const volumes = cluster && volumesBefore && difference(volumesBefore, await volumesOf(cluster));
+    const readBack = await phase('reading every list through every zone', generator.readLists('QUORUM'));
+    const converging = converged(copiesBefore, () => generator.readLists('ONE'), copiesNow, signal);
+    const settled = await phase('waiting for the replicas to converge', converging);
     return {
       script,
       plan,
@@ -79,12 +77,13 @@ export async function runDrill({
       notUndone,
       lapsed: injector?.lapsed ?? [],
       volumes,
-      peakPerS,
+      peakPerS: load.peakPerS,
     };
   } finally {
     injector?.close();
     // A call still under way at the supervisor could bring a fault back after it was undone.
-    await harmed.catch(() => {});
+    await injecting?.catch(() => {});
+    generator.end();
   }
 }
 

@@ -1,16 +1,17 @@
 /** The drill's handle on the load generator process: each call is answered with a promise, and live figures arrive in between. */
-import { fork, type ChildProcess } from 'node:child_process';
+import { fork } from 'node:child_process';
+import path from 'node:path';
 import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
 import type { LiveFigures } from './load/live-figures.js';
 
 export interface GeneratorProcess extends GeneratorCalls {
   onLive(listener: (figures: readonly LiveFigures[]) => void): void;
-  end(): void;
+  readonly end: () => void;
 }
 
-/** @param entry the built generator, an absolute path   @param token of a service, if the gateways want one */
-export function startGenerator(entry: string, token: string | undefined): GeneratorProcess {
-  const child: ChildProcess = fork(entry, {
+/** @param token a service token, if the gateways require one */
+export function startGenerator(build: string, token: string | undefined): GeneratorProcess {
+  const child = fork(path.join(build, 'apps/drill/generator.js'), {
     env: { ...process.env, TRIPTYCH_TOKEN: token },
     serialization: 'advanced',
     detached: true,

@@ -1,6 +1,16 @@
+import { readFileSync } from 'node:fs';
 import { parseJson } from '@app/contracts';
+import { localPath } from '@app/environment';
 import type { z } from 'zod';
 import { CommandError } from '@app/terminal';
+
+export function readUserFile(file: string): Buffer {
+  try {
+    return readFileSync(localPath(file, 'the file'));
+  } catch (error) {
+    throw new CommandError(`cannot read ${file}: ${(error as Error).message}`);
+  }
+}
 
 /** Parses and checks a JSON file of the user. @throws CommandError with one line per mistake, each naming its place in the file */
 export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.ZodType<T>): T {

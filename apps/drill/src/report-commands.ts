@@ -1,8 +1,7 @@
 /** The commands that run no drill, but work on the reports of earlier ones: `compare` and `results`. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
-import { CommandError } from '@app/terminal';
-import { readReportWords } from './drill-options.js';
+import { CommandError, type Output } from '@app/terminal';
 import { readResults, type OtherRequest } from './others/load-results.js';
 import { timeOfRun, withOtherLoad } from './others/take-in.js';
 import { comparisonPage, comparisonsOf, linesOfComparison } from './report/comparison.js';
@@ -11,11 +10,10 @@ import { lastRuns, readOwnReports, readReports, rewriteReport } from './report/r
 import { pageOf } from './report/report-page.js';
 import { linesOfOther } from './report/report-table.js';
 
-type Print = (line: string) => void;
-
 /** `compare A B`, or `compare` alone for the last two runs. Prints them beside each other, and writes a page next to the second. */
-export function compare(words: readonly string[], print: Print): void {
-  const { files, directory } = readReportWords('compare', words, [0, 2]);
+export function compareRuns(files: readonly string[], directory: string, { print }: Output): object {
+  if (files.length !== 0 && files.length !== 2)
+    throw new CommandError('compare takes two reports, or none for the last two runs');
   const [a, b] = files.length === 0 ? lastRuns(directory, 2) : files;
   const comparisons = comparisonsOf(readReports(a!), readReports(b!));
   if (comparisons.length === 0) throw new CommandError(`${a} and ${b} have no drill in common`);
@@ -24,12 +22,16 @@ export function compare(words: readonly string[], print: Print): void {
   const page = path.join(path.dirname(b!), `${name(a!)}-and-${name(b!)}.html`);
   writeFileSync(page, comparisonPage(comparisons));
   print(`\npage: ${page}`);
+  return { a, b, page, drills: comparisons.map(({ drill, conditions, figures }) => ({ drill, conditions, figures })) };
 }
 
 /** `results FILE [REPORT]`: adds what another load tool measured to the report of the last run, or of the one named. */
-export async function addResults(words: readonly string[], print: Print): Promise<void> {
-  const { files, directory } = readReportWords('results', words, [1, 2]);
-  const [results, named] = files;
+export async function addResults(
+  results: string,
+  named: string | undefined,
+  directory: string,
+  { print }: Output,
+): Promise<object> {
   const file = named ?? lastRuns(directory, 1)[0]!;
   const stored = readOwnReports(file);
   const reports = [stored].flat() as DrillReport[];
@@ -37,7 +39,7 @@ export async function addResults(words: readonly string[], print: Print): Promis
   if (runs.length === 0)
     throw new CommandError(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
   const isInRun = ({ startMs }: OtherRequest): boolean => runs.some(({ fromMs, toMs }) => startMs >= fromMs && startMs < toMs);
-  const requests = await readResults(results!, isInRun);
+  const requests = await readResults(results, isInRun);
   if (requests.length === 0) {
     const times = runs
       .map(({ fromMs, toMs }) => `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`)
@@ -46,10 +48,11 @@ export async function addResults(words: readonly string[], print: Print): Promis
       `${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`,
     );
   }
-  const name = path.basename(results!);
+  const name = path.basename(results);
   const extended = reports.map((report) => withOtherLoad(report, name, requests));
   const page = rewriteReport(file, Array.isArray(stored) ? extended : extended[0]!, pageOf(extended));
   for (const { drill, others = [] } of extended)
     for (const other of others) if (other.name === name) [`\n== ${drill}`, ...linesOfOther(other)].forEach(print);
   print(`\nreport: ${page}`);
+  return { page, drills: extended.map(({ drill, others = [] }) => ({ drill, others })) };
 }

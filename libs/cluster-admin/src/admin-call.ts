@@ -4,7 +4,7 @@ import { CommandError } from '@app/terminal';
 import type { ProcessRecord } from './cluster-file.js';
 
 export interface AdminCall {
-  readonly method: 'GET' | 'POST' | 'DELETE';
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Below /admin/. */
   readonly path: string;
   readonly body?: object;

@@ -1,5 +1,5 @@
 import { afterEach, expect, it } from 'vitest';
-import type { ClusterProcess, ClusterTarget } from '../target/cluster-target.js';
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { FaultInjector } from './fault-injector.js';
 import type { UndoList } from './undo-list.js';
 import type { Undo } from './undo.js';
@@ -11,11 +11,9 @@ afterEach(() => injectors.splice(0).forEach((injector) => injector.close()));
 /** An injector for three store nodes, each of which sees who is dead. */
 function scene() {
   const dead = new Set<string>();
-  const processes = NAMES.map((name) => ({ name, role: 'store', zone: `zone-${name[0]}` }) as ClusterProcess);
+  const processes = NAMES.map((name) => ({ name, role: 'store', zone: `zone-${name[0]}` }) as ProcessRecord);
   const cluster = {
-    directory: '',
-    act: async (_action: string, target: string) => void dead.add(target),
-    admin: async (_method: string, { name }: { name: string }) => {
+    admin: async ({ name }: ProcessRecord) => {
       if (dead.has(name)) throw new Error('ECONNREFUSED');
       return {
         peers: Object.fromEntries(
@@ -29,11 +27,12 @@ function scene() {
     undo: async (undos: readonly Undo[]) => undos.forEach((undo) => undo.kind === 'act' && dead.delete(undo.target)),
   };
   const injector = new FaultInjector(
-    cluster as unknown as ClusterTarget,
-    { clusterId: '', zones: 3, nodesPerZone: 1, processes },
+    cluster as unknown as ClusterConnection,
+    processes,
     undoList as unknown as UndoList,
     () => {},
     new AbortController().signal,
+    async (_directory, _action, target) => void dead.add(target),
   );
   injectors.push(injector);
   return { injector, dead };

@@ -2,21 +2,22 @@
  * Injects the faults of a script into a running cluster, and records who was affected and when. Kills and pauses act on real processes
  * through the supervisor. Faults of network, clock and disk go to the admin port of each process, under a lease that is renewed here.
  */
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import type { Absence } from '@app/history';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
 import {
-  type ClusterProcess,
-  type ClusterStatus,
-  type ClusterTarget,
+  ADMIN_TIMEOUT_MS,
   isNode,
+  isUnreachable,
   nodeNameOf,
   processesNamed,
+  tryAdmin,
   urlOf,
-} from '../target/cluster-target.js';
+} from '../target/cluster-processes.js';
 import type { UndoList } from './undo-list.js';
-import type { Undo } from './undo.js';
+import { act, type Undo } from './undo.js';
 
 /** Times are on the machine's monotonic clock, ms. */
 export interface FaultSpan {
@@ -39,7 +40,7 @@ const RECOVER_WITHIN_MS = 60_000;
 const SEPARATING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['kill', 'stop', 'pause', 'cut']);
 
 interface Injected {
-  readonly process: ClusterProcess;
+  readonly process: ProcessRecord;
   readonly id: string;
   readonly undo: Undo;
 }
@@ -48,7 +49,7 @@ interface ActiveFault {
   readonly span: FaultSpan;
   readonly undos: readonly Undo[];
   readonly injected: readonly Injected[];
-  readonly processes: readonly ClusterProcess[];
+  readonly processes: readonly ProcessRecord[];
 }
 
 type Injection = Pick<ActiveFault, 'undos' | 'injected'>;
@@ -63,13 +64,14 @@ export class FaultInjector {
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
 
-  /** @param status of the healthy cluster   @param signal once aborted, nothing more is injected or waited for */
+  /** @param processes of the healthy cluster   @param signal once aborted, nothing more is injected or waited for */
   constructor(
-    private readonly cluster: ClusterTarget,
-    private readonly status: ClusterStatus,
+    private readonly cluster: ClusterConnection,
+    private readonly processes: readonly ProcessRecord[],
     private readonly undoList: UndoList,
     private readonly log: (line: string) => void,
     private readonly signal: AbortSignal,
+    private readonly supervise: typeof act = act,
   ) {
     this.#renewing = setInterval(() => void this.#renew(), RENEW_MS);
   }
@@ -79,7 +81,7 @@ export class FaultInjector {
   }
 
   async begin(fault: Fault): Promise<ActiveFault> {
-    const processes = fault.kind === 'load' ? [] : processesNamed(fault.target, this.status.processes);
+    const processes = fault.kind === 'load' ? [] : processesNamed(fault.target, this.processes);
     const what = describeFault(fault);
     const span: FaultSpan = {
       fault,
@@ -122,8 +124,8 @@ export class FaultInjector {
     span.endMs = clock.monotonicMs();
   }
 
-  async #inject(fault: Fault, processes: readonly ClusterProcess[]): Promise<Injection> {
-    const { directory } = this.cluster;
+  async #inject(fault: Fault, processes: readonly ProcessRecord[]): Promise<Injection> {
+    const directory = this.cluster.dataDirectory!;
     switch (fault.kind) {
       case 'load':
         return { undos: [], injected: [] };
@@ -134,7 +136,7 @@ export class FaultInjector {
           { kind: 'act', directory, action: fault.kind === 'pause' ? 'resume' : 'start', target: fault.target },
         ];
         this.undoList.add(...undos);
-        await this.cluster.act(fault.kind, fault.target);
+        await this.supervise(directory, fault.kind, fault.target);
         return { undos, injected: [] };
       }
       case 'rolling-restart':
@@ -157,7 +159,7 @@ export class FaultInjector {
       case 'cut':
       case 'lossy': {
         const inside = processes.map(({ name }) => name);
-        const others = processesNamed('all', this.status.processes).filter(({ name }) => !inside.includes(name));
+        const others = processesNamed('all', this.processes).filter(({ name }) => !inside.includes(name));
         const link = fault.kind === 'cut' ? 'hold' : { delayMs: fault.delayMs, loss: fault.loss };
         const way = fault.kind === 'cut' ? fault.way : 'both';
         const from = way === 'in' ? [] : processes;
@@ -171,20 +173,21 @@ export class FaultInjector {
   }
 
   /** Injects at all processes at once. A process that another fault has taken away is unreachable and is skipped. */
-  async #apply(processes: readonly ClusterProcess[], bodyOf: (process: ClusterProcess) => object): Promise<Injection> {
-    const { directory } = this.cluster;
+  async #apply(processes: readonly ProcessRecord[], bodyOf: (process: ProcessRecord) => object): Promise<Injection> {
+    const directory = this.cluster.dataDirectory!;
     const answers = await Promise.all(
       processes.map(async (process): Promise<Injected | null> => {
+        const body = { ...bodyOf(process), leaseMs: LEASE_MS };
         const answer = await this.cluster
-          .admin('POST', process, 'faults', { ...bodyOf(process), leaseMs: LEASE_MS })
+          .admin<{ id: string }>(process, { method: 'POST', path: 'faults', body, timeoutMs: ADMIN_TIMEOUT_MS })
           .catch((error: Error) => {
-            if (error instanceof CommandError) throw error;
+            if (!isUnreachable(error)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
             this.log(`${process.name} is unreachable: ${error.message}`);
             return null;
           });
         if (answer === null) return null;
-        const { id } = answer as { id: string };
-        const undo: Undo = { kind: 'lift', directory, process: { name: process.name, adminPort: process.adminPort }, id };
+        const { id } = answer;
+        const undo: Undo = { kind: 'lift', directory, process, id };
         this.undoList.add(undo);
         const one = { process, id, undo };
         this.#injected.add(one);
@@ -200,18 +203,17 @@ export class FaultInjector {
     const byProcess = Map.groupBy(this.#injected, ({ process }) => process);
     await Promise.all(
       [...byProcess].map(async ([process, injected]) => {
-        const answer = await this.cluster
-          .admin('PUT', process, 'faults/lease', { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS })
-          .catch(() => null);
-        if (answer === null) return;
-        const { renewed } = answer as { renewed: readonly string[] };
-        for (const one of injected) if (!renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
+        const body = { ids: injected.map(({ id }) => id), leaseMs: LEASE_MS };
+        const lease = await tryAdmin<{ renewed: string[] }>(this.cluster, process, 'faults/lease', { method: 'PUT', body });
+        if (lease === null) return;
+        for (const one of injected)
+          if (!lease.renewed.includes(one.id) && this.#injected.delete(one)) this.lapsed.push(process.name);
       }),
     );
   }
 
-  async #rollingRestart(processes: readonly ClusterProcess[]): Promise<void> {
-    const { directory } = this.cluster;
+  async #rollingRestart(processes: readonly ProcessRecord[]): Promise<void> {
+    const directory = this.cluster.dataDirectory!;
     for (const process of [
       ...processes.filter(({ role }) => role === 'store'),
       ...processes.filter(({ role }) => role === 'gateway'),
@@ -231,7 +233,7 @@ export class FaultInjector {
       this.spans.push(span);
       this.log(span.what);
       this.undoList.add(undo);
-      await this.cluster.act('stop', process.name);
+      await this.supervise(directory, 'stop', process.name);
       span.inForceMs = clock.monotonicMs();
       await this.#recover(span, async () => {
         await this.undoList.undo([undo]);
@@ -241,11 +243,9 @@ export class FaultInjector {
   }
 
   /** A node that had to write while its disk was full exits once there is room. A supervisor would restart it; here we do. */
-  async #recoverDisks(undos: readonly Undo[], stores: readonly ClusterProcess[]): Promise<void> {
-    const states = await Promise.all(stores.map((store) => this.cluster.admin('GET', store, 'state').catch(() => null)));
-    const failed = stores.filter(
-      (_, index) => (states[index] as { storage?: { state?: string } } | null)?.storage?.state === 'failed',
-    );
+  async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
+    const states = await Promise.all(stores.map((store) => tryAdmin<AdminState>(this.cluster, store, 'state')));
+    const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');
     const lifts = undos.filter(({ kind }) => kind === 'lift');
     await this.undoList.undo(lifts);
     for (const { name } of failed) {
@@ -261,8 +261,8 @@ export class FaultInjector {
    * Waits until gateways are ready, and until store nodes are seen as up by all their peers and see all of them as up. Processes that another
    * fault separates are not waited for.
    */
-  async #untilBack(processes: readonly ClusterProcess[]): Promise<void> {
-    const members = this.status.processes.filter(({ role }) => role === 'store' || role === 'gateway');
+  async #untilBack(processes: readonly ProcessRecord[]): Promise<void> {
+    const members = this.processes.filter(({ role }) => role === 'store' || role === 'gateway');
     for (const process of processes) {
       if (process.role === 'gateway') {
         await this.#until(
@@ -274,8 +274,8 @@ export class FaultInjector {
         );
         continue;
       }
-      const isUp = async (other: ClusterProcess, separated: ReadonlySet<string>): Promise<boolean> => {
-        const state = (await this.cluster.admin('GET', other, 'state').catch(() => null)) as PeerStates | null;
+      const isUp = async (other: ProcessRecord, separated: ReadonlySet<string>): Promise<boolean> => {
+        const state = await tryAdmin<AdminState>(this.cluster, other, 'state');
         if (state === null) return false;
         if (other.role === 'gateway')
           return state.store?.nodes?.find(({ node }) => node === nodeNameOf(process))?.connection !== 'down';
@@ -298,7 +298,7 @@ export class FaultInjector {
     return new Set(
       faults.flatMap((fault) =>
         fault.kind !== 'load' && SEPARATING.has(fault.kind)
-          ? processesNamed(fault.target, this.status.processes).map(({ name }) => name)
+          ? processesNamed(fault.target, this.processes).map(({ name }) => name)
           : [],
       ),
     );
@@ -313,9 +313,9 @@ export class FaultInjector {
     }
   }
 
-  #recordAbsence(processes: readonly ClusterProcess[], fromMs: number, toMs: number): void {
+  #recordAbsence(processes: readonly ProcessRecord[], fromMs: number, toMs: number): void {
     const nodes = processes.filter(isNode).map(nodeNameOf);
-    const all = this.status.processes.filter(isNode);
+    const all = this.processes.filter(isNode);
     const zones = [...new Set(processes.map(({ zone }) => zone))];
     const whole =
       zones.find((zone) => all.filter((node) => node.zone === zone).every((node) => nodes.includes(nodeNameOf(node)))) ?? null;
@@ -323,13 +323,14 @@ export class FaultInjector {
   }
 }
 
-interface PeerStates {
+interface AdminState {
+  readonly storage?: { readonly state?: string };
   readonly peers?: Readonly<Record<string, { readonly state: string }>>;
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
 }
 
 /** The zones whose gateway is dead, hangs, or is slow or cut off. Losing a store node alone does not harm its zone's clients. */
-function harmedBy(fault: Fault, processes: readonly ClusterProcess[]): string[] {
+function harmedBy(fault: Fault, processes: readonly ProcessRecord[]): string[] {
   if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart')
     return [];
   return [...new Set(processes.filter(({ role }) => role === 'gateway').flatMap(({ zone }) => zone ?? []))];

@@ -34,8 +34,8 @@ export class UndoList {
   async undoAll(): Promise<string[]> {
     const due = this.due.filter(({ kind }) => kind !== 'end');
     const failures = await carryOutAll(due);
-    this.forget(due.filter((undo) => !failures.some((failure) => failure.undo === undo)));
-    return failures.map(({ why }) => why);
+    this.forget(due.filter((undo) => !failures.has(undo)));
+    return [...failures.values()];
   }
 
   /** @param leftToGuard what the guard still has to undo; empty when all is done */

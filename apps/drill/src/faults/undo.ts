@@ -1,52 +1,45 @@
-/** How to undo a fault, as data, so that the drill or its guard can do it. An undo may run twice, and may find nothing to undo. */
+/** Describes how to undo a fault as data, so that either the drill or its guard can do it. Every undo is idempotent. */
+import { type Action, adminSocketIn, connectCluster, type ProcessRecord, sendAction } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
-import { ClusterTarget, type ClusterProcess, type SupervisorAction } from '../target/cluster-target.js';
+import { ADMIN_TIMEOUT_MS, isUnreachable } from '../target/cluster-processes.js';
 
-export type Undo =
-  | { readonly kind: 'act'; readonly directory: string; readonly action: SupervisorAction; readonly target: string }
-  | {
-      readonly kind: 'lift';
-      readonly directory: string;
-      readonly process: Pick<ClusterProcess, 'name' | 'adminPort'>;
-      readonly id: string;
-    }
-  | { readonly kind: 'end'; readonly pid: number; readonly directory: string };
+export type Undo = { readonly directory: string } & (
+  | { readonly kind: 'act'; readonly action: Action; readonly target: string }
+  | { readonly kind: 'lift'; readonly process: ProcessRecord; readonly id: string }
+  | { readonly kind: 'end'; readonly pid: number }
+);
 
-/** @throws when it cannot be undone */
+/** Asks the supervisor to act on the processes of `target`. Throws a CommandError unless all of them reach the requested state. */
+export async function act(directory: string, action: Action, target: string): Promise<void> {
+  const failed = (await sendAction(adminSocketIn(directory), action, target)).filter(({ done }) => !done);
+  if (failed.length === 0) return;
+  throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
+}
+
 export async function carryOut(undo: Undo): Promise<void> {
-  if (undo.kind === 'end') return endCluster(undo.pid);
-  const cluster = new ClusterTarget(undo.directory);
-  if (undo.kind === 'act') return cluster.act(undo.action, undo.target);
-  try {
-    await cluster.admin('DELETE', undo.process, `faults/${undo.id}`);
-  } catch (error) {
-    // An unreachable process needs nothing: a restarted one has no faults, and a hanging one drops them when it resumes, by their leases.
-    if (error instanceof CommandError && !error.message.includes('no such fault')) throw error;
-  }
+  if (undo.kind === 'end') return void sendSignal(undo.pid, 'SIGTERM');
+  if (undo.kind === 'act') return act(undo.directory, undo.action, undo.target);
+  await connectCluster(undo.directory, {})
+    .admin(undo.process, { method: 'DELETE', path: `faults/${undo.id}`, timeoutMs: ADMIN_TIMEOUT_MS })
+    .catch((error: Error) => {
+      // An unreachable process needs no undo: its faults end when it restarts, or when their leases expire.
+      if (isUnreachable(error) || error.message.includes('no such fault')) return;
+      throw new CommandError(`${undo.process.name}: ${error.message}`);
+    });
 }
 
-function endCluster(pid: number): void {
+/** Returns false if the process has already exited. */
+export function sendSignal(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
-    process.kill(pid, 'SIGTERM');
+    return process.kill(pid, signal);
   } catch {
-    // It has already exited.
+    return false;
   }
 }
 
-export interface NotUndone {
-  readonly undo: Undo;
-  readonly why: string;
-}
-
-/** Undoes all, the latest fault first, and tries each even if others fail. @returns those that failed */
-export async function carryOutAll(undos: readonly Undo[]): Promise<NotUndone[]> {
-  const failures: NotUndone[] = [];
-  for (const undo of undos.toReversed()) {
-    try {
-      await carryOut(undo);
-    } catch (error) {
-      failures.push({ undo, why: (error as Error).message });
-    }
-  }
+/** Carries out the undos in reverse order, and continues after a failure. Returns the error message of each failed undo. */
+export async function carryOutAll(undos: readonly Undo[]): Promise<Map<Undo, string>> {
+  const failures = new Map<Undo, string>();
+  for (const undo of undos.toReversed()) await carryOut(undo).catch((error: Error) => failures.set(undo, error.message));
   return failures;
 }

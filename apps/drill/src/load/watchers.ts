@@ -1,5 +1,6 @@
 /** Listeners that follow lists by server-sent events, as a second screen does. Part of the load; only events and reconnects count. */
 import { get, type ClientRequest, type IncomingMessage } from 'node:http';
+import { eventParser } from '@app/client/core';
 import { bearing } from './node-http.js';
 
 export interface WatcherFigures {
@@ -50,9 +51,12 @@ export class Watchers {
         return;
       }
       response.setEncoding('utf8');
+      const parse = eventParser();
       response.on('data', (text: string) => {
-        for (const [, id] of text.matchAll(/^id: ?(.+)$/gm)) last = id;
-        this.#events += text.match(/^event: (?!unavailable)/gm)?.length ?? 0;
+        for (const { event, id } of parse(text).events) {
+          last = id ?? last;
+          if (event !== 'unavailable') this.#events++;
+        }
       });
       response.on('close', reconnect);
       response.on('error', reconnect);

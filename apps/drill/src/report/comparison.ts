@@ -1,6 +1,7 @@
 /** Two runs beside each other: how they differ in what was run, and then figure by figure. */
+import { tableOf } from '@app/terminal';
 import type { StoredReport } from './report-files.js';
-import { KEY_FIGURES, numberText, tableOf } from './report-table.js';
+import { KEY_FIGURES, numberText } from './report-table.js';
 import { documentOf, numberCell, plotsOf, table, textCell } from './report-page.js';
 import { escaped } from './plot.js';
 

@@ -6,23 +6,7 @@ import { windowsOf, type Timed } from '../judge/windows.js';
 import type { Sample } from '../load/sample.js';
 import type { Stall } from '../load/stall-detector.js';
 import type { DrillScript } from '../script/drill-script.js';
-
-export interface DrillEnvironment {
-  readonly date: string;
-  readonly commit: string;
-  readonly node: string;
-  readonly cpus: number;
-  readonly cpuModel: string;
-  readonly memoryGiB: number;
-  readonly system: string;
-  /** One-minute load average when the drill started, which shows how busy the machine was with other work. */
-  readonly loadAverage: number;
-  readonly cluster: string;
-  /** Repeats the run, with the rate and the layout that it had. */
-  readonly command: string;
-  /** Contents of the files that the command names. */
-  readonly files?: Readonly<Record<string, string>>;
-}
+import type { DrillEnvironment } from './drill-environment.js';
 
 export type Outcome = 'passed' | 'failed' | 'not measured';
 

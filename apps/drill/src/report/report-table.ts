@@ -1,4 +1,5 @@
 /** The report for a terminal: goals, the most useful figures, failures, and why a drill was not measured. */
+import { tableOf } from '@app/terminal';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
 
@@ -51,16 +52,6 @@ export function answerTexts({ answers: { promises: kept, service }, goals, figur
   const missed = goals.filter(({ figure, result }) => result === 'missed' && !isPromise(figure)).map(({ figure }) => figure);
   if (service === 'not measured') return { promises, service: open.length > 0 ? `${service}, because ${late}` : service };
   return { promises, service: missed.length === 0 ? 'good: every goal was met' : `bad: ${missed.join(' and ')} missed the goal` };
-}
-
-export function tableOf(rows: readonly (readonly string[])[]): string[] {
-  const widths = rows.reduce<number[]>((most, row) => row.map((cell, index) => Math.max(most[index] ?? 0, cell.length)), []);
-  return rows.map((row) =>
-    row
-      .map((cell, index) => cell.padEnd(widths[index]!))
-      .join('  ')
-      .trimEnd(),
-  );
 }
 
 export function linesOf(report: DrillReport): string[] {

@@ -1,28 +1,21 @@
-/** A drill begins with a healthy cluster: whatever was broken before would count against the cluster. */
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError, commandTo } from '@app/terminal';
-import type { ClusterProcess, ClusterTarget } from './cluster-target.js';
+import { processesNamed, tryAdmin } from './cluster-processes.js';
 
-/** @throws CommandError with the processes that do not run, or that have faults injected */
-export async function requireHealthy(cluster: Pick<ClusterTarget, 'admin'>, processes: readonly ClusterProcess[]): Promise<void> {
-  const harms = await Promise.all(
-    processes
-      .filter(({ role }) => role !== 'round-robin')
-      .map(async (process) => {
-        const { name, state, adminPort } = process;
-        if (state !== 'running') return `${name} is ${state}`;
-        // Without fault injection the call is refused.
-        const answer =
-          adminPort === null
-            ? null
-            : ((await cluster.admin('GET', process, 'faults').catch(() => null)) as {
-                readonly faults: readonly unknown[];
-              } | null);
-        return answer === null || answer.faults.length === 0 ? null : `${name} has an injected fault`;
-      }),
-  );
-  const found = harms.filter((harm) => harm !== null);
-  if (found.length === 0) return;
+/** @throws CommandError if a process is not running or already has an injected fault, which would distort the verdict */
+export async function requireHealthy(
+  cluster: Pick<ClusterConnection, 'admin'>,
+  processes: readonly ProcessRecord[],
+): Promise<void> {
+  const problemsOf = async (process: ProcessRecord): Promise<string[]> => {
+    if (process.state !== 'running') return [`${process.name} is ${process.state}`];
+    // A process without fault injection rejects this call.
+    const listed = process.adminPort === null ? null : await tryAdmin<{ faults: unknown[] }>(cluster, process, 'faults');
+    return listed?.faults.length ? [`${process.name} has an injected fault`] : [];
+  };
+  const problems = (await Promise.all(processesNamed('all', processes).map(problemsOf))).flat();
+  if (problems.length === 0) return;
   throw new CommandError(
-    `a drill needs a healthy cluster, and here ${found.join(', ')}. Heal the zone in the console, or start or resume these processes with ${commandTo('cluster')}`,
+    `a drill needs a healthy cluster, but ${problems.join(', ')}. Heal the zone in the console, or use ${commandTo('process', 'start|resume')}`,
   );
 }

@@ -1,34 +1,27 @@
-/** The copy of a list that each store node holds, read at its admin port. Gateways hide a stale copy: they answer from another replica. */
+/** Reads each store node's copy of a list from its admin port. A gateway would hide a stale copy by using another replica. */
+import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import type { HeldRow } from '@app/contracts';
 import { concurrently } from '../concurrently.js';
-import type { ClusterProcess, ClusterTarget } from './cluster-target.js';
+import { tryAdmin } from './cluster-processes.js';
 
 export interface ListCopies {
   readonly user: string;
-  /** Digest by node, for the nodes that hold a copy. Equal digests mean equal rows; null means a copy without a vote, or no answer. */
+  /** Row digest by node, for the nodes that hold a copy. Null if the copy has no vote or the node did not respond. */
   readonly digests: ReadonlyMap<string, string | null>;
 }
 
 const AT_ONCE = 16;
 
 export async function copiesOf(
-  cluster: ClusterTarget,
-  stores: readonly ClusterProcess[],
+  cluster: ClusterConnection,
+  stores: readonly ProcessRecord[],
   users: readonly string[],
 ): Promise<ListCopies[]> {
   const copies: ListCopies[] = [];
   await concurrently(users, AT_ONCE, async (user) => {
-    const held = await Promise.all(
-      stores.map(
-        async (store) =>
-          [
-            store.name,
-            (await cluster.admin('GET', store, `rows/favorites/${user}`).catch(() => null)) as HeldRow | null,
-          ] as const,
-      ),
-    );
-    const digests = held.flatMap(([name, row]) =>
-      row === null ? [[name, null] as const] : row.context.length === 0 ? [] : [[name, row.vote ? row.digest : null] as const],
+    const rows = await Promise.all(stores.map((store) => tryAdmin<HeldRow>(cluster, store, `rows/favorites/${user}`)));
+    const digests = rows.flatMap((row, index) =>
+      row?.context.length === 0 ? [] : [[stores[index]!.name, row?.vote ? row.digest : null] as const],
     );
     copies.push({ user, digests: new Map(digests) });
   });

@@ -1,37 +1,24 @@
-/** Work behind the requests, from the counters of the processes themselves. */
-import type { ClusterProcess, ClusterTarget } from './cluster-target.js';
+/** Measures background work, such as hedges, hints and repairs, from the counters of the processes. */
+import type { ClusterConnection } from '@app/cluster-admin';
+import { tryAdmin } from './cluster-processes.js';
 
 export type Volumes = Readonly<ReturnType<typeof volumesIn>>;
 type Counts = ReadonlyMap<string, Volumes>;
 
 interface AdminState {
-  readonly store?: {
-    readonly attempts?: {
-      readonly requests: number;
-      readonly attempts: number;
-      readonly failovers: number;
-      readonly hedges: number;
-    };
-    readonly hints?: { readonly stored: number; readonly replayed: number; readonly dropped: number };
-    readonly antiEntropy?: { readonly rowsRepaired: number };
-  };
+  readonly store?: Partial<Record<'attempts' | 'hints' | 'antiEntropy', Readonly<Record<string, number>>>>;
 }
 
-/** Keyed by name and pid, because a restarted process counts from zero. */
-export async function volumesOf(cluster: ClusterTarget): Promise<Counts> {
-  const { processes } = await cluster.status();
-  const counted = await Promise.all(
-    processes
-      .filter(({ role, adminPort }) => role !== 'round-robin' && adminPort !== null)
-      .map(async (process): Promise<[string, Volumes] | null> => {
-        const state = (await cluster.admin('GET', process, 'state').catch(() => null)) as AdminState | null;
-        return state === null ? null : [keyOf(process), volumesIn(state)];
-      }),
+/** Returns the counters by process name and pid, because a restarted process counts from zero. */
+export async function volumesOf(cluster: ClusterConnection): Promise<Counts> {
+  const processes = (await cluster.status()).processes.filter(
+    ({ role, adminPort }) => role !== 'round-robin' && adminPort !== null,
   );
-  return new Map(counted.flatMap((one) => (one === null ? [] : [one])));
+  const states = await Promise.all(processes.map((process) => tryAdmin<AdminState>(cluster, process, 'state')));
+  return new Map(
+    processes.flatMap(({ name, pid }, at) => (states[at] ? [[`${name}/${pid}`, volumesIn(states[at])] as const] : [])),
+  );
 }
-
-const keyOf = ({ name, pid }: ClusterProcess): string => `${name}/${pid}`;
 
 const volumesIn = ({ store }: AdminState) => ({
   storeRequests: store?.attempts?.requests ?? 0,
@@ -44,7 +31,7 @@ const volumesIn = ({ store }: AdminState) => ({
   rowsRepaired: store?.antiEntropy?.rowsRepaired ?? 0,
 });
 
-/** The work between two readings. What a killed process had counted is lost. */
+/** Returns the work done between two readings. The counts of a killed process are lost. */
 export function difference(before: Counts, after: Counts): Volumes {
   const sum = volumesIn({});
   for (const [key, counts] of after)

@@ -7,7 +7,8 @@ import { judge } from '../judge/verdict.js';
 import { DEFAULT_PATIENCE } from '../load/device.js';
 import { DEFAULT_MIX } from '../load/load-plan.js';
 import type { ClaimedAnswer, Sample } from '../load/sample.js';
-import { reportOf, type DrillEnvironment, type DrillReport } from '../report/drill-report.js';
+import type { DrillEnvironment } from '../report/drill-environment.js';
+import { reportOf, type DrillReport } from '../report/drill-report.js';
 import type { Fault } from '../script/drill-script.js';
 import type { ListCopies } from '../target/list-copies.js';
 

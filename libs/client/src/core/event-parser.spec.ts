@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { EventParser, type StreamedEvent } from './event-stream.js';
+import { eventParser } from './event-parser.js';
 
 it('parses the same events however the text is split', () => {
   const text =
     'retry: 1000\n\nevent: state\ndata: {"a":1}\n\n: a comment\n\nevent: changed\ndata: {"b":"x: y"}\n\ndata: bare\n\n';
-  const expected: StreamedEvent[] = [
+  const expected = [
     { event: 'state', data: '{"a":1}' },
     { event: 'changed', data: '{"b":"x: y"}' },
     { event: 'message', data: 'bare' },
@@ -13,15 +13,15 @@ it('parses the same events however the text is split', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(text.length), { maxLength: 8 }), (cuts) => {
       const places = [0, ...cuts.sort((a, b) => a - b), text.length];
-      const parser = new EventParser();
-      const events = places.slice(1).flatMap((to, i) => parser.push(text.slice(places[i], to)));
+      const parse = eventParser();
+      const events = places.slice(1).flatMap((to, i) => parse(text.slice(places[i], to)).events);
       expect(events).toEqual(expected);
     }),
   );
 });
 
 it('holds back an incomplete event', () => {
-  const parser = new EventParser();
-  expect(parser.push('event: state\ndata: {}\n')).toEqual([]);
-  expect(parser.push('\n')).toEqual([{ event: 'state', data: '{}' }]);
+  const parse = eventParser();
+  expect(parse('event: state\ndata: {}\n').events).toEqual([]);
+  expect(parse('\n').events).toEqual([{ event: 'state', data: '{}' }]);
 });

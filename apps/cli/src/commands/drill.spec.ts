@@ -1,0 +1,79 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { DEFAULT_MIX, type runDrills } from '@app/drill';
+import { CommandError, plainOutput, UsageError } from '@app/terminal';
+import { triptych } from '../testing/triptych.js';
+import { drill } from './drill.js';
+
+/** Runs the command with a stub in place of the drill, which throws `failure` if there is one. */
+async function stubbed(args: readonly string[], failure?: Error) {
+  const [lines, errors]: [string[], string[]] = [[], []];
+  const output = { ...plainOutput((line) => lines.push(line)), warn: (line: string) => void errors.push(line) };
+  const context = { environment: {}, output, build: '', exitCode: 0 };
+  const run = vi.fn<typeof runDrills>(async (_options, ports) => {
+    if (failure) throw failure;
+    ports.output.print('peak: 9');
+    return { exitCode: 3, result: { peakPerS: 9 } };
+  });
+  await drill(context, run).parseAsync(args, { from: 'user' });
+  return { code: context.exitCode, lines, errors, options: run.mock.calls[0]![0] };
+}
+
+it.each<[string[], object]>([
+  [[], { drills: [], zones: 3, nodesPerZone: 2, arrivals: 'poisson', users: 200, listSize: 20, seed: 1, mix: DEFAULT_MIX }],
+  [
+    ['node-kill', '--rate', '300', '--mix', 'list=1,add=2', '--target', 'http://127.0.0.1:1/,http://127.0.0.1:2'],
+    {
+      drills: ['node-kill'],
+      rate: 300,
+      mix: { list: 1, add: 2, remove: 0, move: 0, home: 0 },
+      target: ['http://127.0.0.1:1', 'http://127.0.0.1:2'],
+    },
+  ],
+  [['--all', 'zone-kill', 'node-kill'], { all: true, drills: ['zone-kill', 'node-kill'] }],
+])('runs a drill with %o, and exits with its code', async (args, options) => {
+  expect(await stubbed(args)).toMatchObject({ code: 3, lines: ['peak: 9'], errors: [], options });
+});
+
+it('prints only the result on standard output with --json', async () => {
+  const { lines, errors } = await stubbed(['--peak', '--json']);
+  expect([JSON.parse(lines.join('\n')), errors]).toEqual([{ peakPerS: 9 }, ['peak: 9']]);
+});
+
+it.each([new CommandError('no cluster'), new TypeError('a bug')])('exits with 2 if the drill fails with %s', async (error) => {
+  const running = stubbed([], error);
+  await expect(running).rejects.toThrow(UsageError);
+  await expect(running).rejects.toThrow(error.message);
+});
+
+it.each<[args: string[], message: RegExp]>([
+  [['--all', 'zone-kill', 'zone-fire'], /unknown drill "zone-fire": expected one of zone-kill, .*overload$/],
+  [['--rate', 'fast'], /--rate is "fast": expected a number from 1 to 50000/],
+  [['--zones', '1.5'], /--zones is "1.5": expected a whole number from 1 to 9/],
+  [['--mix', 'list=1,sing=2'], /--mix is "list=1,sing=2": expected weights of list, add/],
+  [['--report', 's3://reports'], /--report is "s3:..reports": expected a local path/],
+  [['--data='], /--data is "": expected a local path/],
+  [['--arrivals', 'never'], /expected poisson or uniform/],
+  [['--target', 'here'], /--target is "here"/],
+  [['--push', 'here'], /--push is "here": expected the URL of a Pushgateway/],
+  [['--target', 'https://127.0.0.1:1'], /expected http:\/\/HOST:PORT/],
+  [['--target', 'http://127.0.0.1:1/v1'], /expected http:\/\/HOST:PORT/],
+  [['--nope'], /unknown option '--nope'/],
+  [['zone-kill', 'node-kill'], /to run several drills, add --all/],
+  [['zone-kill', '--peak'], /choose only one: a drill, --all, --script or --peak/],
+  [['compare', 'a.json'], /compare takes two reports/],
+  [['compare', '--rate', '3'], /unknown option '--rate'/],
+  [['--report', 'here', 'compare'], /--report cannot precede compare/],
+  [['results'], /missing required argument 'file'/],
+])('rejects %o', async (args, message) => {
+  expect(await triptych(['drill', ...args])).toMatchObject({ code: 2, errors: [expect.stringMatching(message)] });
+});
+
+it.each([[['compare']], [['results', 'k6.json']]])('%o looks for runs in the --report directory', async (args) => {
+  const directory = mkdtempSync(path.join(tmpdir(), 'triptych-reports-'));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const { code, errors } = await triptych(['drill', ...args, '--report', directory]);
+  expect([code, errors]).toEqual([2, [expect.stringContaining(directory)]]);
+});

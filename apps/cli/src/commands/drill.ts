@@ -1,0 +1,131 @@
+import { Command, Option } from '@commander-js/extra-typings';
+import {
+  addResults,
+  compareRuns,
+  DEFAULT_MIX,
+  DEFAULT_OPTIONS,
+  DRILL_NAMES,
+  isDrillName,
+  runDrills,
+  textOfMix,
+} from '@app/drill';
+import type { DrillName, Mix } from '@app/drill';
+import { localPath } from '@app/environment';
+import { CommandError, type Output, UsageError } from '@app/terminal';
+import type { Context } from '../context.js';
+import { jsonOption, report } from '../options.js';
+
+export function drill(context: Context, run: typeof runDrills = runDrills) {
+  const { arrivals, engine, listSize, nodesPerZone, seed, skew, users, zones } = DEFAULT_OPTIONS;
+  const command = new Command('drill')
+    .summary('inject a fault under load, and check the guarantees')
+    .description(
+      'Puts a cluster under load, injects a fault, and checks what the clients observed. Every fault is undone afterwards. ' +
+        'Exits with 0 if every goal was met, 1 if a goal was missed or a guarantee was violated, 2 if the drill could not be ' +
+        'carried out, and 3 if it measured too little for a verdict.',
+    )
+    .enablePositionalOptions()
+    .argument('[drills...]', `one drill (default: zone-kill), or several with --all: ${DRILL_NAMES.join(', ')}`)
+    .option('--all', 'run every drill, or the named ones, as with --brief, and print a summary')
+    .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
+    .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
+    .option('--peak', "only measure the cluster's peak throughput")
+    .option('--data <dir>', 'data directory of a running local cluster (default: start a temporary cluster)', path('--data'))
+    .option('--target <urls>', 'gateways to load, one per zone, separated by commas; faults also need --data', readOrigins)
+    .option('--zones <n>', 'zones of the temporary cluster', integer('--zones', 1, 9), zones)
+    .option('--nodes-per-zone <n>', 'store nodes in each of those zones', integer('--nodes-per-zone', 1, 9), nodesPerZone)
+    .option('--engine <name>', 'engine of the temporary cluster: triptych or cassandra', oneOf('--engine', ENGINES), engine)
+    .option('--rate <n>', 'requests per second (default: 30% of the measured peak)', number('--rate', 1, 50_000))
+    .option('--arrivals <kind>', 'spacing of the requests: poisson or uniform', oneOf('--arrivals', ARRIVALS), arrivals)
+    .option('--users <n>', 'number of users', integer('--users', 1, 100_000), users)
+    .option('--list-size <n>', 'films in each list at the start', integer('--list-size', 1, 200), listSize)
+    .option('--skew <n>', 'Zipf exponent of user activity, from 0 (even) to 2', number('--skew', 0, 2), skew)
+    .option('--mix <weights>', `weights of the operations (default: ${textOfMix(DEFAULT_MIX)})`, readMix)
+    .option('--seed <n>', 'seed of the generated load', integer('--seed', 0, 2 ** 31), seed)
+    .option('--duration <seconds>', 'duration of the fault', number('--duration', 1, 3_600))
+    .option('--brief', 'shorten every phase')
+    .option('--push <url>', 'send the measurements to this Prometheus Pushgateway', readPushUrl)
+    .addOption(reportOption())
+    .addOption(jsonOption())
+    .hook('preSubcommand', (parent, subcommand) => {
+      const early = parent.options.find((option) => parent.getOptionValueSource(option.attributeName()) === 'cli');
+      if (early) throw new UsageError(`${early.long} cannot precede ${subcommand.name()}`);
+    })
+    .action((names, { json, ...options }) =>
+      carryOut(context, json, async (output) => {
+        const drills = names.map(readDrillName);
+        if (drills.length > 1 && !options.all) throw new UsageError('to run several drills, add --all');
+        if ([drills.length > 0 || options.all, options.script !== undefined, options.peak].filter(Boolean).length > 1)
+          throw new UsageError('choose only one: a drill, --all, --script or --peak');
+        const { exitCode, result } = await run({ ...DEFAULT_OPTIONS, ...options, drills }, { ...context, output });
+        context.exitCode = exitCode;
+        return result;
+      }),
+    );
+  const subcommand = (name: string, description: string) =>
+    command.command(name).description(description).addOption(reportOption()).addOption(jsonOption());
+  subcommand('compare', 'compare two runs side by side')
+    .argument('[reports...]', 'two reports, as JSON or HTML files (default: the last two runs)')
+    .action((files, options) => carryOut(context, options.json, (output) => compareRuns(files, options.report, output)));
+  subcommand('results', 'add the measurements of k6 or JMeter to the report of a run')
+    .argument('<file>', 'the results file of k6 or JMeter')
+    .argument('[report]', 'the report to add them to (default: the last run)')
+    .action((file, run, options) => carryOut(context, options.json, (output) => addResults(file, run, options.report, output)));
+  return command;
+}
+
+/** Runs `work`, and prints its result if `json` is set. Every failure exits with 2, because 1 means a negative verdict. */
+async function carryOut(context: Context, json: boolean | undefined, work: (output: Output) => unknown): Promise<void> {
+  const { output } = context;
+  try {
+    report(context, json, await work(json ? { ...output, print: output.warn } : output), []);
+  } catch (error) {
+    throw new UsageError(error instanceof CommandError ? error.message : ((error as Error).stack ?? String(error)));
+  }
+}
+
+const ENGINES = ['triptych', 'cassandra'] as const;
+const ARRIVALS = ['poisson', 'uniform'] as const;
+
+const reportOption = () =>
+  new Option('--report <dir>', 'directory of the reports').argParser(path('--report')).default(DEFAULT_OPTIONS.report);
+
+function invalid(flag: string, text: string, expected: string): never {
+  throw new UsageError(`${flag} is ${JSON.stringify(text)}: expected ${expected}`);
+}
+
+const path = (flag: string) => (text: string) => localPath(text, flag);
+
+const number = (flag: string, min: number, max: number) => (text: string) =>
+  Number(text) >= min && Number(text) <= max ? Number(text) : invalid(flag, text, `a number from ${min} to ${max}`);
+
+const integer = (flag: string, min: number, max: number) => (text: string) =>
+  Number.isInteger(Number(text)) ? number(flag, min, max)(text) : invalid(flag, text, `a whole number from ${min} to ${max}`);
+
+function oneOf<T extends string>(flag: string, choices: readonly T[]): (text: string) => T {
+  return (text) => choices.find((choice) => choice === text) ?? invalid(flag, text, choices.join(' or '));
+}
+
+function readDrillName(name: string): DrillName {
+  if (isDrillName(name)) return name;
+  throw new UsageError(`unknown drill ${JSON.stringify(name)}: expected one of ${DRILL_NAMES.join(', ')}`);
+}
+
+/** Accepts only a host and a port: the drill adds the paths, and does not support TLS. */
+function readOrigins(text: string): string[] {
+  const urls = text.split(',').map((url) => URL.parse(url));
+  if (urls.every((url) => url?.protocol === 'http:' && url.pathname === '/')) return urls.map((url) => url!.origin);
+  return invalid('--target', text, 'http://HOST:PORT of each gateway, separated by commas');
+}
+
+function readPushUrl(text: string): string {
+  if (/^https?:$/.test(URL.parse(text)?.protocol ?? '')) return text;
+  return invalid('--push', text, 'the URL of a Pushgateway, such as http://127.0.0.1:9091');
+}
+
+function readMix(text: string): Mix {
+  const weights = text.split(',').map((part) => [part.split('=')[0]!, Number(part.split('=')[1])] as const);
+  if (weights.every(([kind, weight]) => kind in DEFAULT_MIX && weight >= 0) && weights.some(([, weight]) => weight > 0))
+    return { list: 0, add: 0, remove: 0, move: 0, home: 0, ...Object.fromEntries(weights) };
+  return invalid('--mix', text, `weights of ${Object.keys(DEFAULT_MIX).join(', ')}, such as list=60,add=20`);
+}

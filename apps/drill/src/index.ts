@@ -1,0 +1,5 @@
+export { DEFAULT_OPTIONS, textOfMix } from './drill-options.js';
+export { DEFAULT_MIX, type Mix } from './load/load-plan.js';
+export { addResults, compareRuns } from './report-commands.js';
+export { runDrills } from './run-drills.js';
+export { DRILL_NAMES, type DrillName, isDrillName } from './script/named-drills.js';

@@ -1,0 +1,33 @@
+/** Selects and queries the processes of the cluster under test. */
+import type { AdminCall, ClusterConnection, ProcessRecord } from '@app/cluster-admin';
+import { CommandError } from '@app/terminal';
+
+export const ADMIN_TIMEOUT_MS = 5_000;
+
+/** Makes an admin call. Returns null if the call fails for any reason. */
+export function tryAdmin<T>(
+  cluster: Pick<ClusterConnection, 'admin'>,
+  process: ProcessRecord,
+  path: string,
+  call?: Pick<AdminCall, 'method' | 'body'>,
+): Promise<T | null> {
+  return cluster.admin<T>(process, { method: 'GET', path, timeoutMs: ADMIN_TIMEOUT_MS, ...call }).catch(() => null);
+}
+
+/** Whether an admin call failed without a response. `fetch` reports network failures as TypeErrors. */
+export const isUnreachable = (error: Error): boolean => error instanceof TypeError || error.name === 'TimeoutError';
+
+/** Returns the processes of a zone, a role, a name or 'all'. Excludes the round robin, which stands in for a load balancer. */
+export function processesNamed(target: string, processes: readonly ProcessRecord[]): ProcessRecord[] {
+  const candidates = processes.filter(({ role }) => role !== 'round-robin');
+  const namesOf = ({ name, zone, role }: ProcessRecord): (string | null)[] => [zone, role, name];
+  const found = candidates.filter((process) => target === 'all' || namesOf(process).includes(target));
+  if (found.length > 0) return found;
+  const known = new Set(candidates.flatMap(namesOf));
+  throw new CommandError(`unknown target ${JSON.stringify(target)}: expected one of ${[...known].join(', ')}`);
+}
+
+/** Returns the name that gateways use for a node. They identify Cassandra nodes by address. */
+export const nodeNameOf = ({ role, name, host }: ProcessRecord): string => (role === 'cassandra' ? host : name);
+export const isNode = ({ role }: ProcessRecord): boolean => role === 'store' || role === 'cassandra';
+export const urlOf = ({ host, port }: ProcessRecord): string => `http://${host}:${port}`;
