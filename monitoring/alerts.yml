@@ -1,7 +1,7 @@
-# Alerts for Prometheus. They expect the scrape job to be called triptych: docs/MONITORING.md.
+# Prometheus alerting rules. The scrape job must be named triptych; see docs/operate/monitoring.md.
 #
-# severity: page wakes somebody up, at most once for each cause: favorites fail or may be lost, or the next loss could make them fail.
-# severity: ticket can wait until the morning.
+# Alerts with `severity: page` need immediate action: requests are failing, data may be lost, or one more failure could cause an
+# outage. Each cause raises at most one of them. Alerts with `severity: ticket` can wait until working hours.
 groups:
   - name: triptych
     rules:
@@ -13,12 +13,12 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: 'The favorites queue fails {{ $value | humanizePercentage }} of its requests'
+          summary: '{{ $value | humanizePercentage }} of favorites requests are failing'
           description: >-
             {{ with query "up{job=\"triptych\"} == 0" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
-            {{- else }}All processes answer. If triptych_admission_refused_total grows, the cluster is overloaded: add store nodes or gateways.
-            Otherwise look for store nodes that the gateways do not reach, and for full disks.{{ end }}
-          runbook: docs/MONITORING.md#favoritesfailing
+            {{- else }}All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.
+            Otherwise, check for unreachable store nodes and full disks.{{ end }}
+          runbook: docs/operate/monitoring.md#favoritesfailing
 
       - alert: FavoritesAtRisk
         expr: |
@@ -33,24 +33,24 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: The favorites queue works, but the next loss could stop it
+          summary: Redundancy is reduced, and another failure could cause an outage
           description: >-
             {{ with query "up{job=\"triptych\"} == 0" | sortByLabel "instance" }}Start {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}.
             {{- else }}{{ with query "triptych_storage_open == 0" | sortByLabel "instance" }}Free space on the disk of {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }}, or replace it.
-            {{- else }}{{ with query "triptych_store_node_reachable == 0" | sortByLabel "instance" }}Mend the network: {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }} does not reach {{ $one.Labels.peer }}{{ end }}.
+            {{- else }}{{ with query "triptych_store_node_reachable == 0" | sortByLabel "instance" }}Fix the network: {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }} cannot reach {{ $one.Labels.peer }}{{ end }}.
             {{- else }}{{ with query "triptych_slots_without_vote > 0" | sortByLabel "instance" }}Wait for {{ range $at, $one := . }}{{ if $at }}, {{ end }}{{ $one.Labels.instance }}{{ end }} to sync with the other store nodes.
-            {{- else }}Prometheus has no targets in its job triptych.
-            {{- end }}{{ end }}{{ end }}{{ end }} Until then take nothing else down.
-          runbook: docs/MONITORING.md#favoritesatrisk
+            {{- else }}The Prometheus job triptych has no targets.
+            {{- end }}{{ end }}{{ end }}{{ end }} Do not stop any other process until this alert clears.
+          runbook: docs/operate/monitoring.md#favoritesatrisk
 
       - alert: FavoritesLost
         expr: count(triptych_problems{kind="data-loss"} > 0) > 0
         labels:
           severity: page
         annotations:
-          summary: Several replicas lost their data at the same time, so acknowledged writes may be lost
-          description: Repair the tables from a backup. problems in /admin/state of the store nodes has the details.
-          runbook: docs/MONITORING.md#favoriteslost
+          summary: Several replicas lost their data at the same time, so acknowledged writes may have been lost
+          description: Restore the tables from a backup. For details, see "problems" in /admin/state on the store nodes.
+          runbook: docs/operate/monitoring.md#favoriteslost
 
       - alert: MembershipChangeStuck
         expr: count(triptych_problems{kind="stuck-change"} > 0) > 0
@@ -58,27 +58,27 @@ groups:
         labels:
           severity: page
         annotations:
-          summary: A membership change makes no progress, so the next failure could stop the favorites queue
-          description: Start the nodes that change.waitingFor in /admin/members names, or cancel the change.
-          runbook: docs/MONITORING.md#membershipchangestuck
+          summary: A membership change is stuck, and another failure could cause an outage
+          description: Start the nodes listed under change.waitingFor in /admin/members, or cancel the change.
+          runbook: docs/operate/monitoring.md#membershipchangestuck
 
       - alert: TriptychInternalErrors
         expr: increase(triptych_http_internal_errors_total[10m]) > 0
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.instance }} has answered with INTERNAL, which is a bug'
-          description: Search its log for level 50. Each line has the trace id of its request.
-          runbook: docs/MONITORING.md#tickets
+          summary: '{{ $labels.instance }} returned INTERNAL errors, which indicate a bug'
+          description: Search the gateway's log for errors (level 50). Each entry includes the trace id of the request.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychCheckpointsFail
         expr: increase(triptych_checkpoint_failures_total[30m]) > 0
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $labels.instance }} has no room for a checkpoint, and its log grows until the disk is full'
-          description: Free space on its disk.
-          runbook: docs/MONITORING.md#tickets
+          summary: '{{ $labels.instance }} has no room for a checkpoint, so its log will grow until the disk is full'
+          description: Free some disk space.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychDiskFillsUp
         expr: predict_linear(triptych_disk_free_bytes[6h], 86400) < 0
@@ -87,8 +87,8 @@ groups:
           severity: ticket
         annotations:
           summary: 'The disk of {{ $labels.instance }} will be full within a day'
-          description: Free space on its disk, or add store nodes.
-          runbook: docs/MONITORING.md#tickets
+          description: Free some disk space, or add store nodes.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychBackupBehind
         expr: triptych_backup_behind == 1
@@ -96,9 +96,9 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: 'The backup in {{ $labels.to }} fails or has fallen behind'
-          description: Run "npm run cluster -- status", which says why.
-          runbook: docs/MONITORING.md#tickets
+          summary: 'The backup in {{ $labels.to }} is failing or has fallen behind'
+          description: Read the log of the backup process. For a local cluster, "triptych status" shows the reason.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychBackupOld
         # Raise the two-hour threshold if you back up less often than once an hour.
@@ -108,8 +108,8 @@ groups:
           severity: ticket
         annotations:
           summary: 'The last complete backup is {{ $value | humanizeDuration }} old'
-          description: Check that the timer, the CronJob or the process that makes backups still runs, and read its log.
-          runbook: docs/MONITORING.md#tickets
+          description: Check that the timer, CronJob or process that takes backups is still running, and read its log.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychNoBackup
         expr: max(triptych_last_backup_timestamp_seconds) == 0
@@ -118,8 +118,8 @@ groups:
           severity: ticket
         annotations:
           summary: This cluster has never been backed up
-          description: Set up backups, or read the log of those that fail. A restored cluster needs a new backup location.
-          runbook: docs/MONITORING.md#tickets
+          description: Set up backups. If they are already set up, check their log for errors. A restored cluster needs a new backup location.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychDamagedRows
         expr: triptych_damaged_rows > 0
@@ -128,17 +128,17 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} cannot rebuild {{ $value }} damaged rows'
-          description: They wait for replicas that are away. Bring those back.
-          runbook: docs/MONITORING.md#tickets
+          description: The rebuild needs replicas that are down. Restart those store nodes.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychHintsDropped
         expr: increase(triptych_hints_dropped_total[1h]) > 0
         labels:
           severity: ticket
         annotations:
-          summary: 'A store node is away for longer than {{ $labels.instance }} can store its writes'
-          description: Bring it back, or replace it. Anti-entropy repairs its lists after its return, which takes longer.
-          runbook: docs/MONITORING.md#tickets
+          summary: '{{ $labels.instance }} dropped hints because another store node has been down for too long'
+          description: Restart or replace the node that is down. Anti-entropy will repair its lists, but more slowly than hints would.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychStrangers
         expr: triptych_membership_strangers > 0
@@ -146,9 +146,9 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: '{{ $value }} store nodes have another TRIPTYCH_MEMBERS than {{ $labels.instance }}, and take no part'
-          description: Start them with the right list on an empty directory. /admin/members names them.
-          runbook: docs/MONITORING.md#tickets
+          summary: '{{ $labels.instance }} is ignoring {{ $value }} store nodes that have a different TRIPTYCH_MEMBERS'
+          description: Restart the nodes listed under gossip.strangers in /admin/members with the correct list and an empty data directory.
+          runbook: docs/operate/monitoring.md#tickets
 
       - alert: TriptychProblem
         expr: triptych_problems{kind=~"certificate|handshake|secret"} > 0
@@ -157,8 +157,8 @@ groups:
           severity: ticket
         annotations:
           summary: '{{ $labels.instance }} has a {{ $labels.kind }} problem'
-          description: Its log and problems in its /admin/state say what is wrong.
-          runbook: docs/MONITORING.md#problems
+          description: For details, see the log of the process, or "problems" in its /admin/state.
+          runbook: docs/operate/monitoring.md#problems
 
       - alert: TriptychCertificate
         expr: triptych_tls_certificate_expiry_timestamp_seconds - time() < 30 * 86400 or triptych_tls_renewal_failed == 1
@@ -166,6 +166,6 @@ groups:
         labels:
           severity: ticket
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} expires within a month, or its renewal cannot be used'
-          description: Run "npm run certificates" again, and copy the folders. tls.failure in /admin/state says why files cannot be used.
-          runbook: docs/MONITORING.md#tickets
+          summary: 'The certificate of {{ $labels.instance }} expires within 30 days, or its replacement failed to load'
+          description: Run "triptych certificates" and copy the renewed folders. If new files failed to load, tls.failure in /admin/state gives the reason.
+          runbook: docs/operate/monitoring.md#tickets

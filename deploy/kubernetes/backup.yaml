@@ -1,4 +1,5 @@
-# Backs up the cluster into a bucket every 15 minutes. Create the key of the backup first, and keep a copy of it outside of the cluster:
+# Takes an incremental backup to a bucket every 15 minutes; see docs/operate/backup.md. Create the encryption key first, and keep a
+# copy of it outside the cluster:
 #
 #     openssl rand -hex 32 > backup.key
 #     kubectl create secret generic triptych-backup --from-file=backup.key
@@ -10,16 +11,17 @@ metadata:
   name: backup
 spec:
   schedule: "*/15 * * * *"
-  # With Forbid, a pod on a lost node would block all later runs, because its Job might never end. Replace would kill every full copy that
-  # takes longer than 15 minutes. If runs overlap, the first run to finish adds its restore point, and the other runs retry or fail.
-  # Use Replace with a server that lacks conditional writes, such as Backblaze B2.
+  # If runs overlap, the first to finish adds its restore point, and the others retry or fail. With Forbid, a pod on a lost node
+  # could block all later runs, because its Job might never end. Replace would kill any full copy that takes more than 15 minutes,
+  # but you must use it if the server lacks conditional writes, as Backblaze B2 does.
   concurrencyPolicy: Allow
   startingDeadlineSeconds: 600
   jobTemplate:
     spec:
-      # The next one continues with what is missing.
+      # A failed run is not retried, because the next scheduled run copies whatever is missing.
       backoffLimit: 0
-      # Stops a stuck run. The deadline must be longer than a full copy takes. The default rate limit copies about 55 GB an hour.
+      # Stops a stuck run. The deadline must be long enough for a full copy. At the default --mb-per-second, a backup copies about
+      # 55 GB an hour.
       activeDeadlineSeconds: 10800
       template:
         metadata:
@@ -65,7 +67,7 @@ spec:
                   mountPath: /secrets
                 - name: keys
                   mountPath: /run/triptych
-                # Files pass through it, one at a time.
+                # Files are staged here, one at a time.
                 - name: scratch
                   mountPath: /tmp
           volumes:

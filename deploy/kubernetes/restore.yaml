@@ -1,13 +1,15 @@
-# Restores the store node of one zone from the backup that backup.yaml makes, into the volume that zone.yaml then uses. The volume must not exist
-# yet. The secrets are those of the old cluster. In cluster.yaml, give the new one a TRIPTYCH_CLUSTER_ID of its own, apply it, and then this file for
-# each zone:
+# Restores one zone's store node from the backup that backup.yaml takes; see docs/operate/restore.md#restore-a-production-deployment.
+# This file creates the volume that zone.yaml later uses, so the volume must not exist yet.
+#
+# 1. Create the same secrets as in the old cluster.
+# 2. Set a new TRIPTYCH_CLUSTER_ID in cluster.yaml, and apply that file.
+# 3. Apply this file once for each zone:
 #
 #     ZONE=a PLACE=eu-west-1a envsubst < restore.yaml | kubectl apply -f -
 #
-# Apply zone.yaml once `kubectl wait --for=condition=complete job/restore-a` and the others are done.
-#
-# The new cluster has no backups yet, since each place has those of one cluster. Name another one after --to in backup.yaml, such as
-# s3://my-bucket/films-2, and apply that file again.
+# 4. Wait for the job of every zone, as in `kubectl wait --for=condition=complete job/restore-a`. Then apply zone.yaml.
+# 5. Change --to in backup.yaml to a new location, such as s3://my-bucket/films-2, and apply that file. A location holds the backup
+#    of only one cluster, so the new cluster is not backed up until you do this.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -53,7 +55,7 @@ spec:
             - sh
             - -c
             - install -m 600 /secrets/* /run/triptych && exec node_modules/.bin/triptych "$0" "$@"
-          # With --at 2026-12-24T18:00:00Z, the lists of that time.
+          # For a point-in-time restore, add --at and a time such as 2026-12-24T18:00:00Z. Use the same time in every zone.
           args:
             - restore
             - --from

@@ -1,9 +1,10 @@
-# A store node and a gateway in one zone. PLACE is the zone's name at your provider:
+# The store node and the gateway of one zone. Set PLACE to your cloud provider's name for the zone:
 #
 #     ZONE=a PLACE=eu-west-1a envsubst < zone.yaml | kubectl apply -f -
 #
-# For a new cluster, apply all zones without waiting for readiness: a store node becomes ready only after it has reached its peers.
-# To upgrade, apply one zone after the other, and go on when `kubectl rollout status statefulset/store-a` says that it is done.
+# For a new cluster, apply all zones without waiting, because a store node becomes ready only after it has reached its peers.
+# For a rolling upgrade, apply one zone at a time, and wait for `kubectl rollout status statefulset/store-a` before you continue
+# with the next zone. See docs/operate/upgrade.md.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -32,7 +33,7 @@ spec:
                     operator: In
                     values:
                       - ${PLACE}
-      # Variables of Kubernetes for a service would have names like those of Triptych.
+      # The variables that Kubernetes injects for Services could collide with Triptych's variables.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -43,7 +44,7 @@ spec:
       containers:
         - name: store
           image: registry.example/triptych
-          # Only their owner may read the keys, which a mounted secret does not allow.
+          # Key files must be readable only by their owner. A mounted secret cannot guarantee that, so the command copies the files.
           command:
             - sh
             - -c
@@ -71,7 +72,8 @@ spec:
             httpGet:
               path: /health/ready
               port: metrics
-          # After a power cut it reads its log and checkpoint before it answers, and killed meanwhile it would begin again. So it has an hour.
+          # After a power failure, a node reads its checkpoint and its log before it responds. Killing it would restart that work, so
+          # this probe allows one hour.
           startupProbe:
             httpGet:
               path: /health/live
@@ -144,7 +146,7 @@ spec:
         runAsUser: 1000
         runAsGroup: 1000
         fsGroup: 1000
-      # TRIPTYCH_DRAIN_MS, and time for requests in flight.
+      # TRIPTYCH_DRAIN_MS, plus time for the requests in progress to finish.
       terminationGracePeriodSeconds: 45
       containers:
         - name: gateway

@@ -1,4 +1,4 @@
-/** The membership record keeps the initial addresses. Changing TRIPTYCH_MEMBERS must be enough to stop using them (OPERATIONS.md). */
+/** The membership record keeps the initial addresses. Changing TRIPTYCH_MEMBERS must be enough to stop using them (docs/operate/membership.md). */
 import fs from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { WireCluster } from '../../libs/backup/src/testing/wire-cluster.js';

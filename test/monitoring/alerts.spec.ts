@@ -8,7 +8,7 @@ import { NO_PROMETHEUS, promtool } from '../support/prometheus.js';
 import { shippedQueries } from './shipped-queries.js';
 
 const ALERTS = 'monitoring/alerts.yml';
-const PAGE = 'docs/MONITORING.md';
+const PAGE = 'docs/operate/monitoring.md';
 
 describe('the alerts', () => {
   it.skipIf(lacks('prometheus', NO_PROMETHEUS))('are valid, and raised when they should be', () => {

@@ -44,9 +44,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue works, but the next loss could stop it
-              description: Start b1, gateway-b. Until then take nothing else down.
-              runbook: docs/MONITORING.md#favoritesatrisk
+              summary: Redundancy is reduced, and another failure could cause an outage
+              description: Start b1, gateway-b. Do not stop any other process until this alert clears.
+              runbook: docs/operate/monitoring.md#favoritesatrisk
     promql_expr_test:
       - { expr: 'count(ALERTS{alertstate="firing"})', eval_time: 10m, exp_samples: [{ labels: '{}', value: 1 }] }
 
@@ -61,9 +61,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue works, but the next loss could stop it
-              description: Free space on the disk of b1, or replace it. Until then take nothing else down.
-              runbook: docs/MONITORING.md#favoritesatrisk
+              summary: Redundancy is reduced, and another failure could cause an outage
+              description: Free space on the disk of b1, or replace it. Do not stop any other process until this alert clears.
+              runbook: docs/operate/monitoring.md#favoritesatrisk
 
   - name: a cut network
     interval: 1m
@@ -76,9 +76,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue works, but the next loss could stop it
-              description: 'Mend the network: gateway-a does not reach b1. Until then take nothing else down.'
-              runbook: docs/MONITORING.md#favoritesatrisk
+              summary: Redundancy is reduced, and another failure could cause an outage
+              description: 'Fix the network: gateway-a cannot reach b1. Do not stop any other process until this alert clears.'
+              runbook: docs/operate/monitoring.md#favoritesatrisk
 
   - name: a replica without a vote
     interval: 1m
@@ -91,9 +91,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue works, but the next loss could stop it
-              description: Wait for b1 to sync with the other store nodes. Until then take nothing else down.
-              runbook: docs/MONITORING.md#favoritesatrisk
+              summary: Redundancy is reduced, and another failure could cause an outage
+              description: Wait for b1 to sync with the other store nodes. Do not stop any other process until this alert clears.
+              runbook: docs/operate/monitoring.md#favoritesatrisk
 
   - name: nothing to watch
     interval: 1m
@@ -105,9 +105,9 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue works, but the next loss could stop it
-              description: Prometheus has no targets in its job triptych. Until then take nothing else down.
-              runbook: docs/MONITORING.md#favoritesatrisk
+              summary: Redundancy is reduced, and another failure could cause an outage
+              description: The Prometheus job triptych has no targets. Do not stop any other process until this alert clears.
+              runbook: docs/operate/monitoring.md#favoritesatrisk
 
   - name: failing requests, also those refused before they had a route
     interval: 1m
@@ -121,11 +121,11 @@ tests:
         exp_alerts:
           - exp_labels: { severity: page }
             exp_annotations:
-              summary: The favorites queue fails 5% of its requests
+              summary: 5% of favorites requests are failing
               description: >-
-                All processes answer. If triptych_admission_refused_total grows, the cluster is overloaded: add store nodes or gateways.
-                Otherwise look for store nodes that the gateways do not reach, and for full disks.
-              runbook: docs/MONITORING.md#favoritesfailing
+                All processes are up. If triptych_admission_refused_total is rising, the cluster is overloaded: add store nodes or gateways.
+                Otherwise, check for unreachable store nodes and full disks.
+              runbook: docs/operate/monitoring.md#favoritesfailing
 
   - name: a loss of data and a stuck change each page once, however many nodes report them
     interval: 1m
@@ -157,8 +157,8 @@ tests:
           - exp_labels: { severity: ticket }
             exp_annotations:
               summary: The last complete backup is 3h 0m 0s old
-              description: Check that the timer, the CronJob or the process that makes backups still runs, and read its log.
-              runbook: docs/MONITORING.md#tickets
+              description: Check that the timer, CronJob or process that takes backups is still running, and read its log.
+              runbook: docs/operate/monitoring.md#tickets
 
   - name: no backup has ever completed
     interval: 1m

@@ -14,7 +14,7 @@ const selectorsIn = (query: string): string[][] =>
 it('the share of successful requests counts the same requests as the alert, including those rejected before routing', () => {
   const [{ groups }] = loadAll(readSource('monitoring/alerts.yml').text) as [Rules];
   const alert = groups.flatMap(({ rules }) => rules).find(({ expr }) => expr.includes('status=~"5.."'))!;
-  const { query } = shippedQueries().find(({ panel }) => panel === 'Requests answered')!;
+  const { query } = shippedQueries().find(({ panel }) => panel === 'Success rate')!;
   const selectors = selectorsIn(query);
   expect(selectors).toHaveLength(2);
   expect(selectors).toEqual(selectorsIn(alert.expr));

@@ -121,7 +121,7 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
 
     await cluster.kill('zone-b');
     await eventually(async () => (await firing()).length > 0, WITHIN_MS, 'an alert');
-    expect(await firing()).toMatchObject([{ labels: { alertname: 'FavoritesAtRisk', severity: 'page' }, annotations: { description: 'Start b1, gateway-b. Until then take nothing else down.' } }]);
+    expect(await firing()).toMatchObject([{ labels: { alertname: 'FavoritesAtRisk', severity: 'page' }, annotations: { description: 'Start b1, gateway-b. Do not stop any other process until this alert clears.' } }]);
   });
 
   it('shows data in every panel', async () => {
