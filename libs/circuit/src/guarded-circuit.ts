@@ -8,7 +8,7 @@
  */
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { Observable, Subject, Subscriber } from 'rxjs';
+import { Observable, Subject, Subscription, type Observer, type Subscriber } from 'rxjs';
 import { evidenceOf, judgeByErrorTable, type CallOutcome } from './call-outcome.js';
 import { REFUSED, type CircuitMachine, type TransitionListener } from './circuit-machine.js';
 import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
@@ -131,7 +131,7 @@ export class GuardedCircuit implements Circuit {
   }
 }
 
-class ProtectedCall<T> extends Subscriber<T> implements TimedCall {
+class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
   older: TimedCall | null = null;
   younger: TimedCall | null = null;
   readonly #circuit: GuardedCircuit;
@@ -142,8 +142,14 @@ class ProtectedCall<T> extends Subscriber<T> implements TimedCall {
   #judged = false;
   #over = false;
 
-  constructor(destination: Subscriber<T>, circuit: GuardedCircuit, ticket: number, beganMs: number) {
-    super(destination);
+  constructor(
+    private readonly destination: Subscriber<T>,
+    circuit: GuardedCircuit,
+    ticket: number,
+    beganMs: number,
+  ) {
+    super();
+    destination.add(this);
     this.#circuit = circuit;
     this.#ticket = ticket;
     this.#beganMs = beganMs;
@@ -167,7 +173,8 @@ class ProtectedCall<T> extends Subscriber<T> implements TimedCall {
     super.unsubscribe();
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.#over) return;
     if (!this.#answered) {
       this.#answered = true;
       if (this.#circuit.policy.timeoutUntil === 'first-value') this.#judge('success');
@@ -175,27 +182,38 @@ class ProtectedCall<T> extends Subscriber<T> implements TimedCall {
     if (!this.closed) this.destination.next(value);
   }
 
-  // Judging a call may change the circuit's state, and a listener to that may end this very call: so `closed` is checked again.
-  protected override _error(error: unknown): void {
+  // Recording an outcome can change the circuit's state, and a listener can then cancel this call, so `closed` is checked again.
+  error(error: unknown): void {
+    if (this.#over) return;
     this.#end(this.#circuit.outcomeOf(error, this.#beganMs));
-    if (!this.closed) super._error(error);
+    if (this.closed) return;
+    try {
+      this.destination.error(error);
+    } finally {
+      this.unsubscribe();
+    }
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.#over) return;
     this.#end('success');
-    if (!this.closed) super._complete();
+    if (this.closed) return;
+    try {
+      this.destination.complete();
+    } finally {
+      this.unsubscribe();
+    }
   }
 
   timeOut(): void {
     this.#end('timeout');
     if (this.closed) return;
     const { name, policy } = this.#circuit;
-    const destination = this.destination;
     try {
       this.unsubscribe();
     } finally {
       const message = `a call through circuit ${name} took longer than ${policy.timeoutMs} ms`;
-      destination.error(new TriptychError('CIRCUIT_TIMEOUT', message, { circuit: name, timeoutMs: policy.timeoutMs }));
+      this.destination.error(new TriptychError('CIRCUIT_TIMEOUT', message, { circuit: name, timeoutMs: policy.timeoutMs }));
     }
   }
 

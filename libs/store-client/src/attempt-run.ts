@@ -6,7 +6,7 @@
 import { InvariantViolation, type NodeId, TriptychError } from '@app/contracts';
 import type { TimedCall, TimeoutQueue } from '@app/circuit';
 import { type Cancel, type Clock, stoodStillSince, type TokenBucket } from '@app/time';
-import { Observable, Subscriber } from 'rxjs';
+import { Observable, Subscription, type Observer, type Subscriber } from 'rxjs';
 import { type Attempt, type AttemptPolicy, firstLookAfterMs, type GiveUp, mayBeApplied, nextStep } from './attempt-plan.js';
 
 export interface AttemptRun<T, R> {
@@ -241,10 +241,10 @@ class AttemptRunner<T, R> implements TimedCall {
 }
 
 /**
- * The subscription to one attempt. Like the RxJS operators, it extends Subscriber, because an attempt can end before `subscribe`
- * returns. It unsubscribes before reporting a failure.
+ * Observes one attempt, and unsubscribes before it reports a failure. It is its own Subscription, because an attempt can end before
+ * `subscribe` returns.
  */
-class LiveAttempt<T, R> extends Subscriber<T> {
+class LiveAttempt<T, R> extends Subscription implements Observer<T> {
   constructor(
     private readonly runner: AttemptRunner<T, R>,
     private readonly index: number,
@@ -252,11 +252,13 @@ class LiveAttempt<T, R> extends Subscriber<T> {
     super();
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.closed) return;
     this.runner.succeeded(this.index, value);
   }
 
-  protected override _error(error: unknown): void {
+  error(error: unknown): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {
@@ -264,7 +266,8 @@ class LiveAttempt<T, R> extends Subscriber<T> {
     }
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {

@@ -1,6 +1,6 @@
 /** The server end of one call. It observes the handler's Observable and tracks the caller's credit. */
 import { TriptychError, type CallContext, type Span } from '@app/contracts';
-import { Subscriber, type Observer, type Subscription } from 'rxjs';
+import { Subscription, type Observer } from 'rxjs';
 import type { Demand } from './credit.js';
 import type { Expiring } from './deadline-queue.js';
 import { FrameKind } from './frame.js';
@@ -35,13 +35,12 @@ export interface CallSession {
   settled(call: ServerCall): void;
 }
 
-export class ServerCall implements Observer<unknown>, Demand, Expiring {
+export class ServerCall extends Subscription implements Observer<unknown>, Demand, Expiring {
   readonly deadlineMs: number;
   queued: Expiring['queued'];
   #over = false;
   #encode: HandlerEntry['encode'] = asPayload;
   #calls: PatternCalls | null = null;
-  #subscription: Subscription | null = null;
   /** Offset of the last NEXT frame, which becomes RESULT if the call completes in the same tick. */
   #lastSent = NOTHING_SENT;
   /** Values emitted beyond the credit. */
@@ -60,17 +59,16 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     private readonly beganMs: number,
     private readonly span: Span | null,
   ) {
+    super();
     this.deadlineMs = context.deadlineMs;
   }
 
   run({ handler, encode, calls }: HandlerEntry, payload: unknown): void {
     this.#encode = encode;
     this.#calls = calls;
-    // Store the subscriber before subscribing, so that a synchronous source can be stopped.
-    const subscriber = new Subscriber<unknown>(this);
-    this.#subscription = subscriber;
     try {
-      handler(payload, this.context, this.session.peer, this).subscribe(subscriber);
+      // The call is its own Subscription, so it can stop a source that emits before `subscribe` returns.
+      handler(payload, this.context, this.session.peer, this).subscribe(this);
     } catch (error) {
       this.error(error);
     }
@@ -93,7 +91,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   // --- Observer of the handler ---
 
   next(value: unknown): void {
-    if (this.#over || !this.session.ensurePeerReads()) return;
+    if (this.#over || this.closed || !this.session.ensurePeerReads()) return;
     try {
       if (this.credit > 0) {
         this.credit--;
@@ -112,16 +110,16 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
   }
 
   error(error: unknown): void {
-    if (this.#over) return;
+    if (this.#over || this.closed) return;
     const shown = this.#shown(error);
     if (this.#queue === null) this.#fail(shown);
-    else this.#ending = shown;
+    else this.#endAfterQueue(shown);
   }
 
   complete(): void {
-    if (this.#over) return;
+    if (this.#over || this.closed) return;
     if (this.#queue === null) this.#complete();
-    else this.#ending = 'complete';
+    else this.#endAfterQueue('complete');
   }
 
   whenCredit(task: () => void): void {
@@ -175,6 +173,11 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
 
   // --- ending the call ---
 
+  #endAfterQueue(ending: 'complete' | TriptychError): void {
+    this.#ending = ending;
+    this.unsubscribe();
+  }
+
   #complete(): void {
     const { link } = this.session;
     if (this.#lastSent === NOTHING_SENT || !link.makeResult(this.#lastSent))
@@ -202,7 +205,7 @@ export class ServerCall implements Observer<unknown>, Demand, Expiring {
     this.#drawWhenCredit = null;
     this.session.settled(this);
     try {
-      this.#subscription?.unsubscribe();
+      this.unsubscribe();
     } catch (error) {
       this.#report(error);
     }

@@ -6,7 +6,7 @@
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
-import { EmptyError, Subscriber } from 'rxjs';
+import { EmptyError, Subscription, type Observer } from 'rxjs';
 import { z, type ZodType } from 'zod';
 import { requestInvalid } from '@app/http';
 import { assert } from '@app/contracts';
@@ -34,7 +34,7 @@ function handlerOf(route: Route, filter: ProblemFilter): RouteHandlerMethod {
     try {
       route
         .answer(inputsOf((inputs ??= route.isEndpoint ? route.inputs : compiled(route.inputs)), request), request, reply)
-        .subscribe(new AnswerSubscriber(request, reply, status, filter));
+        .subscribe(new PendingResponse(request, reply, status, filter));
     } catch (error) {
       filter.refuse(error, request, reply);
     }
@@ -73,11 +73,11 @@ function validated(schema: ZodType, value: unknown): unknown {
 }
 
 /** Answers one request. Unsubscribed when the device hangs up; nothing is sent then. */
-class AnswerSubscriber extends Subscriber<unknown> {
+class PendingResponse extends Subscription implements Observer<unknown> {
   #isAnswered = false;
   #value: unknown;
-  readonly #neighbours: InFlightList<AnswerSubscriber>;
-  readonly #entry: InFlightEntry<AnswerSubscriber>;
+  readonly #neighbours: InFlightList<PendingResponse>;
+  readonly #entry: InFlightEntry<PendingResponse>;
 
   constructor(
     private readonly request: FastifyRequest,
@@ -86,7 +86,7 @@ class AnswerSubscriber extends Subscriber<unknown> {
     private readonly filter: ProblemFilter,
   ) {
     super();
-    this.#neighbours = subscribersOn(request.raw.socket);
+    this.#neighbours = pendingOn(request.raw.socket);
     this.#entry = this.#neighbours.add(this);
   }
 
@@ -95,12 +95,14 @@ class AnswerSubscriber extends Subscriber<unknown> {
     super.unsubscribe();
   }
 
-  protected override _next(value: unknown): void {
+  next(value: unknown): void {
+    if (this.closed) return;
     this.#isAnswered = true;
     this.#value = value;
   }
 
-  protected override _error(error: unknown): void {
+  error(error: unknown): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {
@@ -108,7 +110,8 @@ class AnswerSubscriber extends Subscriber<unknown> {
     }
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {
@@ -132,14 +135,14 @@ class AnswerSubscriber extends Subscriber<unknown> {
  * The requests being answered on a connection; more than one if they are pipelined. One listener per connection is enough, and a pipelined
  * response that waits for its turn would never notice the hang-up itself.
  */
-function subscribersOn(socket: Socket): InFlightList<AnswerSubscriber> {
-  let answering = connections.get(socket);
-  if (answering === undefined) {
-    const subscribers = new InFlightList<AnswerSubscriber>();
-    socket.once('close', () => subscribers.values().forEach((each) => each.unsubscribe()));
-    connections.set(socket, (answering = subscribers));
+function pendingOn(socket: Socket): InFlightList<PendingResponse> {
+  let pending = connections.get(socket);
+  if (pending === undefined) {
+    const responses = new InFlightList<PendingResponse>();
+    socket.once('close', () => responses.values().forEach((each) => each.unsubscribe()));
+    connections.set(socket, (pending = responses));
   }
-  return answering;
+  return pending;
 }
 
-const connections = new WeakMap<Socket, InFlightList<AnswerSubscriber>>();
+const connections = new WeakMap<Socket, InFlightList<PendingResponse>>();

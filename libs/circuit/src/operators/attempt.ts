@@ -2,7 +2,7 @@
  * One subscription that an operator makes for a caller, whose end need not be the caller's. It is torn down before the operator hears of
  * its end, so permits are returned before anything new begins. Extends Subscriber for the reason given in guarded-circuit.ts.
  */
-import { Subscriber, type Observable, type Subscription } from 'rxjs';
+import { Subscription, type Observable, type Observer } from 'rxjs';
 
 export interface AttemptListener<T> {
   onValue(value: T, attempt: Attempt<T>): void;
@@ -10,7 +10,7 @@ export interface AttemptListener<T> {
   onComplete(attempt: Attempt<T>): void;
 }
 
-export class Attempt<T> extends Subscriber<T> {
+export class Attempt<T> extends Subscription implements Observer<T> {
   constructor(private readonly listener: AttemptListener<T>) {
     super();
   }
@@ -21,11 +21,13 @@ export class Attempt<T> extends Subscriber<T> {
     source$.subscribe(this);
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.closed) return;
     this.listener.onValue(value, this);
   }
 
-  protected override _error(error: unknown): void {
+  error(error: unknown): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {
@@ -33,7 +35,8 @@ export class Attempt<T> extends Subscriber<T> {
     }
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.closed) return;
     try {
       this.unsubscribe();
     } finally {

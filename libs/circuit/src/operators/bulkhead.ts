@@ -4,7 +4,7 @@
  */
 import { TriptychError, assert } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { Observable, Subscriber, type MonoTypeOperatorFunction } from 'rxjs';
+import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
 import { assertCounts, assertDurations, isCount } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 
@@ -118,18 +118,19 @@ export function throughBulkhead<T>(bulkhead: Bulkhead): MonoTypeOperatorFunction
   return (call$) => bulkhead.protect(call$);
 }
 
-class QueuedCall<T> extends Subscriber<T> implements TimedCall {
+class QueuedCall<T> extends Subscription implements Observer<T>, TimedCall {
   state: 'new' | 'waiting' | 'running' = 'new';
   dueMs = 0;
   older: TimedCall | null = null;
   younger: TimedCall | null = null;
 
   constructor(
-    destination: Subscriber<T>,
+    private readonly destination: Subscriber<T>,
     private readonly bulkhead: Bulkhead,
     private readonly call$: Observable<T>,
   ) {
-    super(destination);
+    super();
+    destination.add(this);
   }
 
   begin(): void {
@@ -150,20 +151,25 @@ class QueuedCall<T> extends Subscriber<T> implements TimedCall {
     this.bulkhead.refuse(this as QueuedCall<unknown>);
   }
 
-  protected override _error(error: unknown): void {
+  next(value: T): void {
+    if (!this.closed) this.destination.next(value);
+  }
+
+  error(error: unknown): void {
+    if (this.closed) return;
     this.#end((destination) => destination.error(error));
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.closed) return;
     this.#end((destination) => destination.complete());
   }
 
   #end(notify: (destination: Subscriber<T>) => void): void {
-    const destination = this.destination as Subscriber<T>;
     try {
       this.unsubscribe();
     } finally {
-      notify(destination);
+      notify(this.destination);
     }
   }
 }

@@ -2,7 +2,7 @@
  * What comes before and after a call with one value, as one Observable with one Subscriber. A request passes some ten such steps; with
  * rxjs's own operators each would cost an Observable, a Subscriber and closures. Cold; unsubscribing unsubscribes from the call.
  */
-import { Observable, Subscriber } from 'rxjs';
+import { Observable, Subscription, type Observer, type Subscriber } from 'rxjs';
 
 /** `defer(call)`, then `map(project)`. @param mapError replaces an error of the call or of either function */
 export function deferMap<T, R>(
@@ -11,7 +11,7 @@ export function deferMap<T, R>(
   mapError?: (error: unknown) => unknown,
 ): Observable<R> {
   return new Observable((subscriber) => {
-    const mapping = new MapSubscriber(subscriber, project, mapError);
+    const mapping = new MapObserver(subscriber, project, mapError);
     try {
       call().subscribe(mapping);
     } catch (error) {
@@ -22,19 +22,21 @@ export function deferMap<T, R>(
 
 /** `defer(first)`, then `concatMap(next)`, for a first call with one value. */
 export function deferThen<T, R>(first: () => Observable<T>, next: (value: T) => Observable<R>): Observable<R> {
-  return new Observable((subscriber) => first().subscribe(new ThenSubscriber(subscriber, next)));
+  return new Observable((subscriber) => first().subscribe(new ThenObserver(subscriber, next)));
 }
 
-class MapSubscriber<T, R> extends Subscriber<T> {
+class MapObserver<T, R> extends Subscription implements Observer<T> {
   constructor(
-    destination: Subscriber<R>,
+    private readonly destination: Subscriber<R>,
     private readonly project: (value: T) => R,
     private readonly mapError: ((error: unknown) => unknown) | undefined,
   ) {
-    super(destination);
+    super();
+    destination.add(this);
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.closed) return;
     let result: R;
     try {
       result = this.project(value);
@@ -45,32 +47,45 @@ class MapSubscriber<T, R> extends Subscriber<T> {
     this.destination.next(result);
   }
 
-  protected override _error(error: unknown): void {
+  error(error: unknown): void {
+    if (this.closed) return;
     let mapped = error;
     try {
       if (this.mapError !== undefined) mapped = this.mapError(error);
     } catch (thrown) {
       mapped = thrown;
     }
-    super._error(mapped);
+    try {
+      this.destination.error(mapped);
+    } finally {
+      this.unsubscribe();
+    }
+  }
+
+  complete(): void {
+    if (this.closed) return;
+    try {
+      this.destination.complete();
+    } finally {
+      this.unsubscribe();
+    }
   }
 }
 
 /** Subscribes to the first call; the destination itself subscribes to the next one. */
-class ThenSubscriber<T, R> extends Subscriber<T> {
+class ThenObserver<T, R> extends Subscription implements Observer<T> {
   #continues = false;
-  readonly #then: Subscriber<R>;
 
   constructor(
-    destination: Subscriber<R>,
+    private readonly destination: Subscriber<R>,
     private readonly next$: (value: T) => Observable<R>,
   ) {
-    super(destination);
-    this.#then = destination;
+    super();
+    destination.add(this);
   }
 
-  protected override _next(value: T): void {
-    if (this.#continues) return;
+  next(value: T): void {
+    if (this.closed || this.#continues) return;
     this.#continues = true;
     let then$: Observable<R>;
     try {
@@ -79,11 +94,24 @@ class ThenSubscriber<T, R> extends Subscriber<T> {
       this.error(error);
       return;
     }
-    then$.subscribe(this.#then);
+    then$.subscribe(this.destination);
   }
 
-  protected override _complete(): void {
-    if (this.#continues) this.unsubscribe();
-    else super._complete();
+  error(error: unknown): void {
+    if (this.closed) return;
+    try {
+      this.destination.error(error);
+    } finally {
+      this.unsubscribe();
+    }
+  }
+
+  complete(): void {
+    if (this.closed) return;
+    try {
+      if (!this.#continues) this.destination.complete();
+    } finally {
+      this.unsubscribe();
+    }
   }
 }

@@ -6,7 +6,18 @@
  * because `first` and `firstValueFrom` leave there and later callers need the answer.
  */
 import { InvariantViolation } from '@app/contracts';
-import { Observable, ReplaySubject, Subject, Subscriber, defer, filter, share, startWith } from 'rxjs';
+import {
+  Observable,
+  ReplaySubject,
+  Subject,
+  Subscription,
+  defer,
+  filter,
+  share,
+  startWith,
+  type Observer,
+  type Subscriber,
+} from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
 
 export interface RequestCachePolicy {
@@ -87,16 +98,17 @@ export class RequestCache<K> {
 }
 
 /** Drops an answer that did not complete, before anybody sees it end, so that a retry calls again. */
-class CachedCall<T> extends Subscriber<T> {
+class CachedCall<T> extends Subscription implements Observer<T> {
   #values = 0;
   #isComplete = false;
 
   constructor(
-    destination: Subscriber<T>,
+    private readonly destination: Subscriber<T>,
     private readonly valuesMax: number,
     private readonly drop: () => void,
   ) {
-    super(destination);
+    super();
+    destination.add(this);
   }
 
   get hasValue(): boolean {
@@ -109,18 +121,29 @@ class CachedCall<T> extends Subscriber<T> {
     super.unsubscribe();
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.closed) return;
     if (++this.#values <= this.valuesMax) this.destination.next(value);
     else this.error(new InvariantViolation(`a request cache got a stream of more than ${this.valuesMax} values`));
   }
 
-  protected override _error(error: unknown): void {
+  error(error: unknown): void {
+    if (this.closed || this.#isComplete) return;
     this.drop();
-    super._error(error);
+    try {
+      this.destination.error(error);
+    } finally {
+      this.unsubscribe();
+    }
   }
 
-  protected override _complete(): void {
+  complete(): void {
+    if (this.closed) return;
     this.#isComplete = true;
-    super._complete();
+    try {
+      this.destination.complete();
+    } finally {
+      this.unsubscribe();
+    }
   }
 }

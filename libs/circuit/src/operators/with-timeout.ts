@@ -1,7 +1,7 @@
 /** Limits a caller's wait, by a duration or a deadline, and judges nobody. Also goes around a retry, a hedge or a queue. */
 import { TriptychError, assert } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
-import { Observable, Subscriber, type MonoTypeOperatorFunction } from 'rxjs';
+import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
 import { isDuration } from '../circuit-policy.js';
 
 export interface TimeoutPolicy {
@@ -48,18 +48,19 @@ export function deadlineError(lateMs: number): TriptychError {
   return new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before there was an answer', { lateMs });
 }
 
-class CallWithTimeout<T> extends Subscriber<T> {
+class CallWithTimeout<T> extends Subscription implements Observer<T> {
   #cancelTimer: Cancel | null = null;
   #answered = false;
 
   constructor(
-    destination: Subscriber<T>,
+    private readonly destination: Subscriber<T>,
     private readonly clock: Clock,
     private readonly dueMs: number,
     private readonly until: TimeoutPolicy['until'],
     private readonly late: () => TriptychError,
   ) {
-    super(destination);
+    super();
+    destination.add(this);
   }
 
   begin(source$: Observable<T>): void {
@@ -75,7 +76,8 @@ class CallWithTimeout<T> extends Subscriber<T> {
     super.unsubscribe();
   }
 
-  protected override _next(value: T): void {
+  next(value: T): void {
+    if (this.closed) return;
     if (!this.#answered) {
       this.#answered = true;
       if (this.until === 'first-value') this.#stopTimer();
@@ -83,13 +85,30 @@ class CallWithTimeout<T> extends Subscriber<T> {
     this.destination.next(value);
   }
 
+  error(error: unknown): void {
+    if (this.closed) return;
+    try {
+      this.destination.error(error);
+    } finally {
+      this.unsubscribe();
+    }
+  }
+
+  complete(): void {
+    if (this.closed) return;
+    try {
+      this.destination.complete();
+    } finally {
+      this.unsubscribe();
+    }
+  }
+
   #timeOut(): void {
     this.#cancelTimer = null;
-    const { destination } = this;
     try {
       this.unsubscribe();
     } finally {
-      destination.error(this.late());
+      this.destination.error(this.late());
     }
   }
 

@@ -2,7 +2,6 @@
  * Favorites in the replicated store: one row of the table `favorites` per user, one item per film. Adding a film writes its item without
  * reading the list.
  */
-import { deferMap, deferThen } from '@app/circuit';
 import {
   assert,
   type CallContext,
@@ -16,7 +15,7 @@ import {
 } from '@app/contracts';
 import type { ListStore, RowEvent, WriteReply } from '@app/list-store';
 import { genreSlug } from '@app/films';
-import { defer, isObservable, map, type Observable } from 'rxjs';
+import { concatMap, defer, isObservable, map, type Observable } from 'rxjs';
 import type {
   FavoriteChange,
   FavoriteReply,
@@ -58,9 +57,9 @@ export function storedFavorites(
       storedPage(listStore, favoritesRow(request.user), request, favoriteOf, context, () => whereOf(request)),
     lookup: (request, context) => storedLookup(listStore, favoritesRow(request.user), request, favoriteOf, context),
     add: (request, context) =>
-      deferMap(() => {
+      defer(() => {
         const { film, position, device = null } = request;
-        refuseOwnNeighbour(film, position);
+        rejectOwnNeighbour(film, position);
         const withGenre = (genre: string | null): Observable<WriteReply> => {
           const value = encodeAddedFrom({ zone, device }, genre);
           return write(
@@ -70,14 +69,14 @@ export function storedFavorites(
           );
         };
         const genre = genreOf(film, context);
-        return isObservable(genre) ? deferThen(() => genre, withGenre) : withGenre(genre);
-      }, favoriteReply),
-    remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
+        return isObservable(genre) ? genre.pipe(concatMap(withGenre)) : withGenre(genre);
+      }).pipe(map(favoriteReply)),
+    remove: (request, context) => defer(() => write(request, { kind: 'remove' }, context)).pipe(map(metadataOf)),
     move: (request, context) =>
-      deferMap(() => {
-        refuseOwnNeighbour(request.film, request.position);
+      defer(() => {
+        rejectOwnNeighbour(request.film, request.position);
         return write(request, { kind: 'move', placement: request.position }, context);
-      }, favoriteReply),
+      }).pipe(map(favoriteReply)),
     count: ({ film }, context) => defer(() => listStore.count({ table: TABLE, item: film }, context)),
     watch: ({ user, seen, atLeast }, context) =>
       defer(() => listStore.watch({ ...favoritesRow(user), seen, atLeast }, context).pipe(map(eventOf))),
@@ -122,7 +121,7 @@ function intentOf(operation: Operation): unknown {
   return kind === 'add' ? [kind, placement, decodeAddedFrom(operation.value).device] : [kind, placement];
 }
 
-function refuseOwnNeighbour(film: string, placement: Placement | undefined): void {
+function rejectOwnNeighbour(film: string, placement: Placement | undefined): void {
   if (typeof placement !== 'object') return;
   const neighbour = 'before' in placement ? placement.before : placement.after;
   if (neighbour !== film) return;

@@ -8,8 +8,7 @@
  * Setting a bookmark also moves it to the end of the row, so that the latest ones are found without reading all. It then has `"last": 1`:
  * those that releases before this one have set lack it, and are in the order in which the films were first marked.
  */
-import { map, type Observable } from 'rxjs';
-import { deferMap } from '@app/circuit';
+import { defer, map, type Observable } from 'rxjs';
 import { assert, type CallContext, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore, WriteReply } from '@app/list-store';
 import type { Bookmark, BookmarksService, FilmMarks, MarkWrite, Rating, RatingsService } from '../film-marks.js';
@@ -79,18 +78,15 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
     );
   return {
     set: (request, context) =>
-      deferMap(
-        () => {
-          checkRange(kind, request.value);
-          return write(
-            request,
-            { kind: 'add', value: encodeMark(kind, request.value), ...(kind.latestLast && { placement: 'last' }) },
-            context,
-          );
-        },
-        (reply) => ({ ...metadataOf(reply), mark: markSet(reply) }),
-      ),
-    remove: (request, context) => deferMap(() => write(request, { kind: 'remove' }, context), metadataOf),
+      defer(() => {
+        checkRange(kind, request.value);
+        return write(
+          request,
+          { kind: 'add', value: encodeMark(kind, request.value), ...(kind.latestLast && { placement: 'last' }) },
+          context,
+        );
+      }).pipe(map((reply) => ({ ...metadataOf(reply), mark: markSet(reply) }))),
+    remove: (request, context) => defer(() => write(request, { kind: 'remove' }, context)).pipe(map(metadataOf)),
     lookup: (request, context) => storedLookup(listStore, rowOf(request.user), request, shown, context),
     page: (request, context) =>
       storedPage(kind.latestLast ? { list: listInOrder } : listStore, rowOf(request.user), request, shown, context),

@@ -1,8 +1,7 @@
 /** Turns store replies into the pages and lookups of a service. */
-import { deferMap } from '@app/circuit';
 import type { CallContext, Item, ListRequest, RowKey } from '@app/contracts';
 import type { ListStore, RowReply } from '@app/list-store';
-import type { Observable } from 'rxjs';
+import { defer, map, type Observable } from 'rxjs';
 import type { ConsistencyOptions, LookupReply, PageReply, PageRequest, ReplyMetadata } from '../service.js';
 
 export const consistencyOf = ({ level, fallback, seen }: ConsistencyOptions): ConsistencyOptions => ({ level, fallback, seen });
@@ -19,17 +18,16 @@ export function storedPage<T>(
   where?: () => ListRequest['where'],
 ): Observable<PageReply<T>> {
   const { level, fallback, seen, limit, after, fromEnd } = request;
-  return deferMap(
-    () => {
-      const asked = { table: row.table, row: row.row, level, fallback, seen, limit, after, where: where?.() };
-      return listStore.list(fromEnd ? { ...asked, fromEnd } : asked, context);
-    },
-    (reply) => {
+  return defer(() => {
+    const asked = { table: row.table, row: row.row, level, fallback, seen, limit, after, where: where?.() };
+    return listStore.list(fromEnd ? { ...asked, fromEnd } : asked, context);
+  }).pipe(
+    map((reply) => {
       if (reply.fromEnd) return { ...metadataOf(reply), items: allShown(reply.items, shown), next: null, hasEarlier: reply.more };
       const last = reply.lookedTo ?? reply.items.at(-1);
       const next = reply.more && last !== undefined ? { position: last.position, item: last.item } : null;
       return { achieved: reply.achieved, seen: reply.seen, items: allShown(reply.items, shown), next };
-    },
+    }),
   );
 }
 
@@ -50,8 +48,7 @@ export function storedLookup<T>(
   shown: (item: Item) => T | null,
   context: CallContext,
 ): Observable<LookupReply<T>> {
-  return deferMap(
-    () => listStore.get({ ...row, ...consistencyOf(request), items: request.films }, context),
-    (reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => (item === null ? null : shown(item))) }),
+  return defer(() => listStore.get({ ...row, ...consistencyOf(request), items: request.films }, context)).pipe(
+    map((reply) => ({ ...metadataOf(reply), found: reply.items.map((item) => (item === null ? null : shown(item))) })),
   );
 }

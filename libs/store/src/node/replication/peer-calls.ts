@@ -2,7 +2,7 @@
  * Sends all of this node's peer requests. Each request carries the node's clock and epoch, and each reply is reported to the
  * latency tracker and the failure detector. A row request is served only in the sender's epoch (cluster-members.ts).
  */
-import { Subscriber, type Subscription } from 'rxjs';
+import { Subscription, type Observer } from 'rxjs';
 import type { CallContext, ErrorCode, NodeId, RowKey, TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import type { HybridLogicalClock } from '../../core/causality/hybrid-logical-clock.js';
@@ -115,7 +115,9 @@ type FencedAttempt = 'first' | 'again';
 /**
  * One request to a peer. After an epoch mismatch, the call stays open until the epochs are reconciled and any retry has ended.
  */
-class PeerCall extends Subscriber<PeerReply> {
+class PeerCall extends Subscription implements Observer<PeerReply> {
+  #hasFailed = false;
+
   constructor(
     private readonly ports: PeerCallsPorts,
     private readonly to: NodeId,
@@ -135,7 +137,8 @@ class PeerCall extends Subscriber<PeerReply> {
     this.timing?.unanswered();
   }
 
-  protected override _next(reply: PeerReply): void {
+  next(reply: PeerReply): void {
+    if (this.closed || this.#hasFailed) return;
     const { view, clock, hlc, detector } = this.ports;
     hlc.observePeer(this.to, view.peers, reply.hlc, clock.wallMs());
     this.timing?.answered();
@@ -143,7 +146,13 @@ class PeerCall extends Subscriber<PeerReply> {
     this.#report(reply);
   }
 
-  protected override _error(thrown: unknown): void {
+  complete(): void {
+    if (!this.#hasFailed) this.unsubscribe();
+  }
+
+  error(thrown: unknown): void {
+    if (this.closed || this.#hasFailed) return;
+    this.#hasFailed = true;
     const {
       ports: { detector, fence },
       to,
