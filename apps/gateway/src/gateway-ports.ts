@@ -13,6 +13,7 @@ import type { TlsState } from '@app/wire';
 import type { Logger } from 'pino';
 import type { Authenticator } from './access/caller.js';
 import type { AchievedLevels } from './admin/achieved-levels.js';
+import type { FilmIndex } from './catalog/film-index.js';
 
 export interface GatewayPorts {
   readonly gatewayId: string;
@@ -20,6 +21,8 @@ export interface GatewayPorts {
   readonly release: string | null;
   readonly zone: ZoneId;
   readonly services: Services;
+  /** The index to load the catalog into, if the services share it. Default: a new index. */
+  readonly filmIndex?: FilmIndex;
   /** How sessions record what they have seen; belongs to the store behind the services. */
   readonly sessionMemory: SessionMemory;
   /** State machine of the services' circuits: opossum in a real process, our own in virtual time. */

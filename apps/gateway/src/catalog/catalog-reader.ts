@@ -18,7 +18,7 @@ import {
   tap,
 } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
-import { TriptychError } from '@app/contracts';
+import { serviceContext, TriptychError } from '@app/contracts';
 import { type Film, genreSlug } from '@app/films';
 import type { SessionMemory } from '@app/list-store';
 import type { FilmsService, PageReply, PageRequest } from '@app/services';
@@ -42,7 +42,6 @@ interface Checked {
 }
 
 export class CatalogReader {
-  readonly index = new FilmIndex();
   readonly #read$ = new ReplaySubject<FilmIndex>(1);
   #isRead = false;
 
@@ -50,6 +49,7 @@ export class CatalogReader {
     private readonly films: Pick<FilmsService, 'page'>,
     private readonly clock: Clock,
     private readonly memory?: Pick<SessionMemory, 'isSameState'>,
+    readonly index: FilmIndex = new FilmIndex(),
   ) {}
 
   /** Subscribe once, when the process starts. Never completes or fails. Unsubscribing stops it. */
@@ -123,14 +123,8 @@ export class CatalogReader {
     return defer(() =>
       this.films.page(
         { level: 'QUORUM', fallback: 'ONE', ...request },
-        { ...BACKGROUND_CALL, deadlineMs: this.clock.monotonicMs() + PAGE_TIMEOUT_MS },
+        serviceContext('catalog-reader', this.clock.monotonicMs() + PAGE_TIMEOUT_MS),
       ),
     );
   }
 }
-
-const BACKGROUND_CALL = {
-  traceId: 'catalog',
-  priority: 'background',
-  principal: { kind: 'service', name: 'catalog-reader' },
-} as const;

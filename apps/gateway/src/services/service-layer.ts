@@ -14,12 +14,14 @@ import type { SessionMemory } from '@app/list-store';
 import type { Services } from '@app/services';
 import type { Clock, Random } from '@app/time';
 import { CatalogReader } from '../catalog/catalog-reader.js';
+import type { FilmIndex } from '../catalog/film-index.js';
 import type { RequestedLevels } from '../http/consistency-header.js';
 import { type DependencyName, lookupCollapsing, ServiceProtections } from './dependencies.js';
 import type { FilmRows } from './request-services.js';
 
 export interface ServiceLayerPorts {
   readonly services: Services;
+  readonly filmIndex?: FilmIndex;
   readonly sessionMemory?: SessionMemory;
   readonly zone: ZoneId;
   readonly accessPolicy: AccessPolicy;
@@ -46,7 +48,7 @@ export class ServiceLayer {
     circuits: CircuitRegistry,
   ) {
     const { clock, random, services } = ports;
-    this.catalog = new CatalogReader(services.films, clock, ports.sessionMemory);
+    this.catalog = new CatalogReader(services.films, clock, ports.sessionMemory, ports.filmIndex);
     this.protections = new ServiceProtections(circuits, clock, random);
     this.films = new Collapser<string, Film | null>(
       lookupCollapsing,
