@@ -23,7 +23,7 @@ import {
   takeUntil,
   timer,
 } from 'rxjs';
-import { type CallContext, FILM_TABLES, zoneId } from '@app/contracts';
+import { FILM_TABLES, serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { storedFavorites } from '@app/services';
 import { type RunningNode, startNode } from '@app/store/server';
@@ -92,12 +92,7 @@ async function runScratchCluster(directory: string, signal: AbortSignal, size: W
 function addAndList(store: ListStore, signal: AbortSignal, { rounds, timeoutMs }: WarmUpSize): Observable<number> {
   const favorites = storedFavorites(store, { zone: zoneId('a'), genreOf: () => 'drama' });
   const deadlineMs = systemClock.monotonicMs() + timeoutMs;
-  const context: CallContext = {
-    deadlineMs,
-    traceId: 'warm-up',
-    priority: 'write',
-    principal: { kind: 'service', name: 'warm-up' },
-  };
+  const context = serviceContext('warm-up', deadlineMs, 'write');
   const run = (round: number): Observable<unknown> => {
     const user = `user-${round % USERS}`;
     return favorites.add({ user, film: `film-${round}` }, context).pipe(

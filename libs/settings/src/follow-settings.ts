@@ -7,7 +7,7 @@
  */
 import { catchError, concat, concatMap, defer, EMPTY, expand, ignoreElements, type Observable, of, repeat, tap } from 'rxjs';
 import { pause } from '@app/circuit';
-import type { CallContext, Item, RowKey } from '@app/contracts';
+import { type CallContext, type Item, type RowKey, serviceContext } from '@app/contracts';
 import type { ListReply, ListStore } from '@app/list-store';
 import type { Clock } from '@app/time';
 import type { LiveSettings } from './live-settings.js';
@@ -25,7 +25,7 @@ const PAGE = 500;
 
 /** Subscribe once at startup. Never completes or fails: while the store is unreachable, the last known settings apply. */
 export function followSettings(settings: LiveSettings, { store, clock }: FollowSettingsPorts): Observable<never> {
-  const context = (deadlineMs: number): CallContext => ({ ...BACKGROUND_CALL, deadlineMs });
+  const context = (deadlineMs: number): CallContext => serviceContext('settings', deadlineMs);
   const follow$ = defer(() =>
     // The watched replica may have missed changes, so require it to catch up with a quorum read, if one is possible.
     store.list({ ...SETTINGS_ROW, limit: 1, level: 'QUORUM', fallback: 'ONE' }, context(clock.monotonicMs() + READ_TIMEOUT_MS)),
@@ -48,7 +48,7 @@ export function readSettings(
   const page = (last?: Item): Observable<ListReply> =>
     store.list(
       { ...SETTINGS_ROW, limit: PAGE, level: 'QUORUM', ...(last && { after: { position: last.position, item: last.item } }) },
-      { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS },
+      serviceContext('settings', clock.monotonicMs() + READ_TIMEOUT_MS),
     );
   return defer(() => page()).pipe(
     expand(({ more, items }) => (more ? page(items.at(-1)) : EMPTY)),
@@ -73,9 +73,3 @@ export function readLatestSettings(
     );
   });
 }
-
-const BACKGROUND_CALL = {
-  traceId: 'settings',
-  priority: 'background',
-  principal: { kind: 'service', name: 'settings' },
-} as const;

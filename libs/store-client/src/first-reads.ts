@@ -6,7 +6,7 @@
  * are outages and do not affect readiness. If some parts are readable and no more become readable for a minute, the check passes
  * anyway, because serving some lists is better than serving none.
  */
-import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
+import { type RowKey, serviceContext, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { tokenOf } from '@app/store';
 import type { Cancel, Clock } from '@app/time';
@@ -75,13 +75,7 @@ export class FirstReads {
 
   #canRead(row: RowKey): Observable<boolean> {
     const { clock, store } = this.ports;
-    const principal = { kind: 'service', name: 'first-reads' } as const;
-    const context: CallContext = {
-      deadlineMs: clock.monotonicMs() + READ_TIMEOUT_MS,
-      traceId: 'first-reads',
-      priority: 'background',
-      principal,
-    };
+    const context = serviceContext('first-reads', clock.monotonicMs() + READ_TIMEOUT_MS);
     return store.list({ ...row, limit: 1, level: 'QUORUM' }, context).pipe(
       map(() => true),
       catchError(() => of(false)),

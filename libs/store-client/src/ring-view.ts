@@ -10,7 +10,7 @@
  * Each refresh starts with a different member, so that a partitioned node cannot keep the client on an old ring. The seeds are
  * tried last, in case all known members have been replaced.
  */
-import { type CallContext, PATTERNS, type RingReply } from '@app/contracts';
+import { type CallContext, PATTERNS, type RingReply, serviceContext } from '@app/contracts';
 import { backoffMs, type Cancel, type Clock, type Random } from '@app/time';
 import { Subscription } from 'rxjs';
 import { PlacedRing } from './placed-ring.js';
@@ -175,12 +175,7 @@ export class RingView {
 
   #context(): CallContext {
     const { clock, nodeName, policy } = this.options;
-    return {
-      deadlineMs: clock.monotonicMs() + policy.requestTimeoutMs,
-      traceId: `ring-${this.#rounds}`,
-      priority: 'background',
-      principal: { kind: 'service', name: nodeName },
-    };
+    return { ...serviceContext(nodeName, clock.monotonicMs() + policy.requestTimeoutMs), traceId: `ring-${this.#rounds}` };
   }
 }
 

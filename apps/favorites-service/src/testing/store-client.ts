@@ -1,5 +1,5 @@
 /** Calls one store node over the wire, like a gateway does. */
-import { PATTERNS, type CommitRequest, type PrepareReply, type PrepareRequest } from '@app/contracts';
+import { type CommitRequest, PATTERNS, type PrepareReply, type PrepareRequest, serviceContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, WireClient, type WireNetwork } from '@app/wire';
@@ -27,12 +27,7 @@ export function storeClient(port: number, network: WireNetwork = tcpNetwork()): 
   });
   const call = (pattern: string, payload: unknown, withinMs = 5_000): Promise<unknown> => {
     const deadlineMs = systemClock.monotonicMs() + withinMs;
-    const reply$ = wire.call(pattern, encodeClientRequest(pattern, payload), {
-      deadlineMs,
-      traceId: 'trace-1',
-      priority: 'write',
-      principal: { kind: 'service', name: 'test' },
-    });
+    const reply$ = wire.call(pattern, encodeClientRequest(pattern, payload), serviceContext('test', deadlineMs, 'write'));
     return lastValueFrom(reply$.pipe(map((reply) => decodeClientReply(pattern, reply))));
   };
   const add = async (item: string, valueBytes = 0): Promise<void> => {

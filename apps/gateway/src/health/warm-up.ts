@@ -20,7 +20,7 @@ import {
   take,
 } from 'rxjs';
 import { pause, withDeadline } from '@app/circuit';
-import type { CallContext, TriptychError } from '@app/contracts';
+import { type CallContext, serviceContext, type TriptychError } from '@app/contracts';
 import { type SessionMemory, SessionToken } from '@app/list-store';
 import { DEFAULT_SETTINGS } from '@app/settings';
 import type { Clock } from '@app/time';
@@ -114,11 +114,6 @@ export class WarmUp {
   }
 
   #context(timeoutMs: number): CallContext {
-    return {
-      deadlineMs: this.ports.clock.monotonicMs() + timeoutMs,
-      traceId: 'warm-up',
-      priority: 'read',
-      principal: { kind: 'service', name: 'warm-up' },
-    };
+    return serviceContext('warm-up', this.ports.clock.monotonicMs() + timeoutMs, 'read');
   }
 }

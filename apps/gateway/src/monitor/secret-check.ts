@@ -11,7 +11,7 @@
  */
 import type { ProcessProblem } from '@app/metrics';
 import { pause } from '@app/circuit';
-import { type CallContext, type Item, type Operation, parseJson } from '@app/contracts';
+import { type CallContext, type Item, type Operation, parseJson, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { KEY_IDS_ROW } from '@app/migration';
 import type { Clock, Random } from '@app/time';
@@ -113,8 +113,7 @@ export class SecretCheck {
   }
 
   #context(): CallContext {
-    const deadlineMs = this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS;
-    return { deadlineMs, traceId: 'secret-check', priority: 'background', principal: { kind: 'service', name: 'secret-check' } };
+    return serviceContext('secret-check', this.ports.clock.monotonicMs() + CALL_TIMEOUT_MS);
   }
 }
 

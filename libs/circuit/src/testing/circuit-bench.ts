@@ -2,7 +2,7 @@
  * CPU cost of a call through a closed circuit, beside a bare subscription measured in the same run: compare within a run, not
  * between runs. circuit-bench.spec.ts runs it at a small size, so that it keeps working.
  */
-import type { CallContext } from '@app/contracts';
+import { type CallContext, serviceContext } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import CircuitBreaker from 'opossum';
 import { Observable, from, of, type Subscriber } from 'rxjs';
@@ -119,12 +119,7 @@ function operatorCases(callCount: number, protection: Protected): Record<Operato
 }
 
 const KEYS = Array.from({ length: pageLookups.keysMax }, (_, key) => key);
-const CONTEXT: CallContext = {
-  deadlineMs: Infinity,
-  traceId: 'bench',
-  priority: 'read',
-  principal: { kind: 'service', name: 'bench' },
-};
+const CONTEXT: CallContext = serviceContext('bench', Infinity, 'read');
 
 /** Each batch is full, so it is sent and answered at once. */
 function gathered(callCount: number): void {

@@ -7,7 +7,7 @@
  */
 import { catchError, concatMap, defer, expand, filter, ignoreElements, map, type Observable, of } from 'rxjs';
 import { pause } from '@app/circuit';
-import type { CallContext } from '@app/contracts';
+import { type CallContext, serviceContext } from '@app/contracts';
 import { type Film, genreIdOf } from '@app/films';
 import type { Clock } from '@app/time';
 import type { FilmsService } from '../films-service.js';
@@ -55,7 +55,7 @@ export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock:
   const read$ = defer(() =>
     readInPages(FILMS_MAX, (page) =>
       films
-        .page({ ...page, level: 'ONE' }, { ...BACKGROUND_CALL, deadlineMs: clock.monotonicMs() + PAGE_TIMEOUT_MS })
+        .page({ ...page, level: 'ONE' }, serviceContext('genre-lookup', clock.monotonicMs() + PAGE_TIMEOUT_MS))
         .pipe(map((reply) => ({ ...reply, items: reply.items.map((film) => remember(film.id, film)) }))),
     ),
   ).pipe(
@@ -73,9 +73,3 @@ export function genreLookup(films: Pick<FilmsService, 'lookup' | 'page'>, clock:
   );
   return { genreOf, learning$ };
 }
-
-const BACKGROUND_CALL = {
-  traceId: 'genres',
-  priority: 'background',
-  principal: { kind: 'service', name: 'genre-lookup' },
-} as const;

@@ -4,7 +4,7 @@
  *
  * With `store.delayMs` 0 they answer synchronously. `store.failNext` and `store.loseNextReply` make single calls fail.
  */
-import { zoneId, type CallContext } from '@app/contracts';
+import { serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
 import type { Film } from '@app/films';
@@ -43,11 +43,6 @@ export function servicesOver(store: ListStore, clock: Clock): Services {
 
 /** Synchronous, for a store with `delayMs` 0. */
 export function loadFilms(store: MemoryListStore, films: readonly Film[]): void {
-  const context: CallContext = {
-    deadlineMs: Infinity,
-    traceId: 'catalog',
-    priority: 'background',
-    principal: { kind: 'service', name: 'test' },
-  };
+  const context = serviceContext('test', Infinity);
   for (const write of catalogWrites(films)) store.write(write, context).subscribe();
 }

@@ -1,7 +1,7 @@
 /** The services in all their forms, in virtual time. The contract suite runs over each. */
 import { finalize, Observable } from 'rxjs';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
-import { assert, type CallContext, type CommitRequest, zoneId } from '@app/contracts';
+import { assert, type CallContext, type CommitRequest, serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import { defaultListStorePolicy, ReplicatedListStore, type StoreTransport } from '@app/store-client';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -42,15 +42,7 @@ export function servicesOverCluster(films: readonly Film[]): ServicesHarness {
   const { clock } = cluster;
   const transport = new ClusterTransport(cluster);
   const store = clientOf(cluster, transport);
-  for (const write of catalogWrites(films))
-    cluster.run(
-      store.write(write, {
-        deadlineMs: Infinity,
-        traceId: 'catalog',
-        priority: 'background',
-        principal: { kind: 'service', name: 'test' },
-      }),
-    );
+  for (const write of catalogWrites(films)) cluster.run(store.write(write, serviceContext('test', Infinity)));
   const open = new OpenCalls();
   return {
     services: servicesOver(open.watched(store), clock),

@@ -17,14 +17,15 @@
  */
 import { firstValueFrom, lastValueFrom } from 'rxjs';
 import {
+  type CallContext,
   ID_PATTERN,
   InvariantViolation,
   nodeId,
+  type RingMember,
+  serviceContext,
+  type Tracing,
   TriptychError,
   zoneId,
-  type CallContext,
-  type RingMember,
-  type Tracing,
 } from '@app/contracts';
 import { systemClock, systemRandom, type Clock } from '@app/time';
 import {
@@ -231,10 +232,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
     engine,
     recovery,
     server,
-    context: (timeoutMs = CALL_TIMEOUT_MS) => {
-      const deadlineMs = clock.monotonicMs() + timeoutMs;
-      return { deadlineMs, traceId: self.node, priority: 'write', principal: { kind: 'service', name: self.node } };
-    },
+    context: (timeoutMs = CALL_TIMEOUT_MS) => serviceContext(self.node, clock.monotonicMs() + timeoutMs, 'write'),
     peerMessages: () => counts.counts(),
     peerCalls: () => transport.account(),
     drain,

@@ -10,14 +10,15 @@
 import type { Observable } from 'rxjs';
 import {
   assert,
-  nodeId,
   type CallContext,
   type ConsistencyLevel,
   type Item,
   type ListReply,
+  nodeId,
   type Operation,
   type Placement,
   type PrepareReply,
+  serviceContext,
   type TriptychError,
 } from '@app/contracts';
 import type { MemberChange } from '../core/membership/membership.js';
@@ -182,12 +183,7 @@ export class TestCluster extends TestMachines {
   }
 
   context(timeoutMs = 1_000): CallContext {
-    return {
-      deadlineMs: this.clock.monotonicMs() + timeoutMs,
-      traceId: 'test',
-      priority: 'read',
-      principal: { kind: 'service', name: 'test' },
-    };
+    return serviceContext('test', this.clock.monotonicMs() + timeoutMs, 'read');
   }
 
   /** Subscribes to an operation without advancing time. */
