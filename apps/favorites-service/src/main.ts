@@ -1,4 +1,4 @@
-/** A store node as a process: opens its data, serves, drains on a signal, and exits if it must not go on. */
+/** Entry point of a store node. It opens the data directory, serves requests, drains on a signal, and exits on a fatal error. */
 import 'reflect-metadata';
 import path from 'node:path';
 import { adminToken } from '@app/admin-api';
@@ -16,10 +16,10 @@ import { startFailure } from './start-failure.js';
 import { startStoreProcess } from './store-process.js';
 import { warmUp } from './warm-up.js';
 
-/** If the supervisor is gone, the rest of the cluster is stopping too, so there is little to wait for, ms. */
+/** Drain time after the supervisor has exited. It is short because the rest of the cluster is stopping too. */
 const ORPHAN_GRACE_MS = 500;
 
-/** This file is apps/favorites-service/main.js of a build. */
+/** In a build, this file is apps/favorites-service/main.js. */
 const BUILD = path.join(import.meta.dirname, '../..');
 
 let configuration: StoreConfiguration | null = null;
@@ -53,13 +53,13 @@ async function main(): Promise<void> {
       log.info('stopped');
       process.exit(0);
     };
-    // A failed start has closed its data, and is reported below.
+    // If the start fails, it closes the data directory itself, and the error is reported below.
     starting.then(
       (store) => store.stop(graceMs).then(stopped, (error: unknown) => die('the stop failed', error)),
       () => {},
     );
   };
-  // Before the data is opened, so that a signal during the start closes it too.
+  // Installed before the data directory is opened, so that a signal during startup also closes it.
   process.once('SIGTERM', () => stop('SIGTERM', DRAIN_GRACE_MS));
   process.once('SIGINT', () => stop('SIGINT', DRAIN_GRACE_MS));
   process.once('disconnect', () => stop('the supervisor is gone', ORPHAN_GRACE_MS));
@@ -96,7 +96,7 @@ async function main(): Promise<void> {
 
   tuneV8();
   log.info({ host, ...store.ports, release }, 'listening');
-  // If the supervisor went while the program was loading there was no event, but sending fails.
+  // If the supervisor exited while the program was loading, the `disconnect` event was missed, but this send fails.
   process.send?.({ type: 'listening', ports: store.ports }, (error) => {
     if (error !== null) stop('the supervisor is gone', ORPHAN_GRACE_MS);
   });

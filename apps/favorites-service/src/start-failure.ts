@@ -1,11 +1,11 @@
 /**
- * The message with which a failed start ends: one line if the cause is outside the program (a setting, a file, a port, the data
- * directory), a stack trace if it is a bug.
+ * Formats a startup error: one line for an external cause (a setting, a file, a port, the data directory), a stack trace for a
+ * bug.
  */
 import { ConfigurationError, type StoreConfiguration } from '@app/environment';
 import { TriptychError } from '@app/contracts';
 
-/** @param configuration null if reading it failed */
+/** @param configuration null if the configuration could not be read */
 export function startFailure(error: unknown, configuration: Pick<StoreConfiguration, 'nodeId' | 'dataDirectory'> | null): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof ConfigurationError) return error.message;

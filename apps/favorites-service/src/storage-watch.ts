@@ -1,13 +1,13 @@
 /**
- * What happens when a node's storage fails. The process stays up, refuses writes, and serves reads from what is durable.
+ * Handles a storage failure. The process keeps running, rejects writes, and serves reads from durable data.
  *
- * Only a restart brings it back, because only recovery can tell what a failed write or sync left on the disk (fsyncgate). The process
- * ends itself, for its supervisor to restart it, in two cases:
- * - the disk was full, or the table refused a write, which is often the same, and there is room again. A trial write tells, because the
- *   free space of the file system says nothing about the user's quota;
- * - the table cannot be read. A start rebuilds it from the checkpoint and the log.
+ * Writes resume only after a restart, because only recovery can determine what a failed write or sync left on disk (fsyncgate).
+ * The process exits, so that its supervisor restarts it, in two cases:
+ * - The disk was full and has free space again. A write that the table rejects often has the same cause. A trial write checks for
+ *   space, because the file system's free space does not reflect the user's quota.
+ * - The table is unreadable. Startup rebuilds it from the checkpoint and the log.
  *
- * After any other failure somebody has to look at the disk first.
+ * After any other failure, an operator must inspect the disk first.
  */
 import type { StorageEngine } from '@app/store';
 import { freeBytesIn, takesBytes } from '@app/store/adapters';
@@ -20,23 +20,23 @@ export interface StorageWatchPorts {
   readonly die: (why: string) => void;
   /** Free bytes on the directory's file system. */
   readonly freeBytes?: () => number;
-  /** Whether so many bytes can be written to the directory. */
+  /** Tests whether this many bytes can be written to the directory. */
   readonly takes?: (byteCount: number) => Promise<boolean>;
-  /** Whether a drill makes the disk appear full. */
+  /** Whether a drill is simulating a full disk. */
   readonly isFull?: () => boolean;
 }
 
-/** How often the engine's state is checked, ms. Writes fail at once. */
+/** Polling interval for the engine's state. Writes fail immediately, regardless of this interval. */
 const CHECK_MS = 100;
 const CHECK_SPACE_MS = 1_000;
-/** The pause after a trial write that failed: the next one may again write most of its bytes. */
+/** Delay after a failed trial write. It is long because each trial may write most of its bytes before it fails. */
 const NEXT_TRIAL_MS = 10_000;
 /** Free bytes needed for a restart: recovery rewrites a log segment, and then the log grows. */
 export const RESTART_FREE_BYTES = 64 * 1024 * 1024;
-/** Causes that free space may cure: the log's disk was full, or the table refused a write. */
+/** Error codes that freeing space may resolve: the log's disk was full, or the table rejected a write. */
 const FULL: ReadonlySet<unknown> = new Set(['ENOSPC', 'EDQUOT', 'STORE_RECORD_CORRUPT']);
 
-/** Returns a function that ends the watch. */
+/** Starts watching, and returns a function that stops it. */
 export function watchStorage(ports: StorageWatchPorts): () => void {
   const { engine, directory, log, die } = ports;
   const {

@@ -1,6 +1,6 @@
 /**
- * A store node with the tables of the films product, its admin port, and a watch on its storage. It reads no environment, catches
- * no signals and never ends the process, so tests can run all of it in their own.
+ * A store node with the film tables, its admin port and its storage watch. This module does not read the environment, handle
+ * signals or exit the process, so tests can run it in-process.
  */
 import { ADMIN_HOST, adminServer, faultRoutes, loopDelayRoute, type InjectableFaults } from '@app/admin-api';
 import { ConnectionLog } from '@app/logging';
@@ -24,31 +24,30 @@ import { watchStorage } from './storage-watch.js';
 
 export interface StoreProcessPorts {
   readonly configuration: StoreConfiguration;
-  /** The build that runs; default null, when a test runs the sources. */
+  /** The running release. Defaults to null, for tests that run the sources. */
   readonly release?: string | null;
-  /** Closed by `stop`, and when the start fails. */
+  /** Closed by `stop`, or if the start fails. */
   readonly opened: { readonly engine: StorageEngine; readonly recovery: Recovery };
   readonly adminToken: string;
-  /** Default: the system's. */
+  /** Defaults to the system clock. */
   readonly clock?: Clock;
-  /** Default: TCP without encryption. */
+  /** Defaults to unencrypted TCP. */
   readonly network?: TlsNetwork | null;
-  /** The clock and the disk, where faults can be injected into them. */
+  /** The clock and the disk, if they support fault injection. */
   readonly injectable?: Omit<InjectableFaults, 'links'>;
-  /** Default: none. */
   readonly tracing?: Tracing | null;
   readonly log: Logger;
-  /** Called when the node must not go on: the process has to end at once. */
+  /** Called on a fatal error. It must exit the process immediately. */
   readonly die: (why: string, error?: unknown) => void;
 }
 
 export interface StoreProcess {
   readonly ports: { readonly wire: number; readonly admin: number };
-  /** Lets calls in flight end, for at most `graceMs`, then closes everything. Settles when the data is closed. */
+  /** Waits up to `graceMs` for calls in flight, then closes everything. Resolves when the storage is closed. */
   stop(graceMs: number): Promise<void>;
 }
 
-/** Settles once the node serves. @throws the system's error when it cannot listen on one of its ports */
+/** Resolves once the node is serving. Rejects with the system error if it cannot listen on one of its ports. */
 export async function startStoreProcess({
   configuration,
   release = null,
@@ -80,7 +79,7 @@ export async function startStoreProcess({
     report: (report) => {
       logReport(log, report);
       connections.incoming(report);
-      // A node with a broken invariant would spread wrong state.
+      // A node with a broken invariant could replicate corrupt state.
       if (report.kind === 'handler-failed' && report.error instanceof InvariantViolation)
         die('an invariant is broken', report.error);
     },

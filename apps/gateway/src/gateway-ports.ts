@@ -1,7 +1,4 @@
-/**
- * Everything a gateway depends on: its identity (zone, id), services, time, randomness and secrets. main.ts supplies the real ones, tests
- * supply fakes.
- */
+/** The dependencies of a gateway. process/process-ports.ts supplies the real ones, and tests supply fakes. */
 import type { ErrorLog } from '@app/http';
 import type { CircuitModuleOptions } from '@app/circuit';
 import type { AccessPolicy, Tracing, TriptychError, ZoneId } from '@app/contracts';
@@ -17,42 +14,48 @@ import type { FilmIndex } from './catalog/film-index.js';
 
 export interface GatewayPorts {
   readonly gatewayId: string;
-  /** The build that runs; null when a test runs the sources. */
+  /** The running release, or null when a test runs the sources. */
   readonly release: string | null;
   readonly zone: ZoneId;
   readonly services: Services;
   /** The index to load the catalog into, if the services share it. Default: a new index. */
   readonly filmIndex?: FilmIndex;
-  /** How sessions record what they have seen; belongs to the store behind the services. */
+  /** The store-specific way in which sessions record what they have seen. */
   readonly sessionMemory: SessionMemory;
-  /** State machine of the services' circuits: opossum in a real process, our own in virtual time. */
+  /** The state machine of the service circuits: opossum in production, the built-in one in virtual time. */
   readonly circuitMachine: CircuitModuleOptions['machine'];
-  /** Why the gateway cannot serve requests now (ring unknown, no quorum reachable); null if it can. */
+  /** Returns the reason why the gateway cannot serve requests, such as an unknown ring or no reachable quorum, or null. */
   readonly obstacle: () => TriptychError | null;
-  /** State of the store connection for the admin API: epoch of the ring, circuits. */
+  /** Returns the state of the store connection for the admin API, including the ring's epoch and the circuits. */
   readonly storeState: () => Readonly<Record<string, unknown>>;
-  /** State of TLS between processes for the admin API; null if it is off. */
+  /** Returns the state of TLS between processes for the admin API, or null if TLS is off. */
   readonly tlsState?: () => TlsState | null;
-  /** Web origins whose pages may call the API, with the wildcards of `Cors`. */
+  /** Web origins that may call the API. See `Cors` for wildcards. */
   readonly corsOrigins: readonly string[];
-  /** Tells who sends a request; undefined: everybody is the same to this gateway. */
+  /** Undefined if access control is off. */
   readonly authenticator?: Authenticator;
   readonly accessPolicy: AccessPolicy;
-  /** Records requests and their calls; undefined: it is off. */
+  /** Undefined if tracing is off. */
   readonly tracing?: Tracing;
-  /** Counts what answers rest on, for the metrics. */
+  /** Counts the achieved consistency levels for the metrics. */
   readonly levels?: AchievedLevels;
-  /** What changes at run time. `current` is replaced at each change, so read it anew for each request. */
+  /** The runtime settings. Each change replaces `current`, so read it again for each request. */
   readonly settings: Pick<LiveSettings, 'current' | 'version'>;
-  /** The header in which a load balancer passes the client's address, in lower case. Its last entry counts: clients can write the others. */
+  /**
+   * The lowercase name of the header in which a load balancer passes the client's address. Only the last entry is used, because
+   * clients can forge the others.
+   */
   readonly addressHeader?: string | undefined;
-  /** Keys for retry tokens and cursors: the first one seals, all open. The same in every gateway of a cluster. */
+  /**
+   * Keys for retry tokens and cursors, shared by all gateways of a cluster. The first key seals new values, and any key opens
+   * them.
+   */
   readonly secrets: readonly SealSecret[];
   readonly clock: Clock;
   readonly random: Random;
   readonly log: Logger;
-  /** Logs failed and rejected requests. Default: `log`, which gets only unexpected failures. */
+  /** Logs failed and rejected requests. By default, only unexpected failures are written to `log`. */
   readonly errorLog?: ErrorLog;
-  /** How long a connection may be idle between requests, ms. */
+  /** Idle timeout of client connections. */
   readonly keepAliveMs: number;
 }

@@ -1,4 +1,4 @@
-/** Runs the round robin as a process of its own, so that it can be killed, paused and measured like the others. */
+/** Runs the round robin as a separate process, so that it can be killed, paused and measured like the other processes. */
 import { once } from 'node:events';
 import type { Server } from 'node:net';
 import { Cors, listenOnSharedPort } from '@app/http';

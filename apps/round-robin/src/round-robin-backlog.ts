@@ -8,13 +8,13 @@
 import type { Clock } from '@app/time';
 
 const PENDING_MAX = 24;
-/** With more, clients that wait for a second begin to time out before anything is rejected, ms. */
+/** With a higher threshold, clients with a one-second timeout would time out before any request is rejected. */
 const SLOW_MS = 200;
 
-/** The requests that wait for the response of one gateway. */
+/** The requests that are waiting for one gateway to respond. */
 export class Backlog {
   #pending = 0;
-  /** When the latest response arrived, if that response was slow; monotonic time, ms. */
+  /** Monotonic time of the latest response, if that response was slow. */
   #slowAtMs = -Infinity;
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}

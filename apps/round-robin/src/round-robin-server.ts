@@ -1,8 +1,9 @@
 /**
- * Stands in for a load balancer: sends each request to the next gateway, and to the one after it if the first refuses the connection.
+ * A minimal load balancer. It sends each request to the next gateway in turn, and tries one more gateway if the connection is
+ * refused.
  *
- * It balances requests, not connections: devices keep theirs open, and would fail with one gateway. A request that was sent is never
- * repeated, since its write may have been applied.
+ * It balances requests rather than connections, because clients keep their connections open and would otherwise depend on one
+ * gateway. A request that has been sent is never retried, because its write may have been applied.
  */
 import { Agent, createServer, request as httpRequest, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import {
@@ -27,13 +28,16 @@ export interface GatewayAddress {
 }
 
 export interface RoundRobinOptions {
-  /** How long a gateway may send nothing while a request waits for its answer, ms. Longer than a gateway's own deadlines. */
+  /** How long a gateway may stay silent while a request is waiting. It must exceed the gateway's own deadlines. */
   readonly answerTimeoutMs: number;
-  /** How long an event stream may be silent, ms. Gateways send a comment every 15 s, so one that does not is paused or cut off. */
+  /**
+   * How long an event stream may stay silent. Gateways send a comment every 15 s, so silence means that one is paused or
+   * unreachable.
+   */
   readonly streamTimeoutMs: number;
-  /** How long idle connections of clients stay open, ms. */
+  /** Idle timeout of client connections. */
   readonly keepAliveMs: number;
-  /** For its own refusals; the gateways have the same setting. */
+  /** Applies to the round robin's own error responses. The gateways have the same setting. */
   readonly cors: Cors;
   /** Called for each request that is rejected because of overload. */
   readonly onOverload: (method: string) => void;
@@ -51,7 +55,7 @@ const DEFAULTS: RoundRobinOptions = {
  */
 const HEADERS_MAX_BYTES = 32 * 1024;
 
-/** Headers about one connection, which are not forwarded (RFC 9110, 7.6.1). */
+/** Hop-by-hop headers, which are not forwarded (RFC 9110, 7.6.1). */
 const CONNECTION_HEADERS = new Set([
   'connection',
   'keep-alive',
@@ -89,7 +93,8 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     });
     const settle = backlog.add();
     const leave = () => {
-      // A gateway may answer before it has read the whole body. The client can read the answer only once it has sent the rest.
+      // A gateway may respond before it has read the whole body. Discard the rest, because the client may not read until it has
+      // sent it.
       incoming.unpipe(upstream).resume();
       upstream.destroy();
     };
@@ -130,7 +135,7 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
     else upstream.end();
   }
 
-  // The gateways refuse a missing host and unknown expectations with a problem.
+  // The gateways reject a missing Host header and unknown expectations with a problem response.
   const serverOptions = { keepAliveTimeout: keepAliveMs, requireHostHeader: false, maxHeaderSize: HEADERS_MAX_BYTES };
   const server = createServer(serverOptions, (incoming, outgoing) => {
     turn = (turn + 1) % gateways.length;
@@ -169,13 +174,16 @@ function requestHeadersOf(incoming: IncomingMessage, { host, port }: GatewayAddr
   return headers;
 }
 
-/** @param rawHeaders names and values in turn @param rechunked whether Node frames the body again */
+/**
+ * @param rawHeaders alternating names and values
+ * @param rechunked whether Node applies its own transfer encoding to the body
+ */
 function endToEnd(rawHeaders: readonly string[], connection: string | undefined, rechunked: boolean): string[] {
   const named = connection === undefined ? [] : connection.toLowerCase().split(/\s*,\s*/);
   const headers: string[] = [];
   for (let index = 0; index < rawHeaders.length; index += 2) {
     const name = (rawHeaders[index] as string).toLowerCase();
-    // Node has answered `Expect: 100-continue`.
+    // Node has already responded to `Expect: 100-continue`.
     if (name === 'expect' && rawHeaders[index + 1]?.toLowerCase() === '100-continue') continue;
     if (CONNECTION_HEADERS.has(name) || named.includes(name) || (rechunked && name === 'transfer-encoding')) continue;
     headers.push(rawHeaders[index] as string, rawHeaders[index + 1] as string);
@@ -198,8 +206,8 @@ const OVERLOADED: Refusal = {
 };
 
 /**
- * Answers like the gateways: with a problem, which an EventSource gets as an event, because it would give up for good on any other
- * status.
+ * Sends a problem response, as a gateway would. An EventSource receives it as an event with status 200, because any other status
+ * stops it from reconnecting.
  */
 function refuseWith(
   incoming: IncomingMessage,

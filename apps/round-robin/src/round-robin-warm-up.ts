@@ -9,7 +9,7 @@ const HOST = '127.0.0.1';
 const ROUNDS = 1_000;
 const TIMEOUT_MS = 2_000;
 
-/** @throws the system's error if it cannot listen on loopback */
+/** Rejects with the system error if it cannot listen on loopback. */
 export async function warmUpRoundRobin(): Promise<WarmUpCounts> {
   const stub = createServer((request, response) => {
     request.resume().on('end', () => response.setHeader('content-type', 'application/json').end('{}'));

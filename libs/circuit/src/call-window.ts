@@ -1,10 +1,10 @@
 /**
- * The calls that a circuit's rates are computed over: the last few seconds, or the last few calls. Both are rings of fixed size with
- * running sums. Refused: keeping the calls or their latencies, as opossum does.
+ * The sliding window over which a circuit computes its rates: either the last few seconds or the last few calls. Both kinds are
+ * fixed-size ring buffers with running sums. Unlike opossum, they store no latencies or call objects.
  */
 import type { CallWindowPolicy, CircuitPolicy } from './circuit-policy.js';
 
-/** What the window holds now; all are counts of judged calls. */
+/** Counts of the calls that are currently in the window. */
 export interface WindowReading {
   readonly calls: number;
   readonly failures: number;
@@ -17,20 +17,20 @@ export interface CallWindow {
   clear(): void;
 }
 
-/** @param nowMs monotonic; the first bucket of a time window begins here */
+/** @param nowMs the monotonic time at which the first bucket of a time window begins */
 export function callWindow(policy: CallWindowPolicy, nowMs: number): CallWindow {
   return policy.kind === 'time' ? new TimeWindow(policy, nowMs) : new CountWindow(policy.callCount);
 }
 
-/** Whether the window is reason to open the circuit. Checked on bad calls only: a good call never opens a circuit. */
+/** Returns whether the circuit should open. It is checked only after bad calls, so a good call never opens a circuit. */
 export function isTripped(window: WindowReading, policy: CircuitPolicy): boolean {
   if (window.calls < policy.volumeThreshold) return false;
-  // Division, because 7 / 100 is exactly 0.07, while 0.07 * 100 is more than 7.
+  // Divide rather than multiply: in floating point, 7 / 100 equals 0.07, but 0.07 * 100 exceeds 7.
   if (window.failures / window.calls >= policy.failureRateThreshold) return true;
   return policy.slow !== undefined && window.slowCalls / window.calls >= policy.slow.rateThreshold;
 }
 
-/** Returned by `read` as it is: one object for the window's life, so judging a call allocates nothing. */
+/** `read` always returns this same object, so that recording a call allocates nothing. */
 interface Sums {
   calls: number;
   failures: number;
@@ -44,7 +44,7 @@ class TimeWindow implements CallWindow {
   /** Three counts per bucket: calls, failures, slow calls. */
   readonly #buckets: Uint32Array;
   readonly #sums: Sums = { calls: 0, failures: 0, slowCalls: 0 };
-  /** Buckets begun since the window began; the current one is at this index modulo `bucketCount`. */
+  /** Number of buckets since the window began. The current bucket is at this index modulo `bucketCount`. */
   #epoch = 0;
 
   constructor(policy: { readonly durationMs: number; readonly bucketCount: number }, nowMs: number) {

@@ -1,23 +1,26 @@
-/** The state machine behind a circuit: may this call go out, and what did it prove? Observables are for guarded-circuit.ts. */
+/** The state machine of a circuit, which admits calls and records their outcomes. guarded-circuit.ts handles the Observables. */
 import type { Evidence } from './call-outcome.js';
 import type { WindowReading } from './call-window.js';
 import type { CircuitState, CircuitStatistics } from './circuit.js';
 
 export interface CircuitMachine {
   readonly name: CircuitStatistics['machine'];
-  /** The state that a call made at `nowMs` would find. */
+  /** Returns the state that a call at `nowMs` would encounter. */
   stateAt(nowMs: number): CircuitState;
-  /** Asks to let one call out. Returns a ticket for `settle`, or REFUSED. A call counts only until the next change of state. */
+  /**
+   * Requests admission for one call, and returns a ticket for `settle`, or REFUSED. A ticket is valid until the next state
+   * change.
+   */
   admit(nowMs: number): number;
-  /** `slow`: the call took at least the policy's `slow.callMs`. */
+  /** Records an outcome. `slow` means that the call took at least the policy's `slow.callMs`. */
   settle(ticket: number, evidence: Evidence, failed: boolean, slow: boolean, nowMs: number): void;
-  /** The result is valid until the next call of any method here. */
+  /** The result is valid only until the next method call on this machine. */
   read(nowMs: number): WindowReading;
-  /** Frees timers. Only `stateAt` and `read` may be called afterwards. */
+  /** Cancels the timers. Only `stateAt` and `read` may be called afterwards. */
   stop(): void;
 }
 
 export const REFUSED = -1;
 
-/** Called once the machine is in the new state, so a listener may use the circuit again. */
+/** Called after the machine has entered the new state, so a listener may safely use the circuit. */
 export type TransitionListener = (from: CircuitState, to: CircuitState) => void;

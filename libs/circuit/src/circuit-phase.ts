@@ -1,9 +1,9 @@
 /**
- * The decisions of our own state machine as pure functions: (phase, event, now) -> phase. An unchanged phase is returned as the same
- * object, so a closed circuit allocates nothing per call. An open phase ends when somebody asks after its time is up, so no timer is
- * needed.
+ * The built-in state machine, as pure functions: (phase, event, now) -> phase. An unchanged phase is returned as the same object,
+ * so a closed circuit allocates nothing per call. An open phase expires when it is next queried, so no timer is needed.
  *
- * A call's outcome counts only in the generation it began in: a call that began before the circuit opened is not a probe.
+ * An outcome counts only in the generation in which its call began. A call that began before the circuit opened is therefore not
+ * a probe.
  */
 import type { Evidence } from './call-outcome.js';
 import type { CircuitPolicy } from './circuit-policy.js';
@@ -26,14 +26,18 @@ export function phaseAt(phase: CircuitPhase, nowMs: number): CircuitPhase {
   return { state: 'half-open', generation: phase.generation + 1, probesOut: 0, probesGood: 0 };
 }
 
-/** Admits a call, or returns null to refuse it. `phase` must be current (see `phaseAt`). */
+/** Returns the phase after admitting a call, or null to reject the call. `phase` must be current (see `phaseAt`). */
 export function admitted(phase: CircuitPhase, policy: CircuitPolicy): CircuitPhase | null {
   if (phase.state === 'closed') return phase;
   if (phase.state === 'open' || phase.probesOut + phase.probesGood >= policy.probeCount) return null;
   return { ...phase, probesOut: phase.probesOut + 1 };
 }
 
-/** Records the end of a call. @param generation of the phase that admitted it   @param tripped whether the window is reason to open */
+/**
+ * Returns the phase after a call has ended.
+ * @param generation the generation of the phase that admitted the call
+ * @param tripped whether the window has reached a threshold
+ */
 export function settled(
   phase: CircuitPhase,
   generation: number,

@@ -9,28 +9,37 @@ import { judgeCoordinator, type ErrorVerdict } from './call-outcome.js';
 
 export interface CircuitPolicy {
   /**
-   * How long a call may take, ms, > 0. Keep it below the callers' deadlines, or a dependency that hangs never opens the circuit. It is read
-   * for each call, so a getter can change it while calls are in flight, and so is `slow.callMs`.
+   * Timeout of a call, in ms, > 0. Keep it below the callers' deadlines, or a hanging dependency never opens the circuit. This
+   * field and `slow.callMs` are read for each call, so a getter can change them while calls are in flight.
    */
   readonly timeoutMs: number;
   /**
-   * What must happen within `timeoutMs`. 'end': completion, for single answers and short streams. 'first-value': the first value or
-   * completion, for endless streams; what happens after that is not judged. Either way the permit is held until the call ends.
+   * What must happen within `timeoutMs`. With 'end', for single values and short streams, the call must complete. With
+   * 'first-value', for endless streams, it must emit or complete, and later events do not affect the circuit. In both cases, the
+   * call holds its permit until it ends.
    */
   readonly timeoutUntil: 'end' | 'first-value';
-  /** Permits: calls in flight at once, a count >= 1; more are rejected. A hanging dependency fills (calls a second) x `timeoutMs`. */
+  /**
+   * Maximum number of concurrent calls (permits), >= 1. Further calls are rejected. A hanging dependency uses call rate x
+   * `timeoutMs` permits.
+   */
   readonly capacity: number;
-  /** The calls that the rates are computed over. A shorter window reacts sooner, and to less. */
+  /** The window over which the rates are computed. A shorter window reacts faster, and to smaller disturbances. */
   readonly window: CallWindowPolicy;
-  /** Judged calls that the window must hold before a rate can open the circuit, a count >= 1. */
+  /** Minimum number of calls in the window before the circuit can open, >= 1. */
   readonly volumeThreshold: number;
-  /** Share of failures and timeouts among the judged calls that opens the circuit, in (0, 1]. */
+  /** The fraction of failures and timeouts that opens the circuit, in (0, 1]. */
   readonly failureRateThreshold: number;
-  /** Calls of `callMs` or longer are slow; the circuit opens when their share reaches `rateThreshold`, in (0, 1]. Default: none are. */
+  /**
+   * Opens the circuit when the fraction of calls that take at least `callMs` reaches `rateThreshold`, in (0, 1]. Off by default.
+   */
   readonly slow?: { readonly callMs: number; readonly rateThreshold: number };
-  /** How long an open circuit refuses all calls before it lets probes through, ms, > 0. */
+  /** How long an open circuit rejects all calls before it admits probes, in ms, > 0. */
   readonly openMs: number;
-  /** Probes of a half-open circuit, a count >= 1. It closes when all succeed, and reopens at a bad one. A neutral one is replaced. */
+  /**
+   * Number of probes in the half-open state, >= 1. The circuit closes if all succeed, and reopens if one is bad. A neutral probe
+   * is replaced.
+   */
   readonly probeCount: number;
   /** Classifies an error of the call; `judgeByErrorTable` by default. If it throws, the call counts as a failure. */
   readonly judge?: (error: unknown) => ErrorVerdict;
@@ -39,13 +48,14 @@ export interface CircuitPolicy {
 export type CallWindowPolicy =
   /** The last `durationMs`, in `bucketCount` equal buckets that expire one by one. */
   | { readonly kind: 'time'; readonly durationMs: number; readonly bucketCount: number }
-  /** The last `callCount` judged calls, however old. */
+  /** The last `callCount` calls, regardless of their age. */
   | { readonly kind: 'count'; readonly callCount: number };
 
 /**
- * Reads from one store node. The client hedges after some 60 ms, so 1.5 s is not how long a caller waits but when a call proves the node at
- * fault. After half a second, a machine that stalls for a moment would time out calls to every replica. 512 permits carry 340 reads a
- * second into a hanging node. One second open: a restarted node is soon in use again.
+ * For reads from one store node. The client hedges after about 60 ms, so callers do not wait for the 1.5 s timeout; it only
+ * determines when the node is considered faulty. With 0.5 s, a brief stall of the local machine would time out the calls to every
+ * replica. 512 permits absorb 340 reads per second to a hanging node. The circuit stays open for only a second, so that a
+ * restarted node is soon used again.
  */
 export const storeRead: CircuitPolicy = Object.freeze({
   timeoutMs: 1_500,
@@ -59,12 +69,15 @@ export const storeRead: CircuitPolicy = Object.freeze({
   judge: judgeCoordinator,
 });
 
-/** As `storeRead`, but a separate circuit: a node whose disk fails may still read well. Slowness is ignored: it may be another's. */
+/**
+ * Like `storeRead`, but separate, because a node with a failing disk may still serve reads. Slow calls are ignored, because
+ * another replica may be the cause.
+ */
 export const storeWrite: CircuitPolicy = Object.freeze({ ...storeRead });
 
 /**
- * A lookup, or a batch of them, at a service behind the gateway, within a page's 300 ms. A page can do without one of its parts, so a call
- * that takes most of its time is as bad as one that fails.
+ * For a lookup, or a batch of lookups, within a page's 300 ms deadline. A page can be served without one of its parts, so a call
+ * that takes most of that time is as bad as a failure.
  */
 export const serviceRead: CircuitPolicy = Object.freeze({
   timeoutMs: 250,
@@ -79,7 +92,7 @@ export const serviceRead: CircuitPolicy = Object.freeze({
   judge: judgeCoordinator,
 });
 
-/** @throws InvariantViolation on invalid settings: a programming mistake, found at startup */
+/** @throws InvariantViolation if the policy is invalid, which is a programming error that surfaces at startup */
 export function assertPolicy(policy: CircuitPolicy): void {
   const { timeoutMs, openMs, capacity, volumeThreshold, probeCount, failureRateThreshold, window, slow } = policy;
   assertDurations({ timeoutMs, openMs });
@@ -98,7 +111,7 @@ export function assertPolicy(policy: CircuitPolicy): void {
   }
 }
 
-/** Node's timers hold at most 2^31 - 1 ms; a longer delay would fire at once. */
+/** Node's timers support at most 2^31 - 1 ms. A longer delay would fire immediately. */
 export const isDuration = (ms: number): boolean => ms > 0 && ms <= 2_147_483_647;
 export const isCount = (count: number): boolean => Number.isInteger(count) && count >= 1;
 const isRate = (rate: number): boolean => rate > 0 && rate <= 1;

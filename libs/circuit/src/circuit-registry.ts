@@ -1,4 +1,7 @@
-/** One circuit per dependency and instance, so that a dead node does not block its siblings. Made on first use, kept until retired. */
+/**
+ * Holds one circuit per dependency and instance, so that a dead node does not block the others. Circuits are created on first
+ * use.
+ */
 import { assert } from '@app/contracts';
 import { Subject, type Observable } from 'rxjs';
 import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
@@ -6,17 +9,17 @@ import type { Circuit, Transition } from './circuit.js';
 
 export type CircuitPolicies = Readonly<Record<string, CircuitPolicy>>;
 
-/** Chooses the state machine: `ownCircuit` on a clock, or `opossumCircuit`. */
+/** Creates a circuit, with either `ownCircuit` or `opossumCircuit`. */
 export type CircuitMaker = (name: string, policy: CircuitPolicy) => Circuit;
 
 export class CircuitRegistry {
   readonly #circuits = new Map<string, Circuit>();
   readonly #transitions = new Subject<Transition>();
-  /** State changes of all circuits, including later ones; hot, completes at `stop`. */
+  /** State changes of all current and future circuits. Hot; completes at `stop`. */
   readonly transitions$: Observable<Transition> = this.#transitions.asObservable();
   #stopped = false;
 
-  /** @throws InvariantViolation on an invalid policy, or a dependency's name that contains a slash */
+  /** @throws InvariantViolation if a policy is invalid, or a dependency's name contains a slash */
   constructor(
     private readonly policies: CircuitPolicies,
     private readonly make: CircuitMaker,
@@ -27,7 +30,10 @@ export class CircuitRegistry {
     }
   }
 
-  /** The same circuit each time. @throws InvariantViolation when the dependency has no policy, or the registry has stopped */
+  /**
+   * Returns the circuit, creating it if necessary.
+   * @throws InvariantViolation if the dependency has no policy, or the registry has stopped
+   */
   circuit(dependency: string, instance?: string): Circuit {
     const name = nameOf(dependency, instance);
     const known = this.#circuits.get(name);
@@ -41,14 +47,14 @@ export class CircuitRegistry {
     return circuit;
   }
 
-  /** Stops and forgets the circuit of an instance that is gone for good. Does nothing if there is none. */
+  /** Stops and removes the circuit of an instance that has been permanently removed. Does nothing if there is no such circuit. */
   retire(dependency: string, instance?: string): void {
     const name = nameOf(dependency, instance);
     this.#circuits.get(name)?.stop();
     this.#circuits.delete(name);
   }
 
-  /** The circuits that exist now, in the order they were made. */
+  /** Returns the current circuits in order of creation. */
   all(): readonly Circuit[] {
     return [...this.#circuits.values()];
   }

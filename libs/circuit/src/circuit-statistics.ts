@@ -3,8 +3,8 @@ import { Observable } from 'rxjs';
 import type { Circuit, CircuitStatistics } from './circuit.js';
 
 /**
- * Emits a snapshot at once, at each state change, and every `everyMs` (> 0); completes when the circuit stops. Cold: each subscription has
- * its own timer, which unsubscribing cancels.
+ * Emits a snapshot immediately, at each state change, and every `everyMs` (> 0). Completes when the circuit stops. Cold: each
+ * subscription has its own timer, which unsubscribing cancels.
  */
 export function watchStatistics(circuit: Circuit, clock: Clock, everyMs: number): Observable<CircuitStatistics> {
   return new Observable((subscriber) => {

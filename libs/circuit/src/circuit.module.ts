@@ -9,7 +9,7 @@ import { ownCircuit } from './own-circuit.js';
 export interface CircuitModuleOptions {
   readonly policies: CircuitPolicies;
   readonly machine: CircuitStatistics['machine'];
-  /** For the machine `own` only; the system clock by default. */
+  /** Used only by the `own` machine. Defaults to the system clock. */
   readonly clock?: Clock;
 }
 
@@ -27,7 +27,7 @@ export class CircuitModule implements OnApplicationShutdown {
     };
   }
 
-  /** Runs after the last request has been answered: draining still needs the circuits. */
+  /** Runs after the last response has been sent, because requests still need the circuits during a drain. */
   onApplicationShutdown(): void {
     this.registry.stop();
   }

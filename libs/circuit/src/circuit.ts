@@ -1,6 +1,6 @@
 /**
- * A circuit breaker for Observables. It stands between callers and one dependency: it lets calls through while the dependency is
- * healthy, refuses them for a while when it is not, and limits how many a hanging dependency can hold up.
+ * A circuit breaker for Observables, placed between callers and one dependency. It passes calls through while the dependency is
+ * healthy, rejects them for a while when it is not, and limits how many calls a hanging dependency can hold.
  *
  *                 a bad call, and a rate at its threshold
  *        closed ─────────────────────────────────────────> open
@@ -9,9 +9,11 @@
  *          └───────────────────────── half-open <──────────┘  │
  *                                         └───────────────────┘
  *
- * This is the port. Two state machines implement it, opossum's and our own, under one contract suite (testing/circuit-contract.ts).
+ * This file defines the port. Two state machines implement it, opossum's and a built-in one, and both pass
+ * testing/circuit-contract.ts.
  *
- * Refused: the usual `from(breaker.fire())`. A promise cannot see its caller leave, so abandoned calls keep running and keep their permits.
+ * The usual `from(breaker.fire())` is not enough. A promise cannot be cancelled, so abandoned calls would keep running and keep
+ * their permits.
  */
 import type { Observable, OperatorFunction } from 'rxjs';
 import type { CallOutcome } from './call-outcome.js';
@@ -21,36 +23,43 @@ import type { CircuitPolicy } from './circuit-policy.js';
 export type CircuitState = 'closed' | 'open' | 'half-open';
 
 export interface Circuit {
-  /** The dependency, or dependency/instance: used in errors, logs and metrics. */
+  /** `dependency` or `dependency/instance`. It appears in errors, logs and metrics. */
   readonly name: string;
   readonly policy: CircuitPolicy;
 
   /**
-   * Protects `call$`. Cold: each subscription is one call, which is subscribed once if admitted, passed on unchanged, and judged
-   * once (call-outcome.ts).
+   * Protects `call$`. Cold: each subscription is one call. If the call is admitted, `call$` is subscribed once, its notifications
+   * are forwarded unchanged, and one outcome is recorded (call-outcome.ts).
    *
-   * Unsubscribing tears `call$` down and returns the permit. Before the first value the call counts as cancelled, which proves
-   * nothing; a cancelled probe leaves the circuit half-open. After a value it counts as a success, since that is how `first()` and
-   * `firstValueFrom` leave.
+   * Unsubscribing tears down `call$` and releases the permit. Before the first value, this counts as cancelled, which is neutral;
+   * a cancelled probe leaves the circuit half-open. After a value, it counts as a success, because `first()` and `firstValueFrom`
+   * unsubscribe at that point.
    *
-   * The permit is always returned before the caller sees the call end, so a retry does not compete with itself.
+   * The permit is always released before the caller is notified of the end, so a retry does not compete with its own previous
+   * attempt.
    *
-   * Errors besides those of `call$`; only the timeout counts against the dependency:
-   * - CIRCUIT_OPEN {circuit, state, retryAfterMs}: not subscribed; the circuit is open, or half-open with all probes in flight
-   * - CIRCUIT_SATURATED {circuit, capacity}: not subscribed; all permits are in use
-   * - CIRCUIT_TIMEOUT {circuit, timeoutMs}: `call$` was torn down; it may still have taken effect
+   * The circuit adds these errors, of which only the timeout counts against the dependency:
+   * - CIRCUIT_OPEN {circuit, state, retryAfterMs}: the circuit is open, or half-open with all probes in flight. `call$` was not
+   *   subscribed.
+   * - CIRCUIT_SATURATED {circuit, capacity}: all permits are in use. `call$` was not subscribed.
+   * - CIRCUIT_TIMEOUT {circuit, timeoutMs}: `call$` was torn down, but may still have taken effect.
    */
   protect<T>(call$: Observable<T>): Observable<T>;
 
-  /** The state that a call made now would find. */
+  /** The state that a new call would encounter. */
   readonly state: CircuitState;
 
-  /** Hot; completes at `stop`. Our own machine turns half-open at the first call after `openMs`, so `state` may show that earlier. */
+  /**
+   * Hot; completes at `stop`. The built-in machine emits half-open only at the first call after `openMs`, so `state` may show it
+   * earlier.
+   */
   readonly transitions$: Observable<Transition>;
 
   statistics(): CircuitStatistics;
 
-  /** Call when the dependency is gone for good. Refuses new calls with CIRCUIT_OPEN; those in flight no longer count. Idempotent. */
+  /**
+   * Stops the circuit permanently. New calls fail with CIRCUIT_OPEN, and calls in flight no longer affect the state. Idempotent.
+   */
   stop(): void;
 }
 
@@ -58,7 +67,7 @@ export interface Transition {
   readonly circuit: string;
   readonly from: CircuitState;
   readonly to: CircuitState;
-  /** Wall time, ms since 1970. */
+  /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
 }
 
@@ -67,9 +76,11 @@ export interface CircuitStatistics {
   readonly machine: 'own' | 'opossum';
   readonly state: CircuitState;
   readonly inFlight: number;
-  /** The calls that the rates are computed over. While the circuit is not closed: those that opened it, until they expire. */
+  /**
+   * The sliding window. While the circuit is open or half-open, it contains the calls that opened the circuit, until they expire.
+   */
   readonly window: WindowReading;
-  /** Calls by outcome since the circuit was made; only ever grows. */
+  /** Cumulative number of calls by outcome. */
   readonly totals: Readonly<Record<CallOutcome, number>>;
 }
 

@@ -1,10 +1,10 @@
 /**
- * The part of a circuit that handles Observables: permits, timeouts, teardown and callers who leave. A state machine
- * (circuit-machine.ts) decides which calls may go out and what their outcomes mean; this part is the same for both.
+ * The part of a circuit that handles Observables: permits, timeouts, teardown and cancellation. It is shared by both state
+ * machines (circuit-machine.ts), which decide whether to admit a call and what its outcome means.
  *
- * This is a hot path: one Observable and one Subscriber per call, no promise, no operator, no timer of its own. `ProtectedCall`
- * extends rxjs's Subscriber, as rxjs's own operators do, because only a subscriber that exists before the source is subscribed can
- * stop a source that emits synchronously without end.
+ * This is a hot path, so a call allocates one Observable and one `ProtectedCall`, but no promise, operator or timer.
+ * `ProtectedCall` is both an Observer and a Subscription. RxJS passes such an object to the source without wrapping it, so the
+ * call can be cancelled even before `subscribe` returns, which is the only way to stop a synchronous, endless source.
  */
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -15,7 +15,10 @@ import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
 import type { Circuit, CircuitState, CircuitStatistics, Transition } from './circuit.js';
 import { TimeoutQueue, type TimedCall } from './timeout-queue.js';
 
-/** Share of `timeoutMs` after which a "deadline exceeded" error counts as our timeout: it may arrive just before our own timer fires. */
+/**
+ * After this fraction of `timeoutMs`, a "deadline exceeded" error counts as a timeout, because it can arrive just before the
+ * circuit's timer.
+ */
 const NEARLY_ALL = 0.95;
 
 export class GuardedCircuit implements Circuit {
@@ -49,7 +52,7 @@ export class GuardedCircuit implements Circuit {
   }
 
   get state(): CircuitState {
-    // A closed circuit does not change with time, so the clock need not be read. The store client asks this of every node on every request.
+    // A closed circuit does not change with time, so skip the clock. The store client reads every node's state on every request.
     return this.#isClosed ? 'closed' : this.#machine.stateAt(this.clock.monotonicMs());
   }
 
@@ -72,7 +75,7 @@ export class GuardedCircuit implements Circuit {
     this.#transitions.complete();
   }
 
-  /** Called once by each admitted call, with its outcome. */
+  /** Records the outcome of an admitted call. Each call does this exactly once. */
   judge(ticket: number, outcome: CallOutcome, beganMs: number): void {
     this.#totals[outcome]++;
     if (this.#stopped) return;
@@ -107,7 +110,7 @@ export class GuardedCircuit implements Circuit {
       return;
     }
     if (subscriber.closed) {
-      // A listener to the state change that this call caused has unsubscribed it.
+      // Admitting the call changed the state, and a listener to that change unsubscribed the caller.
       this.#machine.settle(ticket, 'none', false, false, nowMs);
       return;
     }
@@ -159,7 +162,7 @@ class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
     const { timeouts } = this.#circuit;
     timeouts.add(this);
     call$.subscribe(this);
-    // After subscribing: a call that has already ended needs no timer.
+    // Start the timer after subscribing, because a call that ended synchronously does not need one.
     timeouts.startTimer();
   }
 
@@ -217,7 +220,7 @@ class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
     }
   }
 
-  /** Returns the permit, then judges the call, all before the caller sees it end. */
+  /** Releases the permit and then records the outcome. Both happen before the caller is notified. */
   #end(outcome: CallOutcome): void {
     if (this.#over) return;
     this.#over = true;

@@ -1,23 +1,22 @@
 /**
- * A circuit with opossum as its state machine. Real time only: opossum reads the system clock and sets its own timers.
+ * A circuit that uses opossum as its state machine. It runs only in real time, because opossum uses the system clock and its own
+ * timers.
  *
- * opossum keeps the rolling failure rate, the volume threshold, and the open state with its timer. It is told how calls ended but
- * never runs them, because opossum 10.0.0 gets these wrong when it does (opossum-defects.spec.ts shows each):
- * - an Observable counts as a success without being subscribed
- * - when a caller leaves, the call keeps running, keeps its permit, and later counts as a timeout
- * - one timeout aborts the other calls, through a shared AbortController
- * - calls rejected for lack of permits count as failures, and errors that `errorFilter` lets pass as successes
- * - half-open allows a single probe; if that never ends, the circuit never closes
- * - calls in flight and refused calls dilute the failure rate, and old failures still count after it closes
+ * opossum tracks the rolling failure rate, the volume threshold, and the open state with its timer. It receives the outcomes of
+ * calls but never runs them, because opossum 10.0.0 has these defects when it does (opossum-defects.spec.ts demonstrates each):
+ * - An Observable counts as a success without being subscribed.
+ * - A cancelled call keeps running, keeps its permit, and later counts as a timeout.
+ * - One timeout aborts the other calls, through a shared AbortController.
+ * - Calls rejected for lack of permits count as failures, and errors that match `errorFilter` count as successes.
+ * - The half-open state allows a single probe. If that probe never ends, the circuit never closes.
+ * - Calls in flight and rejected calls dilute the failure rate, and old failures still count after the circuit closes.
  *
- * Refused: racing each call against an "abandoned" subject, which makes every abandoned call a success; and a fork, which would
- * have to replace most of opossum.
- *
- * Three workarounds:
- * - Outcomes are reported through thenables that settle synchronously, so a call is judged before its caller sees it end. This
- *   depends on opossum's internals: run the contract suite after every upgrade.
- * - The window is rotated through `rotateBucketController` when there is something to record, instead of by an interval.
- * - Count windows and slow calls, which opossum lacks, are tracked in our own window (call-window.ts), which calls `open()`.
+ * Racing each call against an "abandoned" subject would count every cancelled call as a success, and a fork would have to replace
+ * most of opossum. This file uses three workarounds instead:
+ * - Outcomes are reported through thenables that settle synchronously, so they are recorded before the caller is notified. This
+ *   relies on opossum's internals, so run the contract suite after every upgrade.
+ * - The window is rotated on demand through `rotateBucketController`, instead of by an interval timer.
+ * - opossum lacks count windows and slow calls, so a separate window (call-window.ts) tracks them and triggers `open()`.
  */
 import { EventEmitter } from 'node:events';
 import { systemClock } from '@app/time';
@@ -67,7 +66,7 @@ class OpossumMachine implements CircuitMachine {
     this.#breaker = new CircuitBreaker((outcome: Promise<void>) => outcome, {
       name,
       timeout: false,
-      // opossum opens above its threshold, we open at it. The difference is too small to matter below 10^9 calls.
+      // opossum opens above its threshold, but a circuit must open at the threshold. The offset is harmless below 10^9 calls.
       errorThresholdPercentage: 100 * policy.failureRateThreshold - 1e-9,
       volumeThreshold: policy.volumeThreshold,
       resetTimeout: policy.openMs,
@@ -121,7 +120,7 @@ class OpossumMachine implements CircuitMachine {
     this.#rotateDue(nowMs);
     const fired = this.#breaker.fire(failed ? FAILED : SUCCEEDED);
     if (failed) fired.catch(() => {});
-    // opossum keeps a number per call for percentiles, even when they are switched off.
+    // opossum stores the latency of every call, even if percentiles are disabled.
     this.#breaker.status.window[0]!.latencyTimes.length = 0;
   }
 
@@ -150,7 +149,10 @@ class OpossumMachine implements CircuitMachine {
   }
 }
 
-/** Outcomes that opossum processes at once, since it calls `then` on anything that has one. The contract suite's first clause checks it. */
+/**
+ * Thenables that opossum processes synchronously, because it calls `then` on any object. The contract suite's first test verifies
+ * this.
+ */
 const FAILURE = new Error('a call failed');
 const SUCCEEDED = {
   then(callback: () => void) {

@@ -1,6 +1,6 @@
 /**
- * A circuit on our own state machine: circuit-phase.ts over the windows of call-window.ts. It runs on an injected clock, so it behaves in
- * virtual time exactly as in production. It needs no timer while idle or open, and costs about half as much per call as opossum.
+ * A circuit with the built-in state machine (circuit-phase.ts and call-window.ts). It uses an injected clock, so it behaves the
+ * same in virtual time as in production. It needs no timer while idle or open, and costs about half as much per call as opossum.
  */
 import type { Clock } from '@app/time';
 import type { Evidence } from './call-outcome.js';
@@ -62,7 +62,7 @@ class OwnMachine implements CircuitMachine {
     const from = this.#phase.state;
     this.#phase = next;
     if (next.state === from) return;
-    // The calls that opened the circuit say nothing about the dependency that came back.
+    // The calls that opened the circuit no longer reflect the health of the recovered dependency.
     if (next.state === 'closed') this.#window.clear();
     this.#onTransition(from, next.state);
   }

@@ -1,15 +1,15 @@
 /**
- * The timeouts of all calls in flight, with one timer between them. They all have the same length, so calls fall due in the order they
- * began: a linked list, and a timer for its head. A call that ends in time leaves the timer alone.
+ * Tracks the timeouts of many calls with a single timer. All calls have the same timeout, so they expire in the order in which
+ * they began. The queue is a linked list with a timer for its head, and a call that ends in time does not touch the timer.
  *
- * Refused: a timer per call. Setting and clearing one costs up to 0.7 us on Node, more than the rest of a circuit. The price is that the
- * timer may outlive the last call, by less than the timeout.
+ * A timer per call would cost up to 0.7 us to set and clear, which is more than the rest of a circuit. The drawback is that the
+ * shared timer can outlive the last call by up to one timeout.
  */
 import { afterReading, type Cancel, type Clock } from '@app/time';
 
-/** A call in flight, or waiting; the links belong to the queue. */
+/** A running or waiting call. Only the queue may change the links. */
 export interface TimedCall {
-  /** Monotonic, ms. */
+  /** Monotonic time of expiry. */
   readonly dueMs: number;
   older: TimedCall | null;
   younger: TimedCall | null;
@@ -35,7 +35,7 @@ export class TimeoutQueue {
     this.youngest = call;
   }
 
-  /** Call once for each call added. */
+  /** Removes a call. Call it exactly once for each added call. */
   remove(call: TimedCall): void {
     if (call.older === null) this.oldest = call.younger;
     else call.older.younger = call.younger;
@@ -52,7 +52,7 @@ export class TimeoutQueue {
     this.#cancelTimer = afterReading(this.#clock, nowMs, Math.max(0, this.oldest.dueMs - nowMs), () => this.#run());
   }
 
-  /** From now on no timer outlives the last call. */
+  /** Ensures that the timer is cancelled as soon as the queue is empty. */
   close(): void {
     this.#closing = true;
     if (this.oldest === null) this.#stopTimer();

@@ -1,4 +1,4 @@
-/** `@triptych-queue/triptych/circuit`: circuit breakers for Observables, and the operators around them (docs/CIRCUITS.md). */
+/** `@triptych-queue/triptych/circuit`: circuit breakers and related operators for Observables (docs/extend/circuits.md). */
 export {
   briefRetry,
   Bulkhead,

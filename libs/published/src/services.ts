@@ -1,4 +1,7 @@
-/** `@triptych-queue/triptych/services`: hosts a service of your own for the gateways, and calls hosted ones (docs/SERVICES.md). */
+/**
+ * `@triptych-queue/triptych/services`: host a custom service for the gateways, or call a hosted service
+ * (docs/extend/services.md).
+ */
 export { type CallContext, TriptychError } from '@app/contracts';
 export {
   type BookmarksService,

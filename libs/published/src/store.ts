@@ -1,4 +1,4 @@
-/** `@triptych-queue/triptych/store`: runs store nodes in a process of your own, and reads and writes their rows from others. */
+/** `@triptych-queue/triptych/store`: embed a store node in your process, or connect to store nodes to read and write rows. */
 export { type CallContext, type ConsistencyLevel, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 export type { ListStore, RowReply, WriteRequest } from '@app/list-store';
 export type { StoreNode, StoreNodeStats, Survival, TableSchema } from '@app/store';

@@ -12,9 +12,9 @@ export interface Favorite {
 
 export interface FavoritesPageRequest extends PageRequest {
   readonly user: string;
-  /** Only films added with this device, by the name it had then. */
+  /** Returns only the films that were added with this device name. */
   readonly device?: string;
-  /** Only films of this genre; letter case does not matter. */
+  /** Returns only the films of this genre. Case-insensitive. */
   readonly genre?: string;
 }
 
@@ -31,7 +31,7 @@ export interface FavoriteWrite extends ConsistencyOptions {
 }
 
 export interface AddFavorite extends FavoriteWrite {
-  /** Default: last for a new film, unchanged for one already in the list. */
+  /** By default, a new film goes last, and an existing film keeps its position. */
   readonly position?: Placement;
   readonly device?: string;
 }
@@ -40,18 +40,21 @@ export type FavoriteReply = ReplyMetadata & { readonly favorite: Favorite };
 
 export interface FavoritesWatch {
   readonly user: string;
-  /** `seen` of the last event received, from any gateway. Absent: start with the whole list. */
+  /** The `seen` of the last event received, from any gateway. If omitted, the stream starts with the whole list. */
   readonly seen?: Uint8Array;
-  /** What the caller's session has seen of the list. The first event shows at least that, if a quorum has it. */
+  /**
+   * The state of the list that the caller's session has seen. The first event is at least as recent, provided that a quorum has
+   * that state.
+   */
   readonly atLeast?: Uint8Array;
 }
 
-/** A favorite with its place. The list is sorted by `position`, then `film`, both compared as plain ASCII. */
+/** A favorite with its position. Sort the list by `position` and then `film`, comparing both as ASCII. */
 export interface PlacedFavorite extends Favorite {
   readonly position: string;
 }
 
-/** `added` also replaces a favorite that the subscriber already has. `moved`: same film, new position. */
+/** `added` replaces the favorite if the subscriber already has it. `moved` changes only the position. */
 export type FavoriteChange =
   | { readonly kind: 'added' | 'moved'; readonly favorite: PlacedFavorite }
   | { readonly kind: 'removed'; readonly film: string };
@@ -70,6 +73,6 @@ export interface FavoritesService {
   readonly move: ServiceCall<FavoriteWrite & { readonly position: Placement }, FavoriteReply>;
   /** The number of lists that contain the film. Eventually consistent. */
   readonly count: ServiceCall<{ readonly film: string }, ItemCount>;
-  /** Changes to the list, from whichever gateway they come. Runs until unsubscribed. See `ListStore.watch`. */
+  /** Streams the changes to the list, made through any gateway, until unsubscribed. See `ListStore.watch`. */
   readonly watch: ServiceCall<FavoritesWatch, FavoritesEvent>;
 }

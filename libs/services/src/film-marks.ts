@@ -36,7 +36,7 @@ export interface FilmMarks<Mark, Value> {
 
 export interface Bookmark {
   readonly film: string;
-  /** Seconds, 0 to 86,400. */
+  /** From 0 to 86,400. */
   readonly secondsWatched: number;
   readonly at: string;
 }

@@ -7,15 +7,15 @@ export interface FilmsLookup extends ConsistencyOptions {
 }
 
 export interface FilmsPageRequest extends PageRequest {
-  /** The genre's name, in any letter case. Absent: the whole catalog. A genre without films has an empty page. */
+  /** A case-insensitive genre name. If omitted, the whole catalog is listed. A genre without films returns an empty page. */
   readonly genre?: string;
 }
 
 export interface FilmsService {
   /** Errors: those of a store read. */
   readonly lookup: ServiceCall<FilmsLookup, LookupReply<Film>>;
-  /** In catalog order. Errors: REQUEST_INVALID if the text cannot be a genre, and those of a store read. */
+  /** Lists films in catalog order. Errors: REQUEST_INVALID for a malformed genre name, and the store's read errors. */
   readonly page: ServiceCall<FilmsPageRequest, PageReply<Film>>;
-  /** Best rating first. */
+  /** Lists films by descending rating. */
   readonly topRated: ServiceCall<PageRequest, PageReply<Film>>;
 }

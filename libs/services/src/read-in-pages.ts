@@ -1,12 +1,12 @@
-/** Reads a list that is longer than one page, page after page. */
+/** Reads a list that may span several pages. */
 import { map, mergeMap, type Observable, of } from 'rxjs';
 import type { PageReply, PageRequest } from './service.js';
 
 const PAGE_MAX = 500;
 
 /**
- * The first `limit` items; Infinity reads all. Cold; unsubscribing drops the page being read. Errors: those of `page`.
- * @param page reads one page
+ * Emits the first `limit` items, or all items for Infinity. Cold; unsubscribing cancels the current read. Errors of `page` are
+ * forwarded.
  */
 export function readInPages<T>(
   limit: number,

@@ -1,6 +1,6 @@
 /**
- * The rows of the home page: top rated, one per genre, "because you added ...". Which rows there are and which films they contain are
- * separate calls, so a row that fails does not affect the others.
+ * The rows of the home page: top rated, one per genre, and "because you added ...". The list of rows and the films of each row
+ * are separate calls, so that a failing row does not affect the others.
  */
 import type { ServiceCall } from './service.js';
 
@@ -13,7 +13,10 @@ export interface FilmRow {
 
 interface OfUser {
   readonly user: string;
-  /** Experiments in which the user takes part, in alphabetical order. Absent: none. The stored rows ignore them. */
+  /**
+   * The experiments in which the user is enrolled, in alphabetical order. Omitted if there are none. The built-in rows service
+   * ignores them.
+   */
   readonly experiments?: readonly string[];
 }
 
@@ -29,7 +32,10 @@ export interface RowFilmsRequest extends OfUser {
 }
 
 export interface RowsService {
-  /** In display order. Rows that could not be determined, because favorites did not answer, are named in `missing`. */
+  /**
+   * Lists the rows in display order. `missing` names the rows that could not be determined because the favorites were
+   * unavailable.
+   */
   readonly rows: ServiceCall<RowsRequest, { readonly rows: readonly FilmRow[]; readonly missing: readonly string[] }>;
   /** Film ids in display order. Errors: ITEM_NOT_FOUND if the row does not exist. */
   readonly films: ServiceCall<RowFilmsRequest, { readonly films: readonly string[] }>;

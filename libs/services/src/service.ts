@@ -1,10 +1,11 @@
 /**
- * What all services have in common. A service is an interface of methods `(request, context) => Observable<reply>`, where request and reply
- * are plain data. So each one comes in three forms that callers cannot tell apart: stored (in the replicated store), remote (in another
- * process), and in memory.
+ * Types that all services share. A service is an interface of methods `(request, context) => Observable<reply>`, where the
+ * request and the reply are plain data. Each service therefore has three interchangeable implementations: stored (in the
+ * replicated store), remote (in another process), and in memory.
  *
- * Every method is lazy and cold: each subscription makes one call, which ends with one value and completion or with an error. A stream may
- * emit many values first. Unsubscribing cancels a read; a write may still take effect. No method runs longer than `context.deadlineMs`.
+ * Every method is lazy and cold. Each subscription makes one call, which either emits one value and completes, or fails. A stream
+ * may emit many values. Unsubscribing cancels a read, but a write may still take effect. No method runs past
+ * `context.deadlineMs`.
  */
 import type { Observable } from 'rxjs';
 import { type CallContext, type ConsistencyLevel, ITEMS_AT_ONCE_MAX } from '@app/contracts';
@@ -12,16 +13,19 @@ import type { RowReply } from '@app/list-store';
 
 export type ServiceCall<Request, Reply> = (request: Request, context: CallContext) => Observable<Reply>;
 
-/** How consistent the answer must be. The service chooses what is absent. */
+/** The required consistency. The service chooses defaults for omitted fields. */
 export interface ConsistencyOptions {
   readonly level?: ConsistencyLevel;
-  /** Used if `level` is unavailable; the reply says so. */
+  /** The level to use if `level` is unavailable. The reply reports whether it was used. */
   readonly fallback?: ConsistencyLevel;
-  /** What the caller's session has seen of the row: `seen` of its last reply. */
+  /** The `seen` of the session's last reply for this row. */
   readonly seen?: Uint8Array;
 }
 
-/** How the answer was obtained, and what the session has seen now: empty if the service does not keep its data in the cluster's store. */
+/**
+ * The achieved consistency and the session's new `seen`. `seen` is empty if the service keeps its data outside the cluster's
+ * store.
+ */
 export type ReplyMetadata = RowReply;
 
 /** The last item of a page. The next page starts after it. */
@@ -35,8 +39,8 @@ export interface PageRequest extends ConsistencyOptions {
   readonly limit: number;
   readonly after?: PageEnd;
   /**
-   * Return the last items, the last one first; without `after` or a filter. A service that cannot returns the first page, as some store
-   * nodes do while a cluster is upgraded: see `PageReply.hasEarlier`.
+   * Requests the last items, in reverse order. It cannot be combined with `after` or a filter. A service that does not support it
+   * returns the first page, as some store nodes do during a rolling upgrade. See `PageReply.hasEarlier`.
    */
   readonly fromEnd?: true;
 }
@@ -45,11 +49,11 @@ export interface PageReply<T> extends ReplyMetadata {
   readonly items: readonly T[];
   /** Null at the end of the list. */
   readonly next: PageEnd | null;
-  /** Only if these are the last items, as asked with `fromEnd`: whether there are others before them. `next` is null then. */
+  /** Whether earlier items exist. Present only if `fromEnd` was honored, in which case `next` is null. */
   readonly hasEarlier?: boolean;
 }
 
-/** Items by id, in the order requested; null if there is none. At most `LOOKUP_MAX` distinct ids. */
+/** The items in the order requested, with null for each missing one. A lookup takes at most `LOOKUP_MAX` distinct ids. */
 export interface LookupReply<T> extends ReplyMetadata {
   readonly found: readonly (T | null)[];
 }

@@ -1,4 +1,4 @@
-/** GET /admin/state: what a store node is, how it started, what it holds, what it is doing, and the state of its peers. */
+/** GET /admin/state: the identity, recovery, storage, activity and peers of a store node. */
 import type { AdminRoute } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';
@@ -26,11 +26,11 @@ export function adminState(
         clusterId,
         replicationFactor,
         faults: faults ? 'on' : 'off',
-        /** Null if it is off. */
+        /** Null if TLS is off. */
         tls: network?.state() ?? null,
         draining: server.draining,
         ...monitor.status(),
-        /** How the last run ended, as this one found it. */
+        /** What recovery found at startup, including how the previous run ended. */
         recovery,
         /** Null unless the data directory was restored from a backup. */
         restorePoint,
@@ -43,7 +43,7 @@ export function adminState(
           served: server.account(),
           made: peerCalls(),
         },
-        /** By peer: up, suspect or down, why and for how long, and how fast it answers reads. */
+        /** For each peer: its state (up, suspect or down), the reason and duration, and its read latency. */
         peers,
       };
     },

@@ -1,12 +1,12 @@
 /**
- * The admin calls of `backup` for a local cluster. They match the messages in libs/store/src/core/backup/backup-messages.ts.
+ * The admin calls that `triptych backup` makes to a local cluster. They mirror libs/store/src/core/backup/backup-messages.ts.
  *
  *     GET  /admin/backup-standing   ->  {"isComplete": true, "epoch": 2, "phase": "stable", "members": [...], ...}
  *     POST /admin/marks             {"id": "5f1c...", "sentAtMs": 1789000000000}
  *                                   ->  the standing, with {"segment": "log-0000000000000083", "directory": "9a0c..."}
- *     POST /admin/completed-marks   the same mark, once the backup has all of it  ->  {}
+ *     POST /admin/completed-marks   the same mark, once everything up to it is backed up  ->  {}
  *
- * Both POSTs respond once their record is on disk. A mark is in a segment that never changes again.
+ * Both POSTs respond once their record is on disk. The segment that contains a mark never changes again.
  */
 import type { AdminRoute } from '@app/admin-api';
 import { backupStanding, type Mark } from '@app/store';

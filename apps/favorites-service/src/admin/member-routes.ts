@@ -1,22 +1,22 @@
 /**
- * Membership changes as admin calls, at any member:
+ * Admin calls for membership changes. Any member accepts them.
  *
  *     GET    /admin/members            epoch, members, the current change and its progress, history
  *     POST   /admin/members            {"change": {"kind": "join", "member": {...}}, "by": "ann"}
  *                                      {"kind": "leave", "node": "b2"} {"kind": "replace", "node": "b2", "member": {...}}
- *                                      {"kind": "weigh", "node": "b2", "weight": 2}; 0 drains it
- *                                      each with "gone": ["c2"] for members that will not come back: the change does not wait for them
+ *                                      {"kind": "weigh", "node": "b2", "weight": 2}; a weight of 0 drains the node
  *     DELETE /admin/members/change     cancels the current change
  *
- * A change is answered once a majority of the members has accepted it, or with MEMBERSHIP_REFUSED and the reason. It has only begun
- * then: GET shows when it is complete.
+ * Any change may list permanently lost members, as in `"gone": ["c2"]`, so that it does not wait for them. A call succeeds once a
+ * majority of the members has accepted the change, or fails with MEMBERSHIP_REFUSED and the reason. The change then continues in
+ * the background; GET shows when it is complete.
  */
 import { z } from 'zod';
 import type { AdminRoute } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';
 import { imbalancesOf, type ChangeAnswer, type MemberChange, type StoreNode } from '@app/store';
 
-/** How long a majority may take to accept a change, ms. */
+/** Timeout for a majority to accept a change. */
 const AGREEMENT_TIMEOUT_MS = 10_000;
 
 const name = z.string().regex(ID_PATTERN, { error: '1 to 128 characters of A-Z a-z 0-9 . _ ~ -' });
@@ -66,7 +66,7 @@ function state(node: StoreNode) {
     ...status,
     imbalances: imbalancesOf(members.membership),
     history: members.history,
-    /** This node's own part: slots of rows to fetch, and hints to deliver. */
+    /** This node's remaining work: slots to fetch and hints to deliver. */
     waiting: { slots: stats.slotSync.waitingSlots, hints: stats.hints.waitingCount },
   };
 }

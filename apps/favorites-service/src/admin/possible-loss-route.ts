@@ -1,5 +1,5 @@
 /**
- * The report that acknowledged writes may have been lost (`store.slotSync.possibleLoss` in /admin/state):
+ * Dismisses the report that acknowledged writes may have been lost (`store.slotSync.possibleLoss` in /admin/state).
  *
  *     DELETE /admin/possible-loss   ->  {"dismissed": the report, or null if there was none}
  */

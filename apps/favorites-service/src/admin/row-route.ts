@@ -1,11 +1,11 @@
 /**
- * One row as this node has it on disk, for administrators and the console:
+ * Shows this node's copy of a row, for administrators and the console.
  *
  *     GET  /admin/rows/favorites/ann         ->  {"digest": ..., "vote": true, "items": [{"item", "versions": [{"dot", ...}]}], ...}
- *     POST /admin/rows/favorites/ann/accept  ->  the same, after accepting a damaged row with what other replicas still hold of it
+ *     POST /admin/rows/favorites/ann/accept  ->  the same, after accepting what the other replicas still hold of a damaged row
  *
- * A node that is not a replica of the row returns an empty one. Accept a damaged row only if the replicas that it waits for are gone for
- * good: writes that only they had acknowledged are lost.
+ * A node that is not a replica of the row returns an empty row. Accept a damaged row only if the replicas that it is waiting for
+ * are permanently lost, because writes that only those replicas acknowledged are lost too.
  */
 import type { AdminRoute } from '@app/admin-api';
 import { FILM_TABLES, ID_PATTERN, TriptychError, type HeldRow, type RowKey } from '@app/contracts';
@@ -20,7 +20,7 @@ export function rowRoutes(node: RowNode): AdminRoute[] {
   ];
 }
 
-/** @throws TriptychError REQUEST_INVALID if the row is not damaged; the disk's error */
+/** Rejects with REQUEST_INVALID if the row is not damaged, or with the disk's error. */
 function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
   return new Promise((resolve, reject) =>
     node.acceptRow(key, (error) => (error === undefined ? resolve(node.heldRow(key)) : reject(error))),

@@ -1,4 +1,4 @@
-/** The metrics of a store node. docs/MONITORING.md explains those that matter. */
+/** The metrics of a store node. docs/operate/monitoring.md explains the important ones. */
 import {
   MetricsText,
   problemMetrics,
@@ -20,7 +20,7 @@ export interface StoreFigures {
     readonly engine: Pick<RunningNode['engine'], 'state' | 'get'>;
     readonly server: Pick<RunningNode['server'], 'callsByPattern'>;
   };
-  /** On the file system of the data directory. */
+  /** Free space on the file system of the data directory. */
   readonly freeBytes: () => number;
   readonly tls: () => TlsState | null;
   readonly status?: () => ProcessStatus;

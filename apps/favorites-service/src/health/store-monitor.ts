@@ -28,7 +28,7 @@ export function storeMonitor({ running, zone, network, connections, log, clock }
   const readiness = (): string | null => {
     const stats = node.stats();
     const { epoch, adopted } = stats.membership;
-    // Gossip starts again with each epoch, which is no reason to stop being ready.
+    // Gossip restarts with each epoch. The flag is kept so that a new epoch does not make the node unready.
     isMembershipConfirmed ||= adopted.length > 1 || (epoch > 0 && Object.keys(stats.peers).length === 0);
     return notReadyReason({
       self: node.id,
@@ -54,7 +54,10 @@ export function storeMonitor({ running, zone, network, connections, log, clock }
   return new ProcessMonitor({ notReadyReason: readiness, problems, observations, connections }, log, clock);
 }
 
-/** Every member keeps a connection to every other, so a missing one shows a wrong address or a firewall in that direction. */
+/**
+ * Returns the peers that this node cannot work with. Every member connects to every other member, so a missing incoming
+ * connection indicates a wrong address or a firewall.
+ */
 function unavailablePeers(
   { peers, membership }: StoreNodeStats,
   callers: readonly Peer[],

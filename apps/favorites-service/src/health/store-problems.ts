@@ -1,4 +1,4 @@
-/** The conditions of a store node that need an operator. Each is logged, and shown in /admin/state, `status` and the metrics. */
+/** Conditions of a store node that need an operator. They appear in the log, /admin/state, `triptych status` and the metrics. */
 import type { ProcessProblem } from '@app/metrics';
 import type { StoreNodeStats } from '@app/store';
 

@@ -12,7 +12,7 @@ export interface NodeCondition {
   readonly self: NodeId;
   readonly isDraining: boolean;
   readonly storage: StorageEngine['state'];
-  /** Why peers reject the certificate of this node; null if they have no reason to. */
+  /** The reason why peers would reject this node's certificate, or null. */
   readonly certificateProblem: string | null;
   /** Null until the node has learned the membership. */
   readonly membership: Membership | null;
@@ -24,7 +24,7 @@ export interface NodeCondition {
   readonly waitingSlots: number;
 }
 
-/** The first reason why the node is not ready; null if it is ready. */
+/** Returns the first reason why the node is not ready, or null if it is ready. */
 export function notReadyReason(node: NodeCondition): string | null {
   const { self, membership, unavailablePeers } = node;
   if (node.isDraining) return 'this node is shutting down';
@@ -55,8 +55,8 @@ const wasMember = (node: NodeId, { history }: Membership): boolean =>
   history.some(({ what, outcome }) => outcome === 'done' && what.split(/,? /).includes(node));
 
 /**
- * Whether a majority of the replicas is available for each row of this node. During a membership change, this must hold for both
- * the old and the new replicas.
+ * Checks that a majority of the replicas is available for each of this node's rows. During a membership change, this must hold
+ * for both the old and the new replicas.
  */
 function hasQuorums(self: NodeId, membership: Membership, unavailable: ReadonlyMap<NodeId, string>): boolean {
   const { members, next, replicationFactor } = membership;

@@ -7,11 +7,11 @@ const PROGRAM = fileURLToPath(new URL('../../../../dist/apps/favorites-service/m
 
 export interface RunningService {
   readonly child: ChildProcess;
-  /** Settles with the ports that the process reports. @throws Error with its output if it ends first */
+  /** Resolves with the ports that the process reports. Rejects with its output if it exits first. */
   readonly listening: Promise<{ wire: number; admin: number }>;
-  /** Settles when the process has ended and its output was read. */
+  /** Resolves when the process has exited and its output has been read. */
   readonly ended: Promise<{ code: number | null; signal: string | null; err: string }>;
-  /** Its log so far, parsed line by line. */
+  /** Returns the parsed log lines so far. */
   readonly logged: () => Record<string, unknown>[];
 }
 
@@ -29,7 +29,7 @@ export function runService(environment: NodeJS.ProcessEnv, output: number | 'pip
   const said = { out: '', err: '' };
   child.stdout?.on('data', (chunk: Buffer) => (said.out += String(chunk)));
   child.stderr!.on('data', (chunk: Buffer) => (said.err += String(chunk)));
-  // A parent that has disconnected never gets the event `close`.
+  // A parent that has disconnected never receives the `close` event.
   const ended = Promise.all([once(child, 'exit'), child.stdout && once(child.stdout, 'end'), once(child.stderr!, 'end')]).then(
     ([[code, signal]]) => ({ code: code as number | null, signal: signal as string | null, err: said.err }),
   );
@@ -37,7 +37,7 @@ export function runService(environment: NodeJS.ProcessEnv, output: number | 'pip
     child.on('message', (message) => resolve((message as { ports: { wire: number; admin: number } }).ports));
     void ended.then(() => reject(new Error(`ended before it listened: ${said.out}${said.err}`)));
   });
-  // Tests of a failed start mostly use `ended` only.
+  // Tests of a failed start usually await only `ended`.
   listening.catch(() => {});
   const logged = () =>
     said.out

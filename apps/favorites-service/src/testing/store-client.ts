@@ -1,4 +1,4 @@
-/** Calls one store node over the wire, like a gateway does. */
+/** Calls one store node over the wire protocol, as a gateway does. */
 import { type CommitRequest, PATTERNS, type PrepareReply, type PrepareRequest, serviceContext } from '@app/contracts';
 import { decodeClientReply, encodeClientRequest, schemaHash } from '@app/store';
 import { systemClock, systemRandom } from '@app/time';
@@ -12,11 +12,11 @@ export interface StoreClient {
   readonly wire: WireClient;
   /** @param withinMs default 5,000 */
   readonly call: (pattern: string, payload: unknown, withinMs?: number) => Promise<unknown>;
-  /** Adds an item to ROW at QUORUM. @param valueBytes size of its value, default 0 */
+  /** Adds an item to ROW at QUORUM. Its value has `valueBytes` bytes, 0 by default. */
   readonly add: (item: string, valueBytes?: number) => Promise<void>;
 }
 
-/** Connects as `device` to cluster `cluster-1`, and may send whatever store nodes may. */
+/** Connects to `cluster-1` under the name `device`, with the permissions of a store node. */
 export function storeClient(port: number, network: WireNetwork = tcpNetwork()): StoreClient {
   const wire = new WireClient({
     address: { host: HOST, port },

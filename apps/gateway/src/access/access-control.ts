@@ -1,4 +1,4 @@
-/** Puts access control together from its settings. */
+/** Builds access control from the configuration. */
 import { type AccessPolicy, TriptychError } from '@app/contracts';
 import { type GatewayConfiguration, isLoopback } from '@app/environment';
 import type { Clock } from '@app/time';
@@ -12,12 +12,15 @@ import { TokenAuthenticator } from './token-authenticator.js';
 export interface AccessControl {
   readonly authenticator: Authenticator;
   readonly accessPolicy: AccessPolicy;
-  /** Why no token can be checked now; null if they can. */
+  /** Returns the reason why tokens cannot be verified at the moment, or null. */
   obstacle(): TriptychError | null;
   stop(): void;
 }
 
-/** Rejects with an Error of one line if the keys cannot be used. An address that does not answer is tried again instead. */
+/**
+ * Rejects with a one-line Error if the keys are unusable. If the key URL is unreachable, it resolves and retries in the
+ * background.
+ */
 export async function startAccessControl(
   { keys, userClaim, rolesClaim, ...rules }: NonNullable<GatewayConfiguration['auth']>,
   clock: Clock,
@@ -33,7 +36,7 @@ export async function startAccessControl(
   };
 }
 
-/** For a gateway without access control. On loopback only this machine can reach it. */
+/** Warns that access control is off, unless the gateway listens only on loopback. */
 export function warnOfOpenDoor(host: string, log: Pick<Logger, 'warn'>): void {
   if (isLoopback(host)) return;
   log.warn(

@@ -19,10 +19,12 @@ export interface Evidence {
 const evidenceOf = new WeakMap<Error, Evidence>();
 
 const VALUE_MAX_LENGTH = 300;
-/** Claims that are compared after the signature was verified and have few values. Each value gets its own line. */
+/**
+ * Rejections caused by claims that are checked after the signature and have few distinct values. Each value is logged separately.
+ */
 const CONFIGURED = /^the token is (?:for another audience|from another issuer)$/;
 
-/** @param reason must quote nothing from the token, so that there is a fixed number of reasons */
+/** @param reason must not quote the token, so that the number of distinct reasons is bounded */
 export function tokenRejected(reason: string, evidence: Evidence | null, details: ErrorDetails = {}): TriptychError {
   const error = new TriptychError('AUTHENTICATION_REQUIRED', reason, details);
   if (evidence !== null) evidenceOf.set(error, evidence);

@@ -1,7 +1,7 @@
 /**
- * The gateway's front door: decides who sends a request, before any route sees it. A route is locked unless it is named here, so a new one
- * cannot be forgotten. What a caller may do with a row is up to the access policy; that a user's routes serve only this user is checked
- * here too, for endpoints that read no row of theirs.
+ * Authenticates each request before it reaches a route. Every route requires a token unless it is listed here, so new routes are
+ * protected by default. The access policy controls access to rows. This file also checks that the caller may act for the user in
+ * the path, which protects endpoints that read none of that user's rows.
  */
 import type { FastifyReply, FastifyRequest, onRequestHookHandler, RouteOptions } from 'fastify';
 import { TriptychError } from '@app/contracts';
@@ -11,15 +11,15 @@ import type { FairUse } from './fair-use.js';
 import { mayActFor } from './policy.js';
 import { ME } from './user-ids.js';
 
-/** Health checks and the description of the API, which holds no data. */
+/** Public routes: the health checks and the API documentation, which contain no user data. */
 const OPEN = /^\/(?:health|docs)(?:\/|$)/;
 
-/** @param route as Fastify names it: `/v1/films/:filmId` */
+/** @param route a Fastify route pattern, such as `/v1/films/:filmId` */
 export const needsToken = (route: string): boolean => !OPEN.test(route);
 
 type Done = (error?: Error) => void;
 
-/** Locks a route, unless it is open to everybody. Call it when Fastify registers the route. */
+/** Adds authentication to a route, unless the route is public. Call it when Fastify registers the route. */
 export function lock(route: RouteOptions, authenticator: Authenticator, fairUse: FairUse): void {
   if (!needsToken(route.url)) return;
   const decide: onRequestHookHandler = (request, reply, done) => authenticate(authenticator, fairUse, request, reply, done);
@@ -34,14 +34,15 @@ function authenticate(
   done: Done,
 ): void {
   const admit = (caller: Caller): void => {
-    // If the device hung up meanwhile, `close` has fired, and nothing would give back the permit and the stream that are taken from here on.
+    // If the client has already disconnected, `close` has fired, and a permit or stream slot acquired now would never be
+    // released.
     if (request.raw.socket.destroyed) return;
     request.caller = caller;
     const { principal } = caller;
     const refusal = fairUse.refusalOfUser(principal, request.raw, reply.raw);
     if (refusal !== null) return sendRefusal(request, reply, refusal);
     const params = request.params as { userId?: string };
-    // Routes, tokens and cursors only ever see the real id.
+    // Replace `me`, so that routes, tokens and cursors see only the real user id.
     if (params.userId === ME && caller.me !== undefined) {
       if (caller.me === null)
         return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} names no user for "${ME}"`));
@@ -68,8 +69,8 @@ function authenticate(
 }
 
 /**
- * RFC 6750, section 3: a request without a token gets no error code. A description is printable ASCII without quotes or
- * backslashes.
+ * Builds the WWW-Authenticate challenge (RFC 6750, section 3). A request without a token gets no error code, and the description
+ * must be printable ASCII without quotes or backslashes.
  */
 function challengeOf({ headers }: FastifyRequest, { message }: Error): string {
   const description = message.replaceAll('"', "'").replace(/[^ -~]|\\/g, '?');

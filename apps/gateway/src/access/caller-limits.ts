@@ -1,25 +1,25 @@
 /**
- * Limits what each caller may ask of this gateway, so that a noisy one does not slow the others: requests by a leaky bucket (GCRA, as in
- * ITU-T I.371), which costs one number for each caller, and event streams by their number. Callers that are quiet are forgotten.
+ * Per-caller rate limits, which keep one noisy caller from slowing down the others. Requests are limited by a leaky bucket (GCRA,
+ * ITU-T I.371), which stores one number per caller. Event streams are limited by count. Idle callers are evicted.
  */
 import type { Clock } from '@app/time';
 
 export interface CallerLimit {
   /** May change at any time. */
   readonly requestsPerSecond: number;
-  /** Event streams open at a time. */
+  /** Maximum number of open event streams. */
   readonly streams: number;
 }
 
-/** How long a caller may ask at any speed after a quiet time, in seconds' worth of requests. */
+/** The burst allowed after an idle period, in seconds' worth of requests. */
 const BURST_SECONDS = 5;
-/** Some 20 MB. Beyond that the callers seen the longest time ago start afresh. */
+/** Bounds memory to about 20 MB. Beyond this number, the oldest entries are evicted, which resets their limits. */
 const CALLERS_MAX = 100_000;
-/** Callers looked at for each request, to forget quiet ones. */
+/** Number of entries that each request checks for eviction. */
 const SWEPT = 2;
 
 interface Use {
-  /** When the requests so far would have ended, had they come at the limit, ms. */
+  /** The time at which the requests so far would have finished if they had arrived at exactly the allowed rate. */
   busyUntilMs: number;
   streams: number;
 }
@@ -34,14 +34,14 @@ export class CallerLimits {
     private readonly limit: CallerLimit,
   ) {}
 
-  /** For tests: how many callers are remembered. */
+  /** Number of tracked callers, for tests. */
   get size(): number {
     return this.#callers.size;
   }
 
   /**
-   * @param streamEnds for an event stream: gets a task to run when it ends
-   * @returns how long the caller has to wait, ms; 0 if the request may go on
+   * Counts a request if it is within the limits. Returns 0 if so, and otherwise the time to wait, in ms.
+   * @param streamEnds for an event stream, registers a task to run when the stream ends
    */
   admit(caller: string, streamEnds?: (task: () => void) => void): number {
     const nowMs = this.clock.monotonicMs();
@@ -51,7 +51,7 @@ export class CallerLimits {
     const waitMs = waitMsOf(use, nowMs);
     if (waitMs > 0) return waitMs;
     if (streamEnds !== undefined) {
-      // Whoever has too many streams needs to end one, which takes a while.
+      // The caller must close a stream first, which takes some time.
       if (use.streams >= streams) return 1_000 * BURST_SECONDS;
       use.streams++;
       streamEnds(() => use.streams--);
@@ -60,7 +60,7 @@ export class CallerLimits {
     return 0;
   }
 
-  /** How long the caller has to wait, ms; 0 if the next request may go on. Counts nothing. */
+  /** Returns the time until the caller's next request is allowed, in ms, without counting a request. */
   waitMsOf(caller: string): number {
     const use = this.#callers.get(caller);
     return use === undefined ? 0 : waitMsOf(use, this.clock.monotonicMs());

@@ -1,11 +1,10 @@
-/** Finds a claim of a token by the name that an operator has configured. */
+/** Looks up a token claim by its configured name. */
 
 export type Claims = Readonly<Record<string, unknown>>;
 
 /**
- * Dots separate the levels of a path (`realm_access.roles`), but also occur in names (`https://tv.example/roles`). So at each level the
- * longest name that the token has is tried first, and nothing needs escaping.
- * @returns undefined if there is no such claim
+ * Returns the claim, or undefined if it is absent. Dots separate the levels of a path (`realm_access.roles`), but can also occur
+ * in a name (`https://tv.example/roles`). Each level tries the longest matching name first, so nothing needs escaping.
  */
 export function claimAt(claims: unknown, path: string): unknown {
   if (typeof claims !== 'object' || claims === null) return undefined;

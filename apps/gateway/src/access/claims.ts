@@ -1,4 +1,4 @@
-/** Reads from the claims of a verified token who its holder is: the user whose lists these are, a service, or an administrator. */
+/** Determines from the claims of a verified token whether its holder is a user, a service or an administrator. */
 import type { Principal } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
 import { claimAt, type Claims } from './claim-path.js';
@@ -7,9 +7,9 @@ import { isUserId, mappedUserId } from './user-ids.js';
 
 export type { Claims };
 
-/** Which claims are read. Names are paths: see `claimAt`. The default claims must have their standard types. */
+/** The claims to read, as paths (see `claimAt`). The default claims must have their standard types. */
 export interface ClaimRules {
-  /** Holds the user's id: a string or an integer. Default: `sub`, a string. */
+  /** The claim that holds the user id, as a string or an integer. Default: `sub`, which must be a string. */
   readonly user?: string | undefined;
   /**
    * The claim that holds the roles: an array, a space-separated string, or an object keyed by role. Default: `roles`, which must
@@ -26,15 +26,17 @@ export interface Holder {
   readonly userId: string | null;
 }
 
-/** Names of our own, because tokens often carry the roles that their holder has in other applications too. */
+/** The role names are prefixed, because a token often carries its holder's roles for other applications too. */
 export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as const;
 
-/** At most as long as OpenID Connect allows. A name with a NUL could pass for two parts where names are signed. */
+/**
+ * The maximum length is that of OpenID Connect. Control characters are excluded because NUL separates the fields of signed data.
+ */
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
 /**
- * @param exactClaims returns the claims with each number as its source text. Called only if the user claim is a number
- * @throws AUTHENTICATION_REQUIRED if the token names nobody
+ * @param exactClaims returns the claims with each number as its source text; called only if the user claim is a number
+ * @throws AUTHENTICATION_REQUIRED if the token does not identify its holder
  */
 export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => Claims): Holder {
   const { user: claim = 'sub', mapsUsers = false } = rules;
@@ -60,16 +62,16 @@ function expectedUser({ user, mapsUsers = false }: ClaimRules, value: unknown): 
 
 const integerIn = (text: unknown): unknown => (/^-?\d+$/.test(String(text)) ? text : undefined);
 
-/** Real tokens have fewer claims that could be an id, and made-up ones must not cost more. */
+/** Bounds the work for a forged token. Real tokens have fewer claims that look like an id. */
 const NAMES_MAX = 20;
 
-/** The names that `holderOf` is likely to give the holder, whichever claim holds the user's id. */
+/** Returns the names that `holderOf` is likely to assign, without knowing which claim holds the user id. */
 export function namesIn(claims: Claims): string[] {
   const name = nameOfSubject(claims);
   return [...Object.values(claims).filter(isUserId).slice(0, NAMES_MAX), ...(name === null ? [] : [name])];
 }
 
-/** The name of a service or an administrator without an id. No user's id has a colon, so it cannot be taken for one. */
+/** Names a service or an administrator that has no id. The name contains a colon, so it cannot collide with a user id. */
 const nameOfSubject = ({ sub }: Claims): string | null =>
   typeof sub === 'string' && SUBJECT.test(sub) && sub !== ANONYMOUS ? `sub:${sub}` : null;
 
@@ -78,7 +80,10 @@ function kindOf(roles: readonly unknown[]): Principal['kind'] {
   return roles.includes(ROLES.service) ? 'service' : 'device';
 }
 
-/** In an object, a key is a role if its value is `true` or, as with Zitadel, a non-empty object or array. */
+/**
+ * Returns the roles. If the claim is an object, they are the keys whose value is `true` or, as Zitadel sends it, a non-empty
+ * object or array.
+ */
 export function rolesIn(claims: Claims, { roles }: ClaimRules): readonly unknown[] {
   const value = claimAt(claims, roles ?? 'roles');
   if (typeof value === 'string') return value.split(' ');

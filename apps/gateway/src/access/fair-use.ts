@@ -1,6 +1,6 @@
 /**
- * Refuses those who ask too much, before the request costs anything: addresses as soon as its headers are there, and so users whose token was
- * checked lately. Others are refused once it is checked. Each gateway counts for itself.
+ * Applies the rate limits as early as possible, so that rejections are cheap. Addresses, and users whose token is cached, are
+ * checked as soon as the headers arrive. Other users are checked after token verification. Each gateway counts independently.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIPv6 } from 'node:net';
@@ -11,11 +11,11 @@ import { isEventStream, type PreparedProblem, preparedProblem, type Refusal, ref
 import { CallerLimits } from './caller-limits.js';
 
 export interface FairUsePorts extends Pick<GatewayPorts, 'clock' | 'addressHeader'> {
-  /** Without access control there are no users, and only the limit of each address counts. */
+  /** Without access control, callers have no user id, so only the address limit applies. */
   readonly settings: { readonly current: Pick<Settings, 'userLimit' | 'addressLimit'> };
 }
 
-/** Event streams open at a time. */
+/** Maximum number of open event streams. */
 const STREAMS = { user: 20, address: 2_000 };
 
 export class FairUse {
@@ -39,20 +39,23 @@ export class FairUse {
     });
   }
 
-  /** Null if the request may go on. */
+  /** Returns null if the request is allowed. */
   refusalOfAddress(request: IncomingMessage, response: ServerResponse): Refusal | null {
     const { settings, addressHeader } = this.ports;
     if (settings.current.addressLimit === Infinity) return null;
     return refusal(this.#addresses, addressOf(request, addressHeader), this.#problems.address, request, response);
   }
 
-  /** Null unless the user has to wait in any case. Counts nothing, since `refusalOfUser` will. */
+  /**
+   * Returns a rejection if the user is already over the limit, or null. It does not count the request; `refusalOfUser` does that
+   * later.
+   */
   refusalOfBusyUser({ kind, name }: Principal, request: IncomingMessage): Refusal | null {
     const waitMs = this.#isLimited(kind) ? this.#users.waitMsOf(name) : 0;
     return waitMs === 0 ? null : refusalAfter(waitMs, this.#problems.user, request);
   }
 
-  /** Null if the request may go on. Services and administrators act for many users, and have no limit. */
+  /** Returns null if the request is allowed. Services and administrators act for many users, so they are not limited. */
   refusalOfUser({ kind, name }: Principal, request: IncomingMessage, response: ServerResponse): Refusal | null {
     return this.#isLimited(kind) ? refusal(this.#users, name, this.#problems.user, request, response) : null;
   }
@@ -85,7 +88,7 @@ function withoutPort(address: string): string {
   return inBrackets ?? ipv4 ?? address;
 }
 
-/** An IPv4 address, or the first half of an IPv6 one: a household has all the others with the same beginning. */
+/** Returns the client's IPv4 address, or the /64 prefix of its IPv6 address, because one household controls the whole prefix. */
 export function addressOf({ headers, socket }: Pick<IncomingMessage, 'headers' | 'socket'>, header?: string): string {
   const passed =
     header === undefined

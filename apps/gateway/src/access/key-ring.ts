@@ -1,38 +1,38 @@
 /**
- * The public keys that check tokens, kept current: read again from time to time, and at once when a token names an unknown key. So keys are
- * replaced without a restart. If they cannot be read, the last ones stay in use: an identity provider that is down must not lock out
- * everybody whose token is still good.
+ * Holds the public keys that verify tokens. The keys are reloaded periodically and whenever a token names an unknown key, so key
+ * rotation needs no restart. If a reload fails, the previous keys remain in use, so that an outage of the identity provider does
+ * not lock out users with valid tokens.
  */
 import { createLocalJWKSet, type JWK } from 'jose';
 import type { Cancel, Clock } from '@app/time';
 import type { Logger } from 'pino';
 
 export interface KeySource {
-  /** For messages: the setting and its value. */
+  /** The setting and its value, for messages. */
   readonly name: string;
-  /** How often to read the keys again, ms. */
+  /** Reload interval. */
   readonly everyMs: number;
-  /** The text of a JSON Web Key Set. Rejects with `KeysUnreachable` if trying again may help. */
+  /** Reads the JSON Web Key Set as text. Rejects with `KeysUnreachable` if a retry may succeed. */
   read(): Promise<string>;
 }
 
-/** The keys could not be read now. Other failures mean that the setting is wrong. */
+/** A temporary failure to read the keys. Any other error means that the setting is wrong. */
 export class KeysUnreachable extends Error {
   override readonly name = 'KeysUnreachable';
 }
 
 export type KeySet = ReturnType<typeof createLocalJWKSet>;
 
-/** Shortest time between two readings, ms: tokens with made-up key ids must not cause a reading each. */
+/** Minimum interval between reloads, so that tokens with forged key ids cannot each trigger one. */
 const PAUSE_MS = 5_000;
 
 export class KeyRing {
-  /** Null until they were read for the first time. Another object after each change. */
+  /** Null until the first load. Replaced by a new object whenever the keys change. */
   current: KeySet | null = null;
-  /** When they were read last, ms of wall time. */
+  /** Wall-clock time of the last successful load. */
   readAtMs = -Infinity;
   #text = '';
-  /** When the latest reading began, successful or not, monotonic, ms. */
+  /** Monotonic time at which the last load began, whether or not it succeeded. */
   #triedAtMs = -Infinity;
   #refreshing: Promise<boolean> | null = null;
   #cancel: Cancel = () => {};
@@ -44,7 +44,7 @@ export class KeyRing {
     private readonly log: Pick<Logger, 'info' | 'warn'>,
   ) {}
 
-  /** Reads the keys and keeps them current. Rejects if the setting is wrong. An unreachable address is tried again later. */
+  /** Loads the keys and schedules reloads. Rejects if the setting is wrong, but retries an unreachable URL later. */
   async start(): Promise<void> {
     try {
       await this.#read();
@@ -60,7 +60,7 @@ export class KeyRing {
     this.#cancel();
   }
 
-  /** Reads the keys again, unless that was tried just now. Never rejects. Resolves with whether they have been read since this call. */
+  /** Reloads the keys, unless the last attempt was too recent. Resolves with whether the keys were loaded, and never rejects. */
   async refresh(): Promise<boolean> {
     if (this.#refreshing === null && this.clock.monotonicMs() - this.#triedAtMs < PAUSE_MS) return false;
     this.#refreshing ??= this.#read()
@@ -89,7 +89,7 @@ export class KeyRing {
   #use(text: string): void {
     if (text === this.#text) return;
     const keys = publicKeysIn(text, this.source.name);
-    // At the start an empty set is a mistake. Later it is how the last key is withdrawn.
+    // At startup, an empty set is a configuration error. Later, it revokes the last key.
     if (keys.length === 0 && this.current === null) throw noKeysIn(this.source.name);
     this.current = createLocalJWKSet({ keys });
     this.#text = text;
@@ -112,7 +112,7 @@ const SECRET_MEMBERS = ['d', 'k', 'p', 'q'] as const;
 const noKeysIn = (name: string): Error =>
   new Error(`${name} has no keys: expected a JSON Web Key Set, {"keys": [{"kty": ...}, ...]}`);
 
-/** May be empty.   @throws Error of one line that names the source */
+/** Parses a key set, which may be empty. Throws a one-line Error that names the source if the set is invalid. */
 function publicKeysIn(text: string, name: string): JWK[] {
   const keys = keysIn(text);
   if (keys === null) throw noKeysIn(name);

@@ -1,4 +1,4 @@
-/** Where the keys that check tokens come from: a file, or the JWKS address of an identity provider. */
+/** Sources of the keys that verify tokens: a file, or the JWKS URL of an identity provider. */
 import { readFile } from 'node:fs/promises';
 import { type KeySource, KeysUnreachable } from './key-ring.js';
 
@@ -7,7 +7,10 @@ const ADDRESS_EVERY_MS = 300_000;
 const ANSWER_TIMEOUT_MS = 5_000;
 const ANSWER_MAX_BYTES = 512 * 1024;
 
-/** @param place a path, or an https URL   @param name of the setting */
+/**
+ * @param place a path or an https URL
+ * @param name the name of the setting
+ */
 export function keySource(place: string, name: string): KeySource {
   return /^https?:\/\//.test(place) ? addressSource(place, `${name} (${place})`) : fileSource(place, `${name} (${place})`);
 }
@@ -23,7 +26,7 @@ function fileSource(path: string, name: string): KeySource {
   };
 }
 
-/** A redirect is not followed, because it could lead to plain HTTP or into another network. */
+/** Redirects are not followed, because they could lead to plain HTTP or to another network. */
 function addressSource(url: string, name: string): KeySource {
   return {
     name,

@@ -1,9 +1,9 @@
 /**
- * Session tokens, retry tokens, cursors and event ids are sealed for the caller who gets them. Devices still hold some from before access
- * control, when no caller had a name. Those stay good, for the rows that their holder may use now.
+ * Session tokens, retry tokens, cursors and event ids are sealed for the caller that receives them. Values sealed before access
+ * control was enabled belong to the anonymous caller. They remain valid for the rows that their holder may now access.
  *
- * While access control is being turned on, devices also bring to gateways that are still open what locked ones gave them. An open gateway lets
- * everybody do everything, so it believes who they say they are.
+ * While access control is being rolled out, a client can also send a value from a gateway that has it to a gateway that does not.
+ * That gateway allows everything anyway, so it trusts the identity that the client claims.
  */
 import type { FastifyRequest } from 'fastify';
 import { ANONYMOUS } from './caller.js';
@@ -12,7 +12,7 @@ import { unverifiedClaims } from './token-authenticator.js';
 
 type Request = Pick<FastifyRequest, 'caller' | 'params' | 'headers'>;
 
-/** For whom a text that comes with this request may have been sealed, the likeliest first. */
+/** Yields the owners for which a value in this request may have been sealed, most likely first. */
 export function* ownersOf({ caller, params, headers }: Request): Generator<string> {
   const { name } = caller.principal;
   yield name;
@@ -25,7 +25,7 @@ export function* ownersOf({ caller, params, headers }: Request): Generator<strin
   yield* namesIn(unverifiedClaims(headers.authorization));
 }
 
-/** @param open tries it for one owner, and throws if it was sealed for another */
+/** Calls `open` with each possible owner until it does not throw. */
 export function openFor<T>(request: Request, open: (owner: string) => T): T {
   let refusal: unknown;
   for (const owner of ownersOf(request)) {

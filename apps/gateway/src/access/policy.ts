@@ -1,10 +1,10 @@
 /**
- * Who may read and change what: users their own lists, services and administrators the lists of all users. Everybody who is known may read
- * the catalog, and administrators may change it.
+ * The access policy. Users can access their own lists, and services and administrators can access all lists. Any authenticated
+ * caller can read the catalog, but only administrators can change it.
  */
 import { type AccessPolicy, type CallContext, type Principal, type RowKey, TriptychError } from '@app/contracts';
 
-/** Their rows are named after users. */
+/** Tables whose row key is a user id. */
 const TABLES_OF_USERS: ReadonlySet<string> = new Set(['favorites', 'bookmarks', 'ratings']);
 
 export const mayActFor = ({ kind, name }: Principal, user: string): boolean => kind !== 'device' || name === user;
@@ -16,7 +16,7 @@ export const ownLists: AccessPolicy = {
   },
 };
 
-/** Of a gateway without access control. */
+/** The policy when access control is off. */
 export const allowEverything: AccessPolicy = { mayAccess: () => true };
 
 /** @throws ACCESS_DENIED */

@@ -1,6 +1,6 @@
 /**
- * Checks bearer tokens: JSON Web Tokens that an identity provider has signed. A token that was checked lately is only looked up, so it costs
- * a request next to nothing. Only signatures with a public key count; with a shared key, every gateway could issue tokens.
+ * Verifies bearer tokens, which are JSON Web Tokens signed by an identity provider. Verified tokens are cached, so most requests
+ * cost only a lookup. Only public-key signatures are accepted, because a shared key would let every gateway issue tokens.
  *
  * Sources: RFC 7519 (JWT), RFC 6750 (bearer tokens), RFC 8725 (best practices: fixed issuers, audiences and algorithms).
  */
@@ -15,28 +15,28 @@ import { tokenRejected, truncated } from './access-failures.js';
 import { rejectionOf } from './token-faults.js';
 
 export interface TokenRules extends ClaimRules {
-  /** A token must have one of these as `iss`. Compared exactly. */
+  /** Accepted values of `iss`, compared exactly. */
   readonly issuers: readonly string[];
-  /** A token must have one of these in `audienceClaim`. */
+  /** Accepted values of `audienceClaim`. */
   readonly audiences: readonly string[];
   readonly audienceClaim: string;
-  /** How far the clocks of issuer and gateway may differ, s. */
+  /** Allowed clock skew between the issuer and the gateway, in seconds. */
   readonly toleranceS: number;
 }
 
 const ALGORITHMS = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'];
-/** Characters. Longer tokens are checked each time, so that the memory of those remembered is bounded. */
+/** Maximum length of a cached token, in characters. It bounds the cache's memory; longer tokens are verified on every request. */
 const REMEMBERED_LENGTH_MAX = 4_096;
 const REMEMBERED_MAX = 10_000;
 
 interface Remembered {
   readonly caller: Caller;
-  /** The keys that it was checked with. Once they change, it is checked again. */
+  /** The keys that verified the token. When the keys change, the token is verified again. */
   readonly keys: KeySet;
 }
 
 export class TokenAuthenticator implements Authenticator {
-  /** By token, the oldest first. */
+  /** Keyed by token, oldest first. */
   readonly #remembered = new Map<string, Remembered>();
 
   constructor(
@@ -121,8 +121,9 @@ export class TokenAuthenticator implements Authenticator {
   }
 
   /**
-   * Whether the key of this token may be newer than ours. Only a guess from claims that anybody can write, since nobody gets in by it. If it
-   * cannot be, the holder needs another token, and must learn that even while made-up keys use up all readings.
+   * Guesses whether the token may be signed with a key that has not been loaded yet. Unverified claims are safe to use here,
+   * because the result never grants access. If the key cannot be new, the client must be told to get another token, even while
+   * forged key ids are using up the reloads.
    */
   #mayHaveNewKey(token: string): boolean {
     const { iss = '', exp = 0, iat = Infinity } = claimsIn(token);
@@ -130,7 +131,7 @@ export class TokenAuthenticator implements Authenticator {
     return this.rules.issuers.includes(iss) && isAfter(exp, this.clock.wallMs()) && isAfter(iat, this.keyRing.readAtMs);
   }
 
-  /** Checks a token with the key that it names, or with each key in turn if several may be meant. Rejects with an error of jose. */
+  /** Verifies a token with the key that it names, trying each key if several match. Rejects with a jose error. */
   async #payloadOf(token: string, keys: KeySet): Promise<JWTPayload> {
     const { issuers, toleranceS } = this.rules;
     const options: JWTVerifyOptions = {
@@ -158,15 +159,15 @@ export class TokenAuthenticator implements Authenticator {
 
 const tokenIn = (authorization: string): string | undefined => /^bearer +([\w.~+/=-]+) *$/i.exec(authorization)?.[1];
 
-/** Without a key id, a wrong signature may mean that the key is a new one. */
+/** If the token has no key id, an invalid signature may mean that it was signed with a new key. */
 const isKeyUnknown = (error: unknown, token: string): boolean =>
   error instanceof errors.JWKSNoMatchingKey ||
   (error instanceof errors.JWSSignatureVerificationFailed && decodeProtectedHeader(token).kid === undefined);
 
-/** What a token says that nobody has checked; empty if there is none. */
+/** Returns the claims of the bearer token without verifying them, or an empty object if there is no token. */
 export const unverifiedClaims = (authorization = ''): Claims => claimsIn(tokenIn(authorization) ?? '');
 
-/** Unverified; empty if they cannot be read. */
+/** Decodes the claims without verifying them. Returns an empty object for a malformed token. */
 function claimsIn(token: string): JWTPayload {
   try {
     return decodeJwt(token);

@@ -1,4 +1,4 @@
-/** Translates the errors of jose into the reason for the caller and the values for the log. */
+/** Translates a jose error into a reason for the caller and details for the log. */
 import { decodeProtectedHeader, errors } from 'jose';
 import type { TriptychError } from '@app/contracts';
 import type { KeySet } from './key-ring.js';
@@ -10,7 +10,7 @@ export interface Expectations {
   readonly issuers: readonly string[];
   readonly algorithms: readonly string[];
   readonly toleranceS: number;
-  /** Wall time, s. */
+  /** Wall-clock time, in seconds. */
   readonly nowS: number;
 }
 

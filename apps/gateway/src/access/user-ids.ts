@@ -6,7 +6,7 @@ import { hash } from 'node:crypto';
 import { ID_PATTERN } from '@app/contracts';
 import { ANONYMOUS } from './caller.js';
 
-/** In a path, the user of the token. */
+/** The path alias for the token's user. */
 export const ME = 'me';
 
 const PREFIX = 'sha256~';

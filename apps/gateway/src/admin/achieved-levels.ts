@@ -1,17 +1,19 @@
-/** Counts what answers rest on: the consistency level, how many replicas, and whether it took a fallback, a repair or a hedge. */
+/**
+ * Counts responses by achieved consistency level, by replica count, and by whether they needed a fallback, a repair or a hedge.
+ */
 import type { ConsistencyLevel } from '@app/contracts';
 import type { Achieved } from '@app/list-store';
 
 const REPLICAS_MAX = 9;
 
 export class LevelCount {
-  /** Answers by the number of replicas that took part in time; 0 if the store did not say. */
+  /** Responses, indexed by the number of replicas that replied in time. Index 0 means that the store did not report it. */
   readonly direct = new Array<number>(REPLICAS_MAX + 1).fill(0);
-  /** The same for answers at the second level of a request, because the first failed. */
+  /** The same counts for responses that used the request's fallback level. */
   readonly fallback = new Array<number>(REPLICAS_MAX + 1).fill(0);
-  /** Reads that found replicas different, and made them equal first. */
+  /** Reads that triggered a read repair. */
   repaired = 0;
-  /** Reads for which the coordinator asked one replica more, because another was late. */
+  /** Reads for which the coordinator queried an extra replica because another one was slow. */
   hedged = 0;
 }
 

@@ -22,7 +22,7 @@ export function adminState(
       zone,
       tls: tlsState?.() ?? null,
       draining: drain.begun,
-      /** Null as long as they have not been read. */
+      /** Null until the settings have been read. */
       settingsVersion: settings.version,
       obstacle: obstacle()?.code ?? null,
       ...monitor?.status(),

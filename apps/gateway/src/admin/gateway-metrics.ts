@@ -1,4 +1,4 @@
-/** The metrics of a gateway. docs/MONITORING.md explains those that matter. */
+/** The metrics of a gateway. docs/operate/monitoring.md explains the important ones. */
 import {
   MetricsText,
   problemMetrics,
@@ -30,7 +30,7 @@ export interface GatewayFigures {
   readonly tls: () => TlsState | null;
   readonly problems?: () => readonly ProcessProblem[];
   readonly settings: Pick<LiveSettings, 'version'>;
-  /** Null unless lists move to another store. */
+  /** Null unless a migration is configured. */
   readonly migration?: MigrationFigures | null;
 }
 
@@ -170,7 +170,7 @@ function refusals(text: MetricsText, admission: GatewayFigures['admission']): vo
 
 const STATES = ['closed', 'half-open', 'open'] as const;
 
-/** Circuits are named `films`, or `store-read/a1` for one of several instances. */
+/** A circuit is named after its dependency (`films`), or its dependency and instance (`store-read/a1`). */
 function circuitMetrics(text: MetricsText, circuits: readonly CircuitStatistics[]): void {
   const named = circuits.map(({ circuit, state, totals }) => {
     const [dependency = '', peer] = circuit.split('/');

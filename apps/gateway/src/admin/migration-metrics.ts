@@ -1,4 +1,4 @@
-/** How the store that does not serve does under the calls that are repeated there. */
+/** Metrics of the shadow calls, which repeat requests on the store that is not serving. */
 import type { MetricsText, Sample } from '@app/metrics';
 import type { MigratingStore, ShadowCounts } from '@app/migration';
 

@@ -4,24 +4,24 @@ import { type Clock, type LatencyCounts, LatencyHistogram } from '@app/time';
 
 export interface RequestCounts {
   readonly inFlight: number;
-  /** Answered requests by status class: `2xx`, `4xx` ... */
+  /** Completed requests by status class, such as `2xx`. */
   readonly answered: Readonly<Record<string, number>>;
   readonly abandoned: number;
 }
 
-/** The requests of a route that were answered with one status. */
+/** The responses of one route with one status. */
 export interface StatusCount {
   count: number;
-  /** From the request's headers to the last byte written. Without event streams, whose duration is not a latency. */
+  /** Time from receiving the headers to writing the last byte. Excludes event streams, whose duration is not a latency. */
   readonly latencies: LatencyHistogram;
 }
 
 export class RouteCounter {
   readonly byStatus = new Map<number, StatusCount>();
-  /** Requests whose device left before it had the whole answer. */
+  /** Requests whose client disconnected before the response was complete. */
   abandoned = 0;
 
-  /** @param path as the route is declared, never with ids: `/v1/films/:filmId` */
+  /** @param path the route pattern, such as `/v1/films/:filmId`, never a path with ids */
   constructor(
     readonly method: string,
     readonly path: string,
@@ -34,16 +34,16 @@ export class RouteCounter {
   }
 }
 
-/** A request that is being answered. */
+/** A request in flight. */
 export interface CountedRequest {
-  /** Set once the router has found it. */
+  /** Set when the router matches the request. */
   route: RouteCounter;
 }
 
 export class RequestCounters {
   #inFlight = 0;
   readonly #routes: RouteCounter[] = [];
-  /** Requests that were refused or abandoned before the router saw them, and those for unknown paths. */
+  /** Requests for unknown paths, and requests that were rejected or abandoned before routing. */
   readonly #unrouted = this.routeOf('', '');
 
   constructor(private readonly clock: Pick<Clock, 'monotonicMs'>) {}
@@ -82,7 +82,7 @@ export class RequestCounters {
     return this.#inFlight;
   }
 
-  /** Those that had a request. */
+  /** The routes that have received at least one request. */
   get routes(): readonly RouteCounter[] {
     return this.#routes.filter(({ byStatus, abandoned }) => byStatus.size > 0 || abandoned > 0);
   }

@@ -1,12 +1,13 @@
 /**
- * The settings that change at run time, as admin calls at any gateway:
+ * Admin calls for the runtime settings. Any gateway accepts them.
  *
- *     GET  /admin/settings             all settings: value, where it comes from, and who changed it
+ *     GET  /admin/settings             each setting with its value, its source, and who changed it
  *     GET  /admin/settings/at/TIME     the same as of an earlier time, such as 2026-12-24T18:00:00Z
- *     GET  /admin/settings/history     all changes, the latest last
- *     POST /admin/settings             {"set": {"read-level": "session", "user-limit": null}, "by": "ann", "reason": "..."}; null ends a change
+ *     GET  /admin/settings/history     all changes, oldest first
+ *     POST /admin/settings             {"set": {"read-level": "session", "user-limit": null}, "by": "ann", "reason": "..."}
  *
- * A change is answered once a quorum has it, with its version. A gateway follows it when `version` in GET is as high.
+ * A null value unsets a setting. POST responds with the new version once a quorum has stored the change. A gateway has applied
+ * the change when GET reports at least that version.
  */
 import { lastValueFrom } from 'rxjs';
 import { z } from 'zod';
@@ -22,7 +23,7 @@ import {
   type LiveSettings,
 } from '@app/settings';
 
-/** On one line, since it is shown in tables. */
+/** Collapses text to a single line, because it is shown in tables. */
 const line = (most: number) =>
   z
     .string()
@@ -34,7 +35,7 @@ const Change: z.ZodType<ChangeRequest> = z.strictObject({
   reason: line(500).optional(),
 });
 
-/** @param environment of this process: settings that it has are marked */
+/** @param environment the process environment, used to mark the settings that come from a variable */
 export function settingsRoutes(
   settings: LiveSettings,
   environment: Readonly<Record<string, string | undefined>>,

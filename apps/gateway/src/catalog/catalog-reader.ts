@@ -1,6 +1,6 @@
 /**
- * Keeps the film index like the catalog. It reads the catalog in small pages with pauses, so that requests do not wait. Then it asks every now
- * and then whether the catalog has changed, which costs one small read, and reads it again if so.
+ * Keeps the film index in sync with the catalog. The catalog is read in small pages with pauses, so that requests are not
+ * delayed. After that, one small read periodically checks for changes, and triggers a full reload if there are any.
  */
 import {
   catchError,
@@ -29,14 +29,14 @@ import { genreMeant } from './genre-names.js';
 const PAGE_FILMS = 100;
 const PAGE_PAUSE_MS = 5;
 const PAGE_TIMEOUT_MS = 2_000;
-/** A catalog that has just changed is likely to change further: it is being loaded. Then the pause doubles. */
+/** The check interval starts here after a change, because the catalog is probably still being loaded, and then doubles. */
 const CHECK_MIN_MS = 1_000;
 const CHECK_MAX_MS = 30_000;
-/** For a films service that does not say what it has shown, so that all must be read to find a change. */
+/** Maximum interval if the films service returns no `seen`, in which case every check reads the whole catalog. */
 const REREAD_MAX_MS = 600_000;
 
 interface Checked {
-  /** What the catalog's row had shown when it was last read. Null if reading it failed. */
+  /** The `seen` of the last catalog read, or null if that read failed. */
   readonly seen: Uint8Array | null;
   readonly nextCheckMs: number;
 }
@@ -59,8 +59,8 @@ export class CatalogReader {
   );
 
   /**
-   * The id of the genre that `text` means. Until the catalog was read, and if it has no genres, other names are taken as they are.
-   * @throws REQUEST_INVALID with the known genres if it is none of them
+   * Resolves `text` to a genre id. Unknown names are accepted if the catalog has not been read yet or has no genres.
+   * @throws REQUEST_INVALID for an unknown genre; the message lists the known ones
    */
   genreIdOf(text: string): string {
     const genres = this.index.genres();
@@ -70,7 +70,7 @@ export class CatalogReader {
     throw new TriptychError('REQUEST_INVALID', `genre: unknown; known: ${genres.map(({ name }) => name).join(', ')}`);
   }
 
-  /** The index, as soon as the catalog was read. Errors: DEADLINE_EXCEEDED */
+  /** Emits the index once the catalog has been read. Errors: DEADLINE_EXCEEDED. */
   whenRead(deadlineMs: number): Observable<FilmIndex> {
     return this.#read$.pipe(take(1), withDeadline(this.clock, deadlineMs));
   }

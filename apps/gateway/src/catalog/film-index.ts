@@ -1,6 +1,6 @@
 /**
- * Finds films by title although the title is mistyped, and knows the genres. It is kept in memory: about 1 kB a film. minisearch has a true
- * index, so a search does not compare the text with every title.
+ * An in-memory index for typo-tolerant title search and for genres. It uses about 1 kB per film. MiniSearch builds an inverted
+ * index, so a search does not scan every title.
  */
 import MiniSearch, { type Query, type SearchOptions } from 'minisearch';
 import { ID_PATTERN } from '@app/contracts';
@@ -8,7 +8,7 @@ import { type Film, genreIdOf } from '@app/films';
 import { termsOfTitle, typedTerms } from './title-terms.js';
 
 export interface KnownGenre {
-  /** For `?genre=`: `romantic-comedy`. */
+  /** The value for `?genre=`, such as `romantic-comedy`. */
   readonly id: string;
   readonly name: string;
   /** Number of films. */
@@ -16,15 +16,15 @@ export interface KnownGenre {
 }
 
 interface IndexedFilm extends Pick<Film, 'id' | 'title' | 'year' | 'genre' | 'imdbVotes'> {
-  /** The reading of the catalog that saw the film last. */
+  /** Number of the last catalog scan that contained the film. */
   reading: number;
-  /** 1 to about 2: films that many have seen are what most people look for. */
+  /** A ranking boost from 1 to about 2, because most searches are for popular films. */
   readonly weight: number;
 }
 
-/** Films beyond this many are not found. */
+/** Films beyond this number are not indexed. */
 export const INDEXED_FILMS_MAX = 100_000;
-/** Each term costs time. No title needs more to be found. */
+/** Bounds the cost of a search. No title needs more terms to be found. */
 const TYPED_TERMS_MAX = 8;
 
 export class FilmIndex {
@@ -38,7 +38,7 @@ export class FilmIndex {
     return this.#films.size;
   }
 
-  /** The id of the film's genre, null if it has none; undefined if the film is not known. */
+  /** Returns the film's genre id, null if it has no genre, or undefined if the film is not indexed. */
   genreOf(film: string): string | null | undefined {
     const known = this.#films.get(film);
     return known && genreIdOf(known);
@@ -48,10 +48,10 @@ export class FilmIndex {
     this.#reading++;
   }
 
-  /** @returns whether this changes anything */
+  /** Adds or updates a film, and returns whether the index changed. */
   put(film: Film): boolean {
     const { id, title, year, genre, imdbVotes } = film;
-    // The films found are looked up together, which one invalid id would fail.
+    // Search results are looked up in one batch, and a single invalid id would fail the batch.
     if (!ID_PATTERN.test(id)) return false;
     const known = this.#films.get(id);
     if (known !== undefined) {
@@ -75,14 +75,14 @@ export class FilmIndex {
     return true;
   }
 
-  /** Forgets the films that were not put since `beginReading`. @returns whether there were any */
+  /** Removes the films that were not put since `beginReading`, and returns whether there were any. */
   endReading(): boolean {
     const gone = [...this.#films.values()].filter(({ reading }) => reading !== this.#reading);
     for (const film of gone) this.#remove(film);
     return gone.length > 0;
   }
 
-  /** Most films first. */
+  /** Returns the genres, largest first. */
   genres(): readonly KnownGenre[] {
     this.#sortedGenres ??= [...this.#genres]
       .map(([id, { name, count }]) => ({ id, name, count }))
@@ -90,7 +90,10 @@ export class FilmIndex {
     return this.#sortedGenres;
   }
 
-  /** Ids of films, the best match first. @param genre the id of a genre: only films of it */
+  /**
+   * Returns film ids, best match first.
+   * @param genre a genre id to filter by
+   */
   search(text: string, limit: number, genre?: string): string[] {
     const terms = typedTerms(text).slice(0, TYPED_TERMS_MAX);
     const isOfGenre = (film: IndexedFilm): boolean => genre === undefined || genreIdOf(film) === genre;
@@ -137,14 +140,14 @@ export class FilmIndex {
 const isNumber = (term: string): boolean => /^\d+$/.test(term);
 const asIs = { tokenize: (term: string) => [term] };
 
-/** All words must be there, with one or two wrong letters; the end of a word may be missing. */
+/** The first pass. Every word must match, as a prefix or with up to two wrong letters. */
 const CAREFUL: SearchOptions = {
   ...asIs,
   combineWith: 'AND',
   prefix: (term) => term.length > 1 && !isNumber(term),
   fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : term.length < 6 ? 1 : 2),
 };
-/** When nothing else is found: some of the words, with more wrong letters. */
+/** The last resort. Any word may match, with more wrong letters. */
 const LENIENT: SearchOptions = {
   ...CAREFUL,
   combineWith: 'OR',
@@ -152,7 +155,10 @@ const LENIENT: SearchOptions = {
   fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : Math.round(term.length / 3)),
 };
 
-/** Two neighbouring letters in the wrong order count as two wrong letters, which is too many for a short word. */
+/**
+ * Also matches a short term with two adjacent letters swapped. A swap counts as two edits, which exceeds the limit for short
+ * words.
+ */
 function orSwapped(term: string): Query {
   if (isNumber(term) || term.length < 3 || term.length > 5) return term;
   const swapped = Array.from(term.slice(1), (letter, at) => term.slice(0, at) + letter + term[at] + term.slice(at + 2));

@@ -1,4 +1,4 @@
-/** Finds the genre that somebody means: in any letter case, singular or plural, by half of a double name, or by another usual name. */
+/** Matches user input to a genre. It ignores case and plurals, and accepts either half of a double name, and common synonyms. */
 import { genreSlug } from '@app/films';
 import type { KnownGenre } from './film-index.js';
 
@@ -11,7 +11,7 @@ const SAME = [
 ];
 const USUAL_NAME = new Map(SAME.flatMap(([usual, ...others]) => others.map((other) => [other, usual!])));
 
-/** @throws REQUEST_INVALID if no id can be made of the text */
+/** @throws REQUEST_INVALID if the text cannot be converted to a genre id */
 export function genreMeant(text: string, genres: readonly KnownGenre[]): KnownGenre | null {
   const wanted = plainName(text);
   const namesOf = ({ name }: KnownGenre): string[] => [name, ...name.split('/')].map(plainName);

@@ -1,9 +1,9 @@
 /**
- * Turns titles, and what people type to find them, into terms that match: without case, accents and apostrophes. A title has additional
- * terms for other ways to write it: "Ocean's Eleven" is also `11`, and "Spider-Man" also `spiderman`.
+ * Normalizes titles and queries into search terms, ignoring case, accents and apostrophes. A title also gets terms for
+ * alternative spellings: `11` for "Ocean's Eleven", and `spiderman` for "Spider-Man".
  */
 
-/** The same number, however it is written. */
+/** Equivalent spellings of each number. */
 const NUMBERS = [
   ['1', 'one', 'i'],
   ['2', 'two', 'ii'],
@@ -21,25 +21,25 @@ const NUMBERS = [
 ];
 const SAME_NUMBER = new Map(NUMBERS.flatMap((names) => names.map((name) => [name, names])));
 
-/** Letters that are not a plain letter with an accent. */
+/** Letters that Unicode normalization does not reduce to ASCII. */
 const LETTERS: Readonly<Record<string, string>> = { ß: 'ss', æ: 'ae', œ: 'oe', ø: 'o', ð: 'd', þ: 'th', ł: 'l', đ: 'd', ı: 'i' };
 
-/** Typed or left out as people please. */
+/** Stop words, which users often omit. */
 const SMALL_WORDS = new Set(['a', 'an', 'the', 'and', 'of']);
 
-/** All different. */
+/** Returns the distinct terms of a title. */
 export function termsOfTitle(title: string): string[] {
   const words = wordsOf(title);
   const terms = new Set(words);
   for (const word of words) for (const name of SAME_NUMBER.get(word) ?? []) terms.add(name);
   for (const part of title.split(/\s+/)) terms.add(wordsOf(part).join(''));
-  // `starwars`
+  // Matches queries such as `starwars`.
   terms.add(mainWords(words).slice(0, 2).join(''));
   terms.delete('');
   return [...terms];
 }
 
-/** All different, without small words, unless there are no others. */
+/** Returns the distinct terms of a query. Stop words are dropped, unless the query has no other words. */
 export const typedTerms = (text: string): string[] => [...new Set(mainWords(wordsOf(text.replaceAll(APOSTROPHES, ''))))];
 
 function mainWords(words: readonly string[]): readonly string[] {

@@ -1,8 +1,9 @@
 /**
- * Films that a user has started but not finished, latest first. It needs the bookmarks, so if they fail the request fails. Without the
- * catalog the running times are unknown, so no film counts as finished.
+ * Lists the films that a user has started but not finished, most recent first. The request fails if the bookmarks are
+ * unavailable. If the catalog is unavailable, running times are unknown, so no film counts as finished.
  *
- * The latest bookmarks are usually enough. All are read only if too many of these are finished, or were set with an older release.
+ * The most recent bookmarks are usually enough. The full list is read only if too many of them are finished or were set by an
+ * older release.
  */
 import { map, type Observable, of, switchMap } from 'rxjs';
 import { z } from 'zod';
@@ -17,9 +18,9 @@ import type { RequestServices } from '../services/request-services.js';
 import { defineEndpoint } from './endpoint.js';
 
 const LATEST_MAX = 100;
-/** How many bookmarks are read if all are needed. Ten pages fit into the deadline. */
+/** Maximum number of bookmarks in a full read. Ten pages fit within the deadline. */
 const BOOKMARKS_MAX = 5_000;
-/** From this share of the running time on, a film counts as finished: only the credits are left. */
+/** A film counts as finished after this fraction of its running time, when only the credits remain. */
 const FINISHED_SHARE = 0.95;
 
 const StartedFilm = z
@@ -68,7 +69,10 @@ export const continueWatching = defineEndpoint({
       ),
 });
 
-/** @param latest bookmarks known already   @param found among these, in case that the others do not arrive in time */
+/**
+ * @param latest the bookmarks that have already been read
+ * @param found the result for `latest`, which is used if the remaining bookmarks do not arrive in time
+ */
 function amongAll(
   services: RequestServices,
   userId: string,
@@ -93,9 +97,9 @@ function amongAll(
     );
 }
 
-/** @param latest bookmarks, the latest first */
+/** @param latest bookmarks, most recent first */
 function startedFilms(services: RequestServices, latest: readonly Bookmark[], limit: number): Observable<ContinueWatching> {
-  // One call looks up this many films. Which of them are finished is not known yet.
+  // Look up as many films as one call allows, because it is not yet known which ones are finished.
   const bookmarks = latest.filter(({ secondsWatched }) => secondsWatched > 0).slice(0, LOOKUP_MAX);
   return services.films(bookmarks.map(({ film }) => film)).pipe(
     eachOrMissing(bookmarks.length, null),

@@ -1,4 +1,6 @@
-/** `Deadline-Ms` shortens the deadline of a page. It is a duration, not a time of day, because the clocks of two machines differ. */
+/**
+ * The `Deadline-Ms` header shortens a page's deadline. It is a duration because the client's clock may differ from the gateway's.
+ */
 import type { ParameterObject } from '@nestjs/swagger';
 import { TriptychError } from '@app/contracts';
 

@@ -1,6 +1,6 @@
 /**
- * The route of an endpoint. It adds what all endpoints have: a call context with deadline, services bound to the request, the session, and
- * cancellation when the deadline passes or the device hangs up.
+ * Turns an endpoint into a route. The route provides the call context, the request-bound services and the session, and cancels
+ * the work when the deadline passes or the client disconnects.
  */
 import { defer, tap } from 'rxjs';
 import { withDeadline } from '@app/circuit';
@@ -17,7 +17,7 @@ import type { Endpoint } from './endpoint.js';
 
 export function endpointRoute(endpoint: Endpoint, ports: GatewayPorts, layer: ServiceLayer): Route {
   const { method, path, inputs, deadlineMs, refusals = [] } = endpoint;
-  // The services have the same deadline. They must fail first, so that the page can still answer without them.
+  // The services have the same deadline. They must time out first, so that the page can still respond without their data.
   const clock = runningLast(ports.clock);
   return {
     ...endpoint,
@@ -42,7 +42,7 @@ export function endpointRoute(endpoint: Endpoint, ports: GatewayPorts, layer: Se
   };
 }
 
-/** The same clock, except that its tasks run after all others that are due at the same moment. */
+/** Wraps a clock so that its tasks run after all other tasks that are due at the same time. */
 function runningLast(clock: Clock): Clock {
   return {
     wallMs: () => clock.wallMs(),
@@ -54,7 +54,10 @@ function runningLast(clock: Clock): Clock {
   };
 }
 
-/** A method name for generated clients: `getHome` for v1/users/:userId/home, `getSimilarFilms` for v1/films/:filmId/similar. */
+/**
+ * Derives a method name for generated clients: `getHome` for v1/users/:userId/home, `getSimilarFilms` for
+ * v1/films/:filmId/similar.
+ */
 function operationIdOf(method: Endpoint['method'], path: string): string {
   const words = path
     .split('/')

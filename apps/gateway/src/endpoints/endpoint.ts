@@ -1,9 +1,9 @@
 /**
- * An endpoint composed of services: its inputs, its output, its deadline, and a pure function from services to an Observable.
- * `defineEndpoint` checks it, endpoints.ts lists it, and endpoint-route.ts turns it into a route like every other.
+ * An endpoint composes services. It consists of input and output schemas, a deadline, and a pure function from the services to an
+ * Observable. `defineEndpoint` validates it, endpoints.ts lists it, and endpoint-route.ts turns it into a route.
  *
- * Endpoints only read. A write involves a session, a retry token and a single row, and needs a route of its own. docs/ENDPOINTS.md is the
- * guide.
+ * Endpoints are read-only. A write involves a session, a retry token and a single row, so it needs its own route. See
+ * docs/extend/endpoints.md.
  */
 import type { Observable } from 'rxjs';
 import type { z } from 'zod';
@@ -14,26 +14,27 @@ import type { RequestServices } from '../services/request-services.js';
 export type { InputsOf, RouteInputs as EndpointInputs };
 
 export interface Endpoint<I extends RouteInputs = RouteInputs, O = unknown> {
-  /** POST is for queries that are too long for a URL; it does not change anything either. */
+  /** Use POST for queries that are too long for a URL. A POST endpoint is read-only too. */
   readonly method: 'GET' | 'POST';
-  /** No leading slash. The parameters are those of `inputs.path`: `v1/users/:userId/home`. */
+  /** The path without a leading slash, such as `v1/users/:userId/home`. Its parameters must match `inputs.path`. */
   readonly path: string;
   readonly tag: string;
   readonly summary: string;
   readonly description?: string;
   readonly inputs: I;
   readonly output: z.ZodType<O>;
-  /** Time limit from the request's arrival to its answer, ms. After it the answer is 504. A device can ask for less. */
+  /** Timeout in ms, counted from the request's arrival, after which the response is 504. A client can request a shorter one. */
   readonly deadlineMs: number;
   /** Error statuses besides the usual 400, 403, 503 and 504. */
   readonly refusals?: readonly number[];
   /**
-   * Returns a cold Observable of one value. Must be pure, so that tests can run it in virtual time. @param services bound to this request
+   * Returns a cold Observable that emits one value. It must be pure, so that tests can run it in virtual time.
+   * @param services the services, bound to this request
    */
   respond(services: RequestServices, inputs: InputsOf<I>): Observable<O>;
 }
 
-/** @throws InvariantViolation if the definition is inconsistent; this stops the process at start */
+/** @throws InvariantViolation if the definition is inconsistent, which stops the process at startup */
 export function defineEndpoint<const I extends RouteInputs, O>(endpoint: Endpoint<I, O>): Endpoint<I, O> {
   const { method, path, inputs, deadlineMs } = endpoint;
   const named = path

@@ -1,4 +1,4 @@
-/** All endpoints composed of services. Add new ones here. */
+/** The built-in endpoints. Add new ones here. */
 import { home } from '../home/home.js';
 import { continueWatching } from './continue-watching.js';
 import type { Endpoint } from './endpoint.js';

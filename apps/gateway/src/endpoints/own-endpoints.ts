@@ -1,6 +1,6 @@
 /**
- * Endpoints that come from the operator's files (`TRIPTYCH_ENDPOINTS`), not from this repository. They may be TypeScript, and import
- * `defineEndpoint` from the installed package, with a zod and rxjs of their own.
+ * Loads custom endpoints from the files in `TRIPTYCH_ENDPOINTS`. The files may be TypeScript. They import `defineEndpoint` from
+ * the installed package, and may use their own copies of zod and RxJS.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,10 +9,13 @@ import { pathToFileURL } from 'node:url';
 import { ConfigurationError } from '@app/environment';
 import type { Endpoint } from './endpoint.js';
 
-/** Of a directory, all programs but tests and type declarations are loaded; not the JavaScript that a compiler wrote beside its source. */
+/** The files to load from a directory: all modules except tests and type declarations. `filesOf` also skips compiler output. */
 const PROGRAM = /^[^.].*(?<!\.(?:test|spec|d))\.[cm]?[jt]s$/;
 
-/** @param from a file, or a directory of them; absolute   @throws ConfigurationError if one cannot be loaded, or none exports an endpoint */
+/**
+ * @param from the absolute path of a file or a directory
+ * @throws ConfigurationError if a file cannot be loaded, or if no file exports an endpoint
+ */
 export function endpointsIn(from: string): readonly Endpoint[] {
   const refused = (why: string, cause?: unknown) =>
     new ConfigurationError(`TRIPTYCH_ENDPOINTS is ${JSON.stringify(from)}: ${why}`, { cause });
@@ -32,7 +35,7 @@ export function endpointsIn(from: string): readonly Endpoint[] {
   return endpoints;
 }
 
-/** A project that `npm init` made has CommonJS files, in which Node refuses `import` and `export`. */
+/** `npm init` creates a CommonJS project, in which Node rejects `import` and `export`. */
 function adviceFor(file: string, error: unknown): string {
   const isModule =
     error instanceof Error && /^Cannot use import statement outside a module|^Unexpected token 'export'/.test(error.message);

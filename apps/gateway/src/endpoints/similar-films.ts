@@ -1,4 +1,4 @@
-/** Films of the same genre, those of the same director first, then by year. */
+/** Lists films of the same genre. Films by the same director come first, then those closest in year. */
 import { map, of, switchMap } from 'rxjs';
 import { z } from 'zod';
 import { TriptychError } from '@app/contracts';

@@ -1,27 +1,27 @@
 /**
- * Event ids, which devices send back as `Last-Event-ID`. An id holds what the device has been sent of the list, as a context of the row. It
- * does not refer to any replica's log, so any gateway can resume from it. It is sealed and bound to list and principal because it is passed
- * to the store unchecked.
+ * Event ids, which clients send back as `Last-Event-ID`. An id contains the causal context of the row as the client has received
+ * it. It does not refer to any replica's log, so any gateway can resume from it. The store does not validate the context, so the
+ * id is sealed and bound to the list and the principal.
  */
 import type { RowKey } from '@app/contracts';
 import { seal, type SealSecret, unseal } from '@app/list-store';
 
-/** Characters. Fits into a header; a context has about 12 bytes per restart of a replica. */
+/** Maximum length in characters, chosen to fit in a header. A context grows by about 12 bytes per replica restart. */
 export const EVENT_ID_MAX_LENGTH = 4096;
 
 const VERSION = 1;
 const DOMAIN = 'triptych event id';
 
 /**
+ * Returns null if the id would be too long. The client then receives the whole list when it reconnects.
  * @param seen the event's `seen`
- * @returns null if the id would be too long; after a reconnect the device then gets the whole list
  */
 export function sealEventId(seen: Uint8Array, row: RowKey, principalName: string, secrets: readonly SealSecret[]): string | null {
   const id = seal(DOMAIN, ownerOf(row, principalName), Buffer.concat([Buffer.of(VERSION), seen]), secrets);
   return id.length > EVENT_ID_MAX_LENGTH ? null : id;
 }
 
-/** Undefined for an id that was not sealed for this list and principal; the stream then starts with the whole list. */
+/** Returns undefined if the id was not sealed for this list and principal. The stream then starts with the whole list. */
 export function openEventId(
   text: string,
   row: RowKey,

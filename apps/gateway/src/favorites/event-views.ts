@@ -11,7 +11,7 @@ export type PlacedFavorite = z.output<typeof PlacedFavorite>;
 
 const ChangedFavorite = PlacedFavorite.extend({ degraded: FilmsDegraded }).meta({ id: 'ChangedFavorite' });
 
-/** The data of each event, by its name. */
+/** The data schema of each event, keyed by event name. */
 export const FAVORITES_EVENTS = {
   list: z.strictObject({ items: z.array(PlacedFavorite), degraded: FilmsDegraded }).meta({ id: 'WholeList' }),
   added: ChangedFavorite,

@@ -7,7 +7,7 @@ import { Id, NextCursor, Page } from '../http/schemas.js';
 
 export const DEVICE_MAX_LENGTH = 128;
 
-/** Only text that survives UTF-8; a lone surrogate would change. */
+/** Lone surrogates are rejected, because they do not survive UTF-8 encoding. */
 const Device = z
   .string()
   .min(1)
@@ -34,7 +34,7 @@ export const ListQuery = Page.extend({
 });
 export type ListQuery = z.output<typeof ListQuery>;
 
-/** Null is as good as absent: answers show a missing device so, and typed clients send all fields. */
+/** Null is treated as absent, because responses use null for a missing device, and typed clients send every field. */
 export const AddBody = z
   .strictObject({ position: Position.nullish(), device: Device.nullish() })
   .default({})
@@ -65,8 +65,9 @@ export function viewOf({ film, addedAt, addedFrom }: StoredFavorite): Favorite {
 }
 
 /**
- * For lists without films. Same output as JSON.stringify, which takes twice as long for 20 favorites, as it is slow with concatenated strings such as dates. Ids and
- * cursors need no escaping, and neighbouring films usually share `addedFrom`.
+ * Serializes a page that has no film data. The output equals that of JSON.stringify, which is slow with concatenated strings such
+ * as dates and takes twice as long for 20 favorites. Ids and cursors need no escaping, and adjacent favorites usually share
+ * `addedFrom`.
  */
 export function pageJson({ items, nextCursor }: FavoritesPage): string {
   let list = '';

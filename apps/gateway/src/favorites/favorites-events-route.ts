@@ -24,13 +24,13 @@ import { FAVORITES_EVENTS } from './event-views.js';
 import { ListPath } from './favorite-view.js';
 import { eventsOf, eventsWithFilms } from './list-events.js';
 
-/** A list with more films is prepared in a turn of its own: some 2 ms of work for each thousand. */
+/** A longer list is prepared in its own turn of the event loop, because it takes about 2 ms per thousand films. */
 const LONG_LIST = 500;
-/** How long a stream goes on after films were missing. The device then connects again and gets them. */
+/** How long a stream stays open after it was sent without film data. The client then reconnects and receives the data. */
 const DEGRADED_MS = 10_000;
 /**
- * Range of the time after which a stream ends, so that the device's token is checked again: its key may have been withdrawn. Devices that
- * connected at the same moment, after a restart, do not all come back at once.
+ * A stream is closed after a random time in this range, so that its token is verified again in case the key was revoked. The
+ * range spreads out the reconnects of clients that all connected after a restart.
  */
 const CHECKED_AFTER_MS = [480_000, 600_000] as const;
 
@@ -108,7 +108,7 @@ export function favoritesEventsRoute(ports: GatewayPorts, layer: ServiceLayer, d
   });
 }
 
-/** What the device has been sent of the list; undefined if that is not known, or was sent to another caller. */
+/** Returns the state of the list that the client last received, or undefined if it is unknown or belongs to another caller. */
 function lastSeenOf(
   request: FastifyRequest,
   lastId: string | undefined,

@@ -1,4 +1,4 @@
-/** Turns what happens to a list into the events that devices get, with the films if asked for. */
+/** Converts changes to a list into client events, optionally with film data. */
 import { concatMap, from, map, type Observable, reduce } from 'rxjs';
 import { type FavoritesEvent, LOOKUP_MAX, type PlacedFavorite } from '@app/services';
 import { includeFilms } from '../films/include-films.js';
@@ -18,7 +18,7 @@ export function eventsOf(event: FavoritesEvent): ListEvents {
   return { events: eventsWith(event, placedView), degraded: false };
 }
 
-/** Looks up the films of a long list part by part, so that devices with short ones need not wait. Cold. Errors: ACCESS_DENIED */
+/** Adds film data one batch at a time, so that a long list does not delay other clients. Cold. Errors: ACCESS_DENIED. */
 export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call: Call): Observable<ListEvents> {
   const favorites =
     event.kind === 'list'
@@ -41,7 +41,7 @@ export function eventsWithFilms(event: FavoritesEvent, layer: ServiceLayer, call
   );
 }
 
-/** @param more fields of the data of each event with favorites */
+/** @param more extra data fields for each event that contains favorites */
 function eventsWith(
   event: FavoritesEvent,
   viewOfFavorite: (favorite: PlacedFavorite) => PlacedView,

@@ -26,7 +26,7 @@ export function filmsRoutes(ports: GatewayPorts, layer: ServiceLayer): Route[] {
     success: { headers: ANSWER_HEADERS },
   } as const;
 
-  /** Those that the catalog has, in this order. */
+  /** Returns the films in the order of `ids`, omitting any that are not in the catalog. */
   const filmsOf = (ids: readonly string[], call: Call, reply: FastifyReply): Observable<FilmsPage> =>
     servicesFor(layer, call)
       .films(ids)

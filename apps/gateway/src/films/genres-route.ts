@@ -1,4 +1,4 @@
-/** The REST route of the genres. They come from the index that searches use, so they cost no call. */
+/** The REST route that lists genres. It reads the search index, so it makes no store call. */
 import { defer, map } from 'rxjs';
 import { ALL_FILMS } from '@app/films';
 import type { GatewayPorts } from '../gateway-ports.js';

@@ -1,6 +1,6 @@
 /**
- * `include=film` adds to each item of a list what the catalog knows of its film, so that a screen of titles takes one request. The films of a
- * page are looked up in one call. A catalog that fails does not fail the list: the answer says `degraded`.
+ * `include=film` adds the catalog data to each item of a list, so that a client can render a screen with one request. The films
+ * of a page are looked up in one call. If the catalog fails, the list is still returned, marked as `degraded`.
  */
 import { map, type Observable, switchMap } from 'rxjs';
 import { z } from 'zod';
@@ -27,7 +27,7 @@ export interface WithFilm {
   readonly film?: Film | null | undefined;
 }
 
-/** Asks for the films of `items`. Cold. Errors: ACCESS_DENIED */
+/** Looks up the film of each item. Cold. Errors: ACCESS_DENIED. */
 export function includeFilms<T extends WithFilm>(
   items: readonly T[],
   layer: ServiceLayer,

@@ -1,6 +1,6 @@
 /**
- * Keeps a gateway from being ready until it has read the settings. Otherwise the first requests after each restart would be served with other
- * levels, limits and experiments. But settings that cannot be read never stop a gateway that could serve.
+ * Delays readiness until the gateway has read the settings. Otherwise, the first requests after a restart would use the wrong
+ * levels, limits and experiments. The delay has a timeout, so that unreadable settings never block an otherwise healthy gateway.
  */
 import { TriptychError } from '@app/contracts';
 import type { LiveSettings } from '@app/settings';
@@ -16,7 +16,7 @@ export class FirstSettings {
     private readonly clock: Pick<Clock, 'monotonicMs'>,
   ) {}
 
-  /** Ask only when nothing else stands in the way: its patience begins with the first call. */
+  /** Call this only when everything else is ready, because the timeout starts with the first call. */
   obstacle(): TriptychError | null {
     if (this.settings.version !== null) return null;
     const nowMs = this.clock.monotonicMs();

@@ -12,7 +12,10 @@ const Health = z
   .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
 
-/** Why the gateway is not ready; null if it is. As soon as a drain begins it is not, so that load balancers stop sending requests. */
+/**
+ * Returns the reason why the gateway is not ready, or null. A shutdown makes it unready at once, so that load balancers stop
+ * using it.
+ */
 export function readinessObstacle(
   { obstacle }: Pick<GatewayPorts, 'obstacle'>,
   drain: Pick<Drain, 'announced'>,

@@ -1,8 +1,8 @@
 /**
- * Keeps a gateway from being ready until it is warm. Once the store is reachable, the gateway rehearses adds and lists (rehearsal.ts) and
- * then prepares its home pages. A page has 300 ms, which is not enough while nothing is cached, connections are new and the code has never
- * run. So it reads the lists behind the rows one after the other, and then builds pages until one is complete. Both steps have a timeout,
- * because a cold gateway is better than none.
+ * Delays readiness until the gateway is warm. Once the store is reachable, the gateway rehearses adds and lists (rehearsal.ts),
+ * and then warms up the home page. The page's 300 ms deadline is too short for empty caches, new connections and cold code. The
+ * warm-up therefore reads the list behind each row in turn, and then builds pages until one is complete. Both steps have a
+ * timeout, because a cold gateway is better than none.
  */
 import {
   catchError,
@@ -32,9 +32,9 @@ const REHEARSAL_MAX_MS = 3_000;
 const PAGES_MAX_MS = 5_000;
 const RETRY_MS = 100;
 const LIST_TIMEOUT_MS = 2_000;
-/** As many rows as a page can have. */
+/** Requests the maximum number of rows. */
 const PAGE = { rows: 12, columns: 25 };
-/** Only read, never written. */
+/** The warm-up only reads this user's lists. */
 const USER = 'warm-up';
 
 export interface WarmUpPorts {
@@ -51,7 +51,7 @@ export class WarmUp {
     private readonly ports: WarmUpPorts,
   ) {}
 
-  /** Also true if none was begun. */
+  /** Also true if no warm-up was started. */
   get isOver(): boolean {
     return this.#isOver;
   }

@@ -6,7 +6,10 @@ import type { DegradedPart, HomePart } from './home-view.js';
 export class DegradedParts {
   readonly #entries = new Map<string, DegradedPart>();
 
-  /** Adds a part if it is degraded. @param where a row's id, or `row/film`; absent: the whole page */
+  /**
+   * Adds a part if it is degraded.
+   * @param where a row id or `row/film`; omit it for the whole page
+   */
   note(part: HomePart, served: Served<unknown>, where?: string): void {
     if (served.degraded) this.add(part, causeOf(served), served.value !== null, where);
   }

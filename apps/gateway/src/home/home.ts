@@ -1,13 +1,13 @@
 /**
- * The home page: rows of films, each film with everything its cell shows.
+ * The home page: rows of films, with all the data that each cell shows. It is built in three levels:
  *
- *     level 1   which rows?           one call
- *     level 2   films of each row     one call per row, all at once
- *     level 3   film, bookmark,       of all cells at once: one call to each of the four services if the rows arrive
- *               rating, favorite?     together; cells do not wait for other rows
+ *     level 1   the list of rows        one call
+ *     level 2   the films of each row   one call per row, in parallel
+ *     level 3   film, bookmark, rating  one call to each of the four services if the rows arrive together;
+ *               and favorite status     a cell does not wait for other rows
  *
- * The deadlines of the levels are counted from the start of the request. A fast level leaves more time to the next, and a slow one cannot
- * use the time of the others. Parts that are not available in time are marked as degraded.
+ * Each level's deadline is counted from the start of the request. A fast level leaves more time for the next one, and a slow
+ * level cannot use up the time of the others. Parts that do not arrive in time are marked as degraded.
  */
 import { catchError, forkJoin, map, type MonoTypeOperatorFunction, type Observable, of, switchMap } from 'rxjs';
 import { z } from 'zod';
@@ -22,7 +22,7 @@ import type { RequestServices } from '../services/request-services.js';
 import { DegradedParts } from './degraded.js';
 import { type CellPart, type HomeCell, HomePage, type HomeRow } from './home-view.js';
 
-/** Deadline of each level, as a share of the page's time. The rest is for building and sending the page. */
+/** The deadline of each level, as a fraction of the page's time. The remainder is for building and sending the page. */
 const LEVEL_ENDS = { rows: 0.25, films: 0.45, cells: 0.8 } as const;
 
 export const home = defineEndpoint({
@@ -85,7 +85,7 @@ function gridRow(services: RequestServices, userId: string, row: FilmRow, column
     );
 }
 
-/** Looks up whole rows: 600 single lookups would cost about ten times as much. */
+/** Looks up a whole row at once. 600 single lookups would cost about ten times as much. */
 function gridCells(services: RequestServices, userId: string, films: readonly string[]): Observable<readonly GridCell[]> {
   const user = services.user(userId);
   return forkJoin({
@@ -110,7 +110,7 @@ function pageOf(listed: Served<{ readonly missing: readonly string[] } | null>, 
   const degraded = new DegradedParts();
   degraded.note('rows', listed);
   for (const name of listed.value?.missing ?? []) degraded.add('rows', null, false, name);
-  // Rows that are really empty are left out.
+  // Empty rows are omitted, unless they are empty because of a failure.
   const worthShowing = grid.filter(({ films, cells }) => films.degraded || cells.length > 0);
   return { rows: worthShowing.map((row) => rowOf(row, degraded)), degraded: degraded.all() };
 }

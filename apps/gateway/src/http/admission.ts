@@ -1,13 +1,14 @@
 /**
- * Admission control: decides which requests to serve when there are too many. Writes go before reads and reads before prefetches. The
- * number in flight follows the store's response time (libs/circuit has limiter and queue). Nothing is admitted while the event loop lags.
+ * Admission control decides which requests to serve under overload. Writes take priority over reads, and reads over prefetches.
+ * The concurrency limit adapts to the store's latency (see libs/circuit/src/limiter). Requests are rejected while the event loop
+ * lags.
  *
- * A request is checked twice: by its headers, whether it has any chance (early-refusal.ts), and once its body is there, for a permit, which
- * a slow sender would otherwise hold for nothing. Only routes that use the store are limited. An event stream needs a permit to start and
- * then counts towards a limit of its own.
+ * Each request is checked twice. When its headers arrive, it is rejected if it has no chance of being served (early-refusal.ts).
+ * It acquires a permit only when its body has arrived, so that a slow sender does not hold one. Only routes that use the store
+ * are limited. An event stream needs a permit to start, and then counts towards a separate limit.
  *
- * Refusals must cost far less than answers, so their bodies are prepared and Nest is not involved. Retry-After is random, so that devices
- * do not all come back at once.
+ * A rejection must cost far less than a normal response, so its body is precomputed and it bypasses Nest. Retry-After is
+ * randomized, so that clients do not all retry at once.
  */
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest, RouteOptions } from 'fastify';
@@ -30,15 +31,15 @@ import { routedPath } from './routed-path.js';
 
 export interface GatewayAdmissionPolicy {
   readonly queue: AdmissionPolicy;
-  /** Event loop lag above which requests of this priority are refused, ms. */
+  /** For each priority, the event loop lag above which requests are rejected. */
   readonly maxLagMs: Readonly<Record<AdmissionPriority, number>>;
   readonly lagForMs: number;
   readonly streamsMax: number;
-  /** Range of Retry-After, whole seconds. */
+  /** Range of Retry-After, in whole seconds. */
   readonly retryAfterSeconds: readonly [number, number];
 }
 
-/** Devices give up after one or two seconds: reads may spend a tenth of that on event loop lag, writes a fifth. */
+/** Clients time out after one or two seconds. Reads may spend a tenth of that on event loop lag, and writes a fifth. */
 export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
   queue: gatewayAdmission,
   maxLagMs: Object.freeze({ write: 200, read: 100, prefetch: 50 }),
@@ -48,7 +49,7 @@ export const defaultAdmission: GatewayAdmissionPolicy = Object.freeze({
 });
 
 const LIMITED = '/v1/';
-/** POST routes only read: endpoint.ts. */
+/** POST routes are read-only (see endpoint.ts). */
 const READS: ReadonlySet<string> = new Set(['GET', 'HEAD', 'OPTIONS', 'POST']);
 
 type RefusalReason = AdmissionRefusal | 'late' | 'streams';
@@ -64,17 +65,17 @@ type TimeSettings = Pick<Settings, 'requestTimeoutMs' | 'pageTime'>;
 export interface AdmissionPorts {
   readonly clock: Clock;
   readonly random: Random;
-  /** The time limit of a request counts from its arrival. */
+  /** A request's timeout is counted from its arrival. */
   readonly settings: { readonly current: TimeSettings };
 }
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** When the request arrived (its headers, later its body), monotonic, ms. Its deadline is counted from here. */
+    /** Monotonic time at which the headers arrived, updated when the body arrives. The deadline is counted from this time. */
     arrivedMs: number;
   }
   interface FastifyContextConfig {
-    /** Time limit of the route, ms, if shorter than that of all requests. */
+    /** The route's timeout, if it is shorter than the general request timeout. */
     readonly deadlineMs?: number;
   }
 }
@@ -112,7 +113,7 @@ export class Admission {
       const patienceMs = timeoutMsOf(request, timeMs);
       const visit = this.#queue.enter(priority, request.arrivedMs + patienceMs, (why) => {
         if (why !== null) return sendRefusal(request, reply, this.#refusal(priority, why, request.raw));
-        // It may be admitted because another request on the same connection ended, when the device hung up.
+        // The permit may have been freed by another request on the same connection, because the client disconnected.
         if (!request.raw.socket.destroyed) done();
       });
       const { raw } = reply;
@@ -126,7 +127,7 @@ export class Admission {
     return url.startsWith(LIMITED) || routedPath(url).startsWith(LIMITED);
   }
 
-  /** Checks a limited request by its headers alone. Null if it may go on. */
+  /** Checks a limited request using only its headers. Returns null if it may proceed. */
   refusalAtHead(request: IncomingMessage): Refusal | null {
     const priority = priorityOfHead(request);
     const why = this.#refusalReason(priority, isEventStream(request));
@@ -142,7 +143,7 @@ export class Admission {
     };
   }
 
-  /** The reason to refuse a request immediately; null if there is none. */
+  /** Returns the reason to reject a request immediately, or null. */
   #refusalReason(priority: AdmissionPriority, isStream: boolean): RefusalReason | null {
     if (this.eventLoopLag.hasExceeded(this.policy.maxLagMs[priority])) {
       this.#refusedLate[priority]++;
@@ -160,12 +161,12 @@ export class Admission {
   /** Detects the start of a stream, however its headers are written. */
   #followStream({ raw }: FastifyReply, visit: Visit): void {
     const started = (): void => {
-      // Headers are sent with the first event or after a short wait, so their timing says nothing about the store's capacity.
+      // Headers are sent with the first event or after a short delay, so their timing does not reflect the store's capacity.
       visit.leave('declined');
       this.#streams.open++;
       raw.once('close', () => this.#streams.open--);
     };
-    // A stream that was admitted at once may have started already.
+    // A stream that was admitted immediately may have started already.
     if (raw.headersSent && visit.state === 'inside') return started();
     const writeHead = raw.writeHead.bind(raw);
     raw.writeHead = ((...args: Parameters<typeof writeHead>) => {
@@ -201,8 +202,8 @@ function priorityOfHead(request: IncomingMessage): AdmissionPriority {
 }
 
 /**
- * What a response says about the store's capacity. Client errors and refusals say nothing.
- * @param isImpatient the device asked for less time than the route has, so its timeout counts as leaving
+ * Classifies a response for the concurrency limiter. Client errors and rejections do not reflect the store's capacity.
+ * @param isImpatient whether the client shortened the deadline, in which case a timeout counts as a cancellation
  */
 function visitEndOf(status: number, isImpatient: boolean): VisitEnd {
   if (status === 504) return isImpatient ? 'left' : 'dropped';
@@ -212,13 +213,16 @@ function visitEndOf(status: number, isImpatient: boolean): VisitEnd {
 const timeLimitOf = ({ config }: RouteOptions, { requestTimeoutMs, pageTime }: TimeSettings): number =>
   config?.deadlineMs === undefined ? requestTimeoutMs : pageTime * config.deadlineMs;
 
-/** The device's own deadline if it is shorter. The route validates the header later. */
+/** Returns the client's timeout if it is shorter than `timeMs`. The route validates the header later. */
 function timeoutMsOf({ headers }: FastifyRequest, timeMs: number): number {
   const asked = Number(headers['deadline-ms']);
   return asked > 0 ? Math.min(asked, timeMs) : timeMs;
 }
 
-/** RFC 9218: urgency 0 to 7. From 5 on it is a prefetch; Firefox sends 4 with an ordinary fetch(). The header cannot raise a request's priority. */
+/**
+ * RFC 9218 defines urgencies 0 to 7. Prefetches start at 5, because Firefox sends 4 for an ordinary fetch(). The header cannot
+ * raise a request's priority.
+ */
 const URGENCY = /(?:^|[,\s])u=([0-7])(?![0-9])/;
 const PREFETCH_URGENCY = 5;
 

@@ -1,4 +1,4 @@
-/** Sets the headers that say how consistent an answer is, and counts it. Used by all routes that return data of a row. */
+/** Sets the session and consistency headers of a response that contains data from one row, and counts the achieved level. */
 import type { FastifyReply } from 'fastify';
 import type { RowKey } from '@app/contracts';
 import type { RowReply } from '@app/list-store';

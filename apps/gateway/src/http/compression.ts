@@ -1,7 +1,7 @@
 /**
- * Compresses long answers, such as home pages and lists, outside of the event loop's thread. Starting a compressor costs as much as
- * answering a small request, and a small answer arrives in one round trip anyway, so those are sent as they are. Event streams do not
- * pass here.
+ * Compresses large responses, such as home pages and lists, off the main thread. Small responses are sent uncompressed, because
+ * they fit in one round trip anyway, and starting a compressor costs as much as serving a small request. Event streams bypass
+ * this hook.
  */
 import { constants, gzip, zstdCompress } from 'node:zlib';
 import type { FastifyInstance } from 'fastify';
@@ -9,7 +9,7 @@ import type { FastifyInstance } from 'fastify';
 export const COMPRESSED_FROM_BYTES = 8 * 1024;
 
 type Compress = (text: string | Buffer, done: (error: Error | null, bytes: Buffer) => void) => void;
-/** Fast levels; the best encoding first. */
+/** Encodings in order of preference, each at a fast compression level. */
 const ENCODINGS: Readonly<Record<string, Compress>> = {
   zstd: (text, done) => zstdCompress(text, { params: { [constants.ZSTD_c_compressionLevel]: 1 } }, done),
   gzip: (text, done) => gzip(text, { level: 1 }, done),
@@ -29,7 +29,7 @@ export function compressLongAnswers(server: FastifyInstance): void {
   });
 }
 
-/** `gzip;q=0` refuses an encoding. */
+/** Returns the accepted encodings. A quality of zero, as in `gzip;q=0`, excludes an encoding. */
 function acceptedEncodings(header: string): string[] {
   const parts = header
     .toLowerCase()

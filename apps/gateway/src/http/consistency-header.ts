@@ -1,25 +1,31 @@
 /**
- * The consistency headers:
+ * The consistency headers. A request names a level and an optional fallback:
  *
- *     Consistency: quorum, one                               (request: a level and an optional fallback)
- *     Served-By: zone=zone-a; gateway=gateway-a; node=a1                            (response)
+ *     Consistency: quorum, one
+ *
+ * The response reports how the request was served:
+ *
+ *     Served-By: zone=zone-a; gateway=gateway-a; node=a1
  *     Consistency-Achieved: quorum; replicas=2/3; zones=zone-a,zone-b; versions=1; repaired=no; hedged=no; fallback=no; token-ahead=no; sloppy=no
  *
- * `zone` is the gateway's. `node` is the coordinator, which may be in another zone. The level is the one the coordinator achieved, so the
- * second one after a fallback. Only replicas that answered in time are counted. `Achieved` in libs/list-store describes the other fields.
- * What the store cannot know is left out.
+ * `zone` is the gateway's zone. `node` is the coordinator, which may be in another zone. The level is the one that was achieved,
+ * which may be the fallback. Only replicas that replied in time are counted. `Achieved` in libs/list-store describes the other
+ * fields. Fields that the store cannot determine are omitted.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { Achieved } from '@app/list-store';
 import { parseLevel } from '@app/store';
 
-/** The levels of a request. Default: the table's own. */
+/** The consistency levels of a request. The default is the table's level. */
 export interface RequestedLevels {
   readonly level?: ConsistencyLevel;
   readonly fallback?: ConsistencyLevel;
 }
 
-/** Letter case does not matter, and an empty header counts as none. @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS */
+/**
+ * Parses the header, ignoring case. An empty header is treated as absent.
+ * @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS
+ */
 export function levelsOf(header: string | readonly string[] | undefined): RequestedLevels {
   if (!header) return {};
   const [level, fallback, ...more] = String(header)
@@ -46,7 +52,7 @@ function part(name: string, value: string | number | boolean | undefined): strin
   return `; ${name}=${typeof value === 'boolean' ? (value ? 'yes' : 'no') : value}`;
 }
 
-/** @param achieved absent if no coordinator answered; then only the gateway is named */
+/** @param achieved omitted if no coordinator responded, in which case the header names only the gateway */
 export function servedBy(
   { zone, gatewayId }: { readonly zone: string; readonly gatewayId: string },
   achieved?: Achieved,

@@ -1,8 +1,9 @@
 /**
- * Page cursors: the position and id of a page's last item. Cursors hold no server state, so they never expire and work at every gateway.
- * They are signed, because the position goes into a range scan unchecked, and work only for the row and the caller that they were made for.
+ * A page cursor holds the position and id of a page's last item. Cursors need no server state, so they never expire and work on
+ * every gateway. They are signed, because the position is passed to a range scan without validation. A cursor is valid only for
+ * the row and the caller that it was issued for.
  *
- * Bytes, before base64url: version 1, MAC (16 bytes, HMAC-SHA256 cut), then UTF-8: position, NUL, item.
+ * Format, before base64url: version 1, an HMAC-SHA256 truncated to 16 bytes, then position, NUL and item in UTF-8.
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { type ListRequest, type RowKey, TriptychError } from '@app/contracts';
@@ -11,7 +12,9 @@ import { ANONYMOUS } from '../access/caller.js';
 
 export type PageEnd = NonNullable<ListRequest['after']>;
 
-/** Characters. Positions grow with moves between neighbours, but the store limits them well below this. */
+/**
+ * Maximum length in characters. Positions grow when items are moved between neighbours, but the store keeps them well below this.
+ */
 export const CURSOR_MAX_LENGTH = 4096;
 
 const VERSION = 1;
@@ -28,8 +31,8 @@ export function sealCursor(end: PageEnd, row: RowKey, owner: string, secrets: re
 }
 
 /**
- * Also opens cursors from before access control, which were sealed for `ANONYMOUS`.
- * @throws CURSOR_INVALID for anything else that `sealCursor` did not create for this row and owner, without a reason that would help a forger
+ * Opens a cursor. Cursors sealed for `ANONYMOUS`, before access control was enabled, are accepted too.
+ * @throws CURSOR_INVALID if the cursor was not issued for this row and owner; the error gives no detail that would help a forger
  */
 export function openCursor(text: string, row: RowKey, owner: string, secrets: readonly SealSecret[]): PageEnd {
   const bytes = Buffer.from(text, 'base64url');
@@ -45,7 +48,7 @@ export function openCursor(text: string, row: RowKey, owner: string, secrets: re
   return { position, item };
 }
 
-/** No part contains a NUL: ids match ID_PATTERN, table names are our own. */
+/** NUL is a safe separator, because ids match ID_PATTERN and table names are fixed. */
 function macOf(body: Uint8Array, { table, row }: RowKey, owner: string, { key }: SealSecret): Buffer {
   const domain = owner === ANONYMOUS ? MAC_DOMAIN : `${OWNED_MAC_DOMAIN}\0${owner}`;
   return createHmac('sha256', key).update(`${domain}\0${table}\0${row}\0`).update(body).digest().subarray(0, MAC_BYTES);

@@ -1,4 +1,4 @@
-/** How the OpenAPI description explains the headers of requests and answers. */
+/** OpenAPI descriptions of the request and response headers. */
 import type { ParameterObject } from '@nestjs/swagger';
 import { CONSISTENCY_LEVELS } from '@app/contracts';
 import { SESSION_TOKEN_MAX_LENGTH } from '@app/list-store';
@@ -56,10 +56,10 @@ export const TRACE_HEADERS: readonly ParameterObject[] = [
   },
 ].map((header) => ({ ...header, in: 'header', required: false }));
 
-/** Of answers that come from several rows. */
+/** Headers of responses that combine several rows. */
 export const PAGE_HEADERS = { 'Session-Token': text('Send it with the next request.') };
 
-/** Of answers that come from one row. */
+/** Headers of responses that come from one row. */
 export const ANSWER_HEADERS = {
   ...PAGE_HEADERS,
   'Consistency-Achieved': text(

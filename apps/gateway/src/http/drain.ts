@@ -1,20 +1,22 @@
 /**
- * Stops a gateway without failing requests. First it only reports that it is not ready, and serves on, because load balancers take seconds to
- * notice (`TRIPTYCH_DRAIN_MS`). Then it accepts no new connections; requests on open connections are answered
- * with `Connection: close`. After a grace period, in which busy clients have seen that header, idle connections are closed. At the timeout
- * all others are cut.
+ * Shuts down a gateway without failing requests:
+ * 1. The gateway reports that it is not ready but keeps serving, because load balancers take seconds to notice
+ *   (`TRIPTYCH_DRAIN_MS`).
+ * 2. It stops accepting connections, and adds `Connection: close` to responses on open connections.
+ * 3. After a grace period, in which active clients receive that header, it closes idle connections.
+ * 4. At the timeout, it closes all remaining connections.
  *
- * Node's `server.close()` would close idle connections at once, together with requests just being sent on them. So only the listening
- * socket is closed.
+ * Only the listening socket is closed in step 2. Node's `server.close()` would also close idle connections immediately, and lose
+ * any request that a client is just sending.
  */
 import type { Server } from 'node:http';
 import { Server as NetServer } from 'node:net';
 import type { Cancel, Clock } from '@app/time';
 
 export interface DrainLimits {
-  /** How long idle connections stay open for another request, ms. */
+  /** How long idle connections stay open for another request. */
   readonly graceMs: number;
-  /** When remaining connections are cut, ms from the start; at least `graceMs`. */
+  /** Time from the start of the drain until all connections are closed. At least `graceMs`. */
   readonly timeoutMs: number;
 }
 
@@ -32,7 +34,7 @@ export class Drain {
     private readonly limits: DrainLimits = DRAIN_LIMITS,
   ) {}
 
-  /** The gateway is about to stop: it reports that it is not ready. */
+  /** Whether the gateway is about to stop, and therefore reports that it is not ready. */
   get announced(): boolean {
     return this.#announced;
   }
@@ -41,7 +43,7 @@ export class Drain {
     return this.#begun;
   }
 
-  /** Reports the gateway as not ready, and calls `then` after `noticeMs`. Returns a function that calls it off. */
+  /** Reports the gateway as not ready, and calls `then` after `noticeMs`. Returns a function that cancels the call. */
   announce(noticeMs: number, then: () => void): Cancel {
     this.#announced = true;
     return this.clock.after(noticeMs, then);
@@ -61,7 +63,10 @@ export class Drain {
     return this.#onBegin.size;
   }
 
-  /** Calls `drained` when the last connection is closed. @param extraServers other servers that listen for `server` */
+  /**
+   * Starts the drain, and calls `drained` when the last connection has closed.
+   * @param extraServers additional listening sockets that pass their connections to `server`
+   */
   begin(server: Server, drained: () => void, extraServers: readonly NetServer[] = []): void {
     this.#announced = this.#begun = true;
     for (const listener of [...this.#onBegin]) listener();

@@ -1,8 +1,10 @@
 /**
- * Refuses requests before they reach Fastify, as soon as Node has read their headers and with a prepared body, and drops those whose
- * device has hung up. Preflights are answered here too. At three times the capacity two of three requests are refused, so their cost
- * decides how many others can be served. Through Fastify's routing, hooks and reply a refusal would cost as much as a whole answer of a
- * bare server.
+ * Rejects requests as soon as Node has parsed their headers, before they reach Fastify, using a precomputed body. It also drops
+ * requests whose client has disconnected, and responds to CORS preflights.
+ *
+ * At three times the gateway's capacity, two of every three requests are rejected, so the cost of a rejection determines the
+ * throughput. Going through Fastify's routing, hooks and reply would make a rejection as expensive as a full response from a bare
+ * server.
  */
 import type { IncomingMessage, RequestListener, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -27,7 +29,7 @@ export interface EarlyRefusalPorts {
   readonly cors: Cors;
 }
 
-/** @param server Fastify's server, with its one listener */
+/** @param server Fastify's HTTP server, which must have exactly one request listener */
 export function refuseEarly(
   server: Server,
   { admission, fairUse, authenticator, counters, traceIdOf, servedBy, drain, cors }: EarlyRefusalPorts,
@@ -60,11 +62,12 @@ export function refuseEarly(
       ...echoRetryToken(request),
       ...(drain.begun && { connection: 'close' }),
     });
-    // Node sends a text together with the headers, but a buffer as a second part.
+    // Node sends a string in the same write as the headers, but a buffer separately.
     response.end(body);
   };
   server.on('request', (request, response) => {
-    // Never refused for overload: browsers report a refused preflight as a network error, without status or Retry-After.
+    // Preflights are exempt from load shedding: browsers report a rejected one as a network error, without a status or
+    // Retry-After.
     const preflight = request.method === 'OPTIONS' ? cors.preflightHeaders(request) : null;
     if (preflight !== null) {
       response.writeHead(204, { ...preflight, ...(drain.begun && { connection: 'close' }) }).end();
@@ -81,8 +84,8 @@ export function refuseEarly(
 }
 
 /**
- * A device may have hung up while its connection waited to be accepted. Node reads its request anyway and sees the hang-up one turn of the
- * event loop later, so this waits for two turns. On an idle event loop that takes microseconds.
+ * A client may have disconnected while its connection was waiting to be accepted. Node still reads the request, and notices the
+ * disconnect one turn of the event loop later. This function therefore waits two turns, which takes microseconds on an idle loop.
  */
 function ifStillConnected({ socket }: IncomingMessage, then: () => void, otherwise: () => void): void {
   setImmediate(() => setImmediate(() => (socket.destroyed ? otherwise() : then())));

@@ -1,22 +1,23 @@
 /**
- * Measures event loop lag: how late a periodic timer runs. A request read from a socket has waited about as long as the timer.
+ * Measures event loop lag as the delay of a periodic timer. A request on a socket waits about as long as the timer does.
  *
- * Only lasting lag counts, as in CoDel. After a single pause, such as a garbage collection, the requests that queued up are best served.
- * `perf_hooks.monitorEventLoopDelay` was refused: its histogram does not say when the lag occurred, and it cannot run in virtual time.
+ * As in CoDel, only sustained lag counts. After a single pause, such as a garbage collection, it is best to serve the queued
+ * requests. `perf_hooks.monitorEventLoopDelay` is not used, because its histogram does not show when the lag occurred, and it
+ * cannot run in virtual time.
  */
 import type { Cancel, Clock } from '@app/time';
 
-/** Timer interval, ms. 50 runs a second cost nothing measurable. */
+/** Timer interval. Fifty runs per second have no measurable cost. */
 const PERIOD_MS = 20;
 
 export class EventLoopLag {
   #dueMs = 0;
   #lastMs = 0;
-  /** For each limit in use, since when every run was later than it. */
+  /** For each threshold in use, the time since which the lag has continuously exceeded it. */
   readonly #sinceMs = new Map<number, number>();
   #cancel: Cancel | null = null;
 
-  /** @param lastingMs how long lag must last to count, ms */
+  /** @param lastingMs how long the lag must persist to count */
   constructor(
     private readonly clock: Clock,
     private readonly lastingMs: number,
@@ -31,7 +32,7 @@ export class EventLoopLag {
     this.#cancel = null;
   }
 
-  /** Current lag, ms: that of the last run, or of the one now due if that is longer. */
+  /** The current lag: the delay of the last run, or of the overdue run if that is greater. */
   get lagMs(): number {
     if (this.#cancel === null) return 0;
     return Math.max(0, this.#lastMs, this.clock.monotonicMs() - this.#dueMs);

@@ -1,12 +1,14 @@
 /**
- * Sends server-sent events to one device over the raw response. Data that the device has not read is buffered up to `bufferBytes`. Beyond
- * that the feed is unsubscribed, and resumed from the last step sent once the device has caught up, so memory is bounded and nothing is
- * lost. A device that reads nothing for `stalledMs` is disconnected.
+ * Sends server-sent events to one client over the raw response. Unread data is buffered up to `bufferBytes`. Beyond that, the
+ * feed is unsubscribed, and it resumes after the last step sent once the client catches up, so memory is bounded and no event is
+ * lost. A client that reads nothing for `stalledMs` is disconnected.
  *
- * Headers are sent with the first event or after `headDelayMs`, so an early failure gets its own status (but see unavailable-event.ts).
+ * Headers are sent with the first event or after `headDelayMs`, so that an early failure can still set the status (but see
+ * unavailable-event.ts).
  *
- * The stream ends when its feed ends, the device's token has to be checked again or the gateway drains. Devices reconnect by themselves,
- * after a random pause. Nest's `@Sse` is not used because it ignores back-pressure. Source: the HTML standard, 9.2, server-sent events.
+ * The stream ends when its feed ends, the client's token must be verified again, or the gateway drains. Clients reconnect
+ * automatically after a random delay. Nest's `@Sse` is not used because it ignores back-pressure. Source: the HTML standard, 9.2,
+ * server-sent events.
  */
 import type { OutgoingHttpHeaders, ServerResponse } from 'node:http';
 import { type Observable, Subscription } from 'rxjs';
@@ -15,32 +17,33 @@ import type { Cancel, Clock, Random } from '@app/time';
 import type { Drain } from './drain.js';
 
 /**
- * An id that no step has: a device that resumes from it gets the whole list. It is not empty, because browsers then send no header and an
- * older id in the URL would apply.
+ * A placeholder id that makes a reconnecting client receive the whole list. It must not be empty, because browsers would then
+ * omit the header, and an older id in the URL would apply.
  */
 const NOT_RESUMABLE = '0';
 
 /**
- * Events that belong together. Only the last one has the id: a device that received only some of them must start again. The previous id
- * would not do, because a film added in this step and removed since would stay on the screen.
+ * A group of events that is delivered as a unit. Only the last event carries the id, so a client that received part of the group
+ * must start over. Resuming from the previous id would be wrong: a film that was added in this step and later removed would stay
+ * on screen.
  */
 export interface Step {
-  /** May be empty: the stream still starts. */
+  /** An empty array still starts the stream. */
   readonly events: readonly { readonly event: string; readonly data: unknown }[];
-  /** Null: the stream cannot be resumed from this step. Absent: same id as before. */
+  /** Null if the stream cannot be resumed from this step. If omitted, the previous id still applies. */
   readonly id?: string | null;
-  /** Ends the stream after this time, so that the device connects again. A later step does not put it off. */
+  /** Ends the stream after this time, so that the client reconnects. Later steps cannot extend it. */
   readonly endsInMs?: number;
 }
 
 export interface EventStreamPolicy {
-  /** Interval of keep-alive comments, ms. Proxies close connections that are silent for a minute or less. */
+  /** Interval between keep-alive comments. Proxies close connections that are idle for a minute, or even less. */
   readonly heartbeatMs: number;
   readonly bufferBytes: number;
-  /** How long a device with a full buffer may read nothing, ms. */
+  /** How long a client with a full buffer may go without reading. */
   readonly stalledMs: number;
   readonly headDelayMs: number;
-  /** Range of the pause before a device reconnects, ms. */
+  /** Range of the delay before a client reconnects. */
   readonly retryMs: readonly [number, number];
 }
 
@@ -58,7 +61,7 @@ export interface EventStreamPorts {
   readonly drain: Pick<Drain, 'onBegin'>;
   /** The steps to send. Each subscription resumes after the last step sent. */
   readonly feed: () => Observable<Step>;
-  /** When the stream ends, whatever the feed does. Default: never. */
+  /** Maximum lifetime of the stream. Unlimited by default. */
   readonly endsInMs?: number;
 }
 
@@ -70,7 +73,7 @@ export class EventStream {
   #cancelEnd: Cancel | null = null;
   #cancelExpiry: Cancel = () => {};
   #isOver = false;
-  /** Sends the headers and settles `start`; null once that is done. */
+  /** Sends the headers and resolves `start`. Null after it has run. */
   #begin: (() => void) | null = null;
   #refuse: (error: unknown) => void = () => {};
 
@@ -81,7 +84,7 @@ export class EventStream {
   ) {}
 
   /**
-   * Resolves when the headers are sent or the device has hung up. Rejects if the feed fails before that.
+   * Resolves when the headers have been sent or the client has disconnected. Rejects if the feed fails first.
    * @param takeOver called just before the headers are sent, when this stream takes over the response; returns additional headers
    */
   start(takeOver: () => OutgoingHttpHeaders): Promise<void> {
@@ -138,7 +141,7 @@ export class EventStream {
     if (raw.writableLength <= policy.bufferBytes || this.#feed === null) return;
     this.#feed.unsubscribe();
     this.#feed = null;
-    // The socket's timer restarts with every byte read: a long list may take minutes over a slow line.
+    // The socket timeout resets whenever the client reads, so a long list may take minutes on a slow connection.
     raw.setTimeout(policy.stalledMs);
   }
 

@@ -1,4 +1,4 @@
-/** Configures Fastify: what happens before a route gets a request, and the headers of every response. */
+/** Configures Fastify: the hooks that run before a route, and the headers of every response. */
 import type { Server } from 'node:http';
 import { MethodNotAllowedException } from '@nestjs/common';
 import { FastifyAdapter } from '@nestjs/platform-fastify';
@@ -24,7 +24,7 @@ import { traceRequest } from './request-trace.js';
 export const BODY_MAX_BYTES = 8 * 1024;
 /** Room for the longest retry token (16 KiB) and ordinary headers. */
 const HEADERS_MAX_BYTES = 32 * 1024;
-/** Time limit for receiving a request, ms: enough for slow devices, and short enough to free sockets held open on purpose. */
+/** Timeout for receiving a request. It allows for slow clients, but frees sockets that are deliberately held open. */
 const RECEIVE_TIMEOUT_MS = 15_000;
 
 declare module 'fastify' {
@@ -51,7 +51,7 @@ export function httpAdapter(
     bodyLimit: BODY_MAX_BYTES,
     requestTimeout: RECEIVE_TIMEOUT_MS,
     keepAliveTimeout: ports.keepAliveMs,
-    // Node looks for late requests every 30 s unless told otherwise.
+    // By default, Node checks for timed-out requests only every 30 s.
     http: {
       maxHeaderSize: HEADERS_MAX_BYTES,
       headersTimeout: RECEIVE_TIMEOUT_MS,
@@ -103,7 +103,7 @@ export function httpAdapter(
     request.counted = counters.follow(reply.raw);
     logRequest(request, reply, ports);
     if (ports.tracing !== undefined) traceRequest(request, reply, ports.tracing, traceIdOf);
-    // Answers contain a device's session token, so caches must not store them.
+    // Responses contain the client's session token, so caches must not store them.
     void reply.header('trace-id', request.id).header('served-by', gateway).header('cache-control', 'no-store');
     void reply.headers(cors.headersFor(request.headers));
     if (drain.begun) void reply.header('connection', 'close');
@@ -118,7 +118,7 @@ export function httpAdapter(
   return adapter;
 }
 
-/** Before all other hooks of the route, which may refuse the request. */
+/** Installs the counting hook first, because the route's other hooks may reject the request. */
 function countRoute(route: RouteOptions, counters: RequestCounters): void {
   const counter = counters.routeOf([route.method].flat().join(','), route.url);
   const count = (request: FastifyRequest, _: FastifyReply, done: () => void): void => {

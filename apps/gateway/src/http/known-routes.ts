@@ -1,6 +1,6 @@
 /**
- * Knows the methods of each path, for 405 responses with `Allow`: Fastify's router only answers 404 and cannot be queried. Searched only
- * when no route matches.
+ * Records the methods of each path, for 405 responses with an `Allow` header. Fastify's router only returns 404, and cannot be
+ * queried. The table is searched only when no route matches.
  */
 import { routedPath } from './routed-path.js';
 
@@ -16,9 +16,12 @@ export class KnownRoutes {
     for (const method of [methods].flat()) route.methods.add(method);
   }
 
-  /** The methods of a path, sorted; empty if the path is unknown. @param url as in the request line */
+  /**
+   * Returns the sorted methods of a path, or an empty array if the path is unknown.
+   * @param url the target from the request line
+   */
   methodsOf(url: string): string[] {
-    // The router ignores a slash at the end.
+    // The router ignores a trailing slash.
     const segments = routedPath(url)
       .replace(/(?<=.)\/$/, '')
       .split('/');

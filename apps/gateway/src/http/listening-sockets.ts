@@ -5,9 +5,9 @@ import type { NestFastifyApplication } from '@nestjs/platform-fastify';
 import { listenOnSharedPort } from '@app/http';
 
 /**
- * @param address with port 0 for any free port
- * @returns the additional sockets, to be closed with the application
- * @throws EADDRINUSE and other errors of binding
+ * @param address port 0 selects a free port
+ * @returns the additional sockets, which must be closed with the application
+ * @throws EADDRINUSE and other bind errors
  */
 export function listen(
   app: NestFastifyApplication,

@@ -50,7 +50,7 @@ export function errorResponsesOf(route: Route): Record<number, ResponseObject> {
 }
 
 function codesOf(status: number): string {
-  // Only admin ports change the members.
+  // MEMBERSHIP_REFUSED occurs only on admin ports.
   const codes = Object.entries(PROBLEMS).filter(([code, kind]) => kind.status === status && code !== 'MEMBERSHIP_REFUSED');
   return OF_HTTP[status] ?? codes.map(([code]) => code).join(', ');
 }
@@ -60,7 +60,7 @@ function headersOf(status: number, { headers, isEndpoint }: Route): ResponseObje
   const isUncertain = isWrite && (status === 503 || status === 504);
   return {
     ...GATEWAY_HEADERS,
-    // A missing item is the result of a read.
+    // This 404 is the result of a successful read, so it has the same headers.
     ...(status === 404 && !isWrite && !isEndpoint && ANSWER_HEADERS),
     ...(isWrite && { 'Retry-Token': text('Sent if the outcome of this write, or of the attempt that it retries, is unknown.') }),
     ...(isUncertain && { 'Session-Token': text('Sent if the outcome of the write is unknown.') }),

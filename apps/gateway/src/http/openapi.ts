@@ -1,6 +1,4 @@
-/**
- * The OpenAPI description, generated from the routes: /docs for people, /docs/json for programs.
- */
+/** Generates the OpenAPI description from the routes. /docs serves Swagger UI, and /docs/json serves the document. */
 import { existsSync } from 'node:fs';
 import path from 'node:path';
 import type { NestFastifyApplication } from '@nestjs/platform-fastify';
@@ -21,7 +19,7 @@ import type { Route } from './route.js';
 
 type Schemas = Record<string, SchemaObject>;
 
-/** The files of Swagger UI. The build puts them beside the program; a gateway without them, as in tests, uses those of the package. */
+/** The build copies Swagger UI next to the program. If it is missing, as in tests, the installed package is used. */
 const PAGES = path.join(import.meta.dirname, 'docs');
 
 const USER_DESCRIPTION =

@@ -1,4 +1,4 @@
-/** Answers every failed request, including Nest's own exceptions, with a problem from @app/admin. */
+/** Converts every failure, including Nest's own exceptions, into a problem response (see @app/http). */
 import { type ArgumentsHost, Catch, type ExceptionFilter, HttpException } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ErrorLog, readRestBeforeClosing, refuse } from '@app/http';
@@ -23,7 +23,7 @@ export class ProblemFilter implements ExceptionFilter {
     const isTokenWrong = thrown instanceof TriptychError && thrown.code === 'RETRY_TOKEN_INVALID';
     if (!isTokenWrong && !reply.sent && !reply.hasHeader('retry-token')) void reply.headers(echoRetryToken(request));
     if (!request.raw.complete && !reply.sent) {
-      // Fastify would close the connection under a body that is too large.
+      // If the body is too large, Fastify would close the connection while the client is still sending it.
       void reply.removeHeader('connection');
       readRestBeforeClosing(request.raw, reply.raw);
       request.raw.resume();

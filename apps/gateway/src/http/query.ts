@@ -1,6 +1,6 @@
 /**
- * Reads the query of a URL. An empty parameter counts as absent, because forms and many HTTP clients send one for a value that is not set.
- * `_` is ignored: clients add a changing one to get past caches.
+ * Parses a query string. An empty parameter is treated as absent, because forms and many HTTP clients send one for an unset
+ * value. The cache-busting parameter `_` is ignored.
  */
 import { parse, type ParsedUrlQuery } from 'node:querystring';
 

@@ -1,6 +1,6 @@
 /**
- * Refuses a request that may succeed later. Most of the body is prepared, since many are refused when there are too many requests. An
- * EventSource gets the refusal as an event with status 200, because it would give up for good on any other status.
+ * Rejects a request that may succeed later. Most of the body is precomputed, because rejections are frequent under overload. An
+ * EventSource receives the rejection as an event with status 200, because any other status stops it from reconnecting.
  */
 import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -21,14 +21,14 @@ export interface PreparedProblem {
 }
 
 const STREAM = /\/favorites\/events\/?$/;
-/** Most paths are neither, and every request is asked twice. */
+/** A cheap first test. Every request is checked twice, and most paths do not match. */
 const MAY_BE_STREAM = /events|%/;
 
-/** With other methods `events` is the id of a film. */
+/** For other methods, `events` in this position is a film id. */
 export const isEventStream = ({ method, url = '' }: Pick<IncomingMessage, 'method' | 'url'>): boolean =>
   (method === 'GET' || method === 'HEAD') && MAY_BE_STREAM.test(url) && STREAM.test(routedPath(url));
 
-/** The trace id needs no escaping. */
+/** Serializes a problem once, leaving a gap for the trace id, which never needs escaping. */
 export function preparedProblem(error: TriptychError): PreparedProblem {
   const mark = ' the trace id ';
   const { status } = PROBLEMS[error.code];
@@ -36,7 +36,7 @@ export function preparedProblem(error: TriptychError): PreparedProblem {
   return { status, textFor: (traceId) => `${before}${traceId}${after}` };
 }
 
-/** @param seconds when to come back */
+/** @param seconds the delay before the client should retry */
 export function refusalOf(request: IncomingMessage, { status, textFor }: PreparedProblem, seconds: number): Refusal {
   if (acceptsEvents(request.headers) && isEventStream(request)) {
     return {
@@ -48,7 +48,7 @@ export function refusalOf(request: IncomingMessage, { status, textFor }: Prepare
   return { status, headers: { 'retry-after': String(seconds), 'content-type': PROBLEM_JSON }, bodyFor: textFor };
 }
 
-/** Unless the reply was sent already. */
+/** Sends the rejection, unless a response has already been sent. */
 export function sendRefusal({ id, raw }: FastifyRequest, reply: FastifyReply, { status, headers, bodyFor }: Refusal): void {
   if (!reply.sent)
     void reply

@@ -1,6 +1,6 @@
 /**
- * Reads the headers that apply to every call of a request: principal, deadline, consistency levels, session and trace id. They are passed
- * on as an argument, because ambient context gets lost in Observables and timers.
+ * Extracts the context that applies to every call of a request: principal, deadline, consistency levels, session and trace id.
+ * The context is passed as an argument, because ambient context gets lost across Observables and timers.
  */
 import type { FastifyRequest } from 'fastify';
 import type { CallContext, Priority, RowKey } from '@app/contracts';
@@ -14,22 +14,25 @@ import { sessionOf } from './session-token-header.js';
 
 declare module 'fastify' {
   interface FastifyRequest {
-    /** The trace and the span of the request; absent if it is not recorded. */
+    /** Undefined if the request is not traced. */
     trace: Required<Pick<CallContext, 'traceId' | 'span'>> | undefined;
   }
 }
 
 export interface Call {
   readonly context: CallContext;
-  /** As the device asked; empty if it did not. */
+  /** The levels that the client requested, if any. */
   readonly levels: RequestedLevels;
   /** The session as of this request. */
   readonly session: SessionToken;
-  /** As of this request, which keeps them to its end. */
+  /** A snapshot of the settings, which applies for the whole request. */
   readonly settings: Settings;
 }
 
-/** The levels for a call about this row: those of the request, or else of the settings. Without any, the table's own apply. */
+/**
+ * Returns the levels for a call on this row. The request takes precedence over the settings, and the settings over the table's
+ * default.
+ */
 export function levelsFor(
   { table }: RowKey,
   { levels, settings, context }: Pick<Call, 'levels' | 'settings' | 'context'>,
@@ -40,13 +43,16 @@ export function levelsFor(
   return ofTables[table] ?? levels;
 }
 
-/** The consistency options for a call about this row. */
+/** Returns the consistency options for a call on this row. */
 export function consistencyFor(row: RowKey, call: Call, session = call.session): ConsistencyOptions {
   const { level, fallback } = levelsFor(row, call);
   return { level, fallback, seen: session.seenOf(row) };
 }
 
-/** @param timeoutMs of the route, counted from the request's arrival   @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID */
+/**
+ * @param timeoutMs the route's timeout, counted from the request's arrival
+ * @throws LEVEL_UNKNOWN, LEVEL_NEEDS_REGIONS, SESSION_TOKEN_INVALID
+ */
 export function callOf(
   request: FastifyRequest,
   priority: Priority,

@@ -1,8 +1,8 @@
-/** Finds what is wrong with a request that Node lets through: a missing `Host`, and expectations that nobody can meet. */
+/** Detects invalid requests that Node accepts: a missing `Host` header, or an unsupported `Expect` header. */
 import type { IncomingMessage } from 'node:http';
 import { BadRequestException, HttpException } from '@nestjs/common';
 
-/** Null if nothing is wrong. */
+/** Returns null if the request is valid. */
 export function faultOf({ httpVersion, headers: { host, expect } }: IncomingMessage): HttpException | null {
   if (host === undefined && httpVersion === '1.1') return new BadRequestException('an HTTP/1.1 request must have a Host header');
   if (expect !== undefined && expect.toLowerCase() !== '100-continue') {

@@ -1,4 +1,4 @@
-/** Logs one line per request at level debug. Other levels log no requests. */
+/** Logs one line per request if the log level is debug. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { GatewayPorts } from '../gateway-ports.js';
 

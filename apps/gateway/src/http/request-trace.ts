@@ -1,4 +1,4 @@
-/** Records a request as the first span of its trace, or as a child of the caller's span, if it sent a W3C `traceparent`. */
+/** Records a request as a root span, or as a child span if the caller sent a W3C `traceparent`. */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type TraceIdOf, traceParentOf } from '@app/http';
 import type { Tracing } from '@app/contracts';

@@ -1,6 +1,6 @@
 /**
- * The `Retry-Token` header: returned if the outcome of a write is unknown, and accepted with the repeated request at any gateway. The token
- * itself is defined in libs/list-store.
+ * The `Retry-Token` header is returned when the outcome of a write is unknown. The client sends it with the retry, to any
+ * gateway. libs/list-store defines the token.
  */
 import type { IncomingMessage } from 'node:http';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -8,7 +8,7 @@ import { type CallContext, type RowKey, TriptychError } from '@app/contracts';
 import { openRetryToken, type PendingWrite, type SealSecret, sealRetryToken, type WriteFailure } from '@app/list-store';
 import { openFor } from '../access/owners.js';
 
-/** @throws RETRY_TOKEN_INVALID also if the token belongs to another row or item */
+/** @throws RETRY_TOKEN_INVALID if the token is invalid, or belongs to another row or item */
 export function pendingOf(
   request: FastifyRequest,
   { table, row, item }: RowKey & { readonly item: string },
@@ -36,8 +36,8 @@ export function setRetryToken(
 }
 
 /**
- * Returns the request's own token with a refusal that has no newer one: the outcome is still unknown. Without a token the device would
- * start a new operation, which could bring back a film that was removed since.
+ * Echoes the request's token in a rejection that has no newer one, because the outcome is still unknown. Without a token, the
+ * client would start a new operation, which could bring back a film that has since been removed.
  */
 export function echoRetryToken({ headers }: Pick<IncomingMessage, 'headers'>): { readonly 'retry-token'?: string } {
   const token = headers['retry-token'];

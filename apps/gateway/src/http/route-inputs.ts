@@ -1,4 +1,6 @@
-/** The inputs of a route. Endpoints from outside use these types too, so this file imports nothing that the package does not bring along. */
+/**
+ * The input types of a route. Custom endpoints use them too, so this file may import only dependencies of the published package.
+ */
 import type { z } from 'zod';
 
 /** Strict zod schemas, which validate, type and document the inputs. All are optional. */

@@ -1,6 +1,6 @@
 /**
- * A route: what a request must look like, what the answer is, and how both are documented. serve-routes.ts serves it, and openapi.ts
- * describes it; there is no other way to answer a device.
+ * A route defines the request, the response and their documentation. serve-routes.ts serves it, and openapi.ts describes it.
+ * Every operation of the API is a route.
  */
 import type { ParameterObject, ResponseObject } from '@nestjs/swagger';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -10,31 +10,31 @@ import type { InputsOf, RouteInputs } from './route-inputs.js';
 
 export interface Route<I extends RouteInputs = RouteInputs, O = unknown> {
   readonly method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
-  /** No leading slash: `v1/users/:userId/favorites`. */
+  /** The path without a leading slash, such as `v1/users/:userId/favorites`. */
   readonly path: string;
   readonly tag: string;
-  /** The name of its method in generated clients. */
+  /** The method name in generated clients. */
   readonly operationId: string;
   readonly summary: string;
   readonly description?: string;
   readonly inputs: I;
   /** An endpoint's schemas may come from another release of zod, so they are not compiled. */
   readonly isEndpoint?: true;
-  /** Request headers that it knows. `answer` validates them. */
+  /** The supported request headers, which `answer` must validate. */
   readonly headers: readonly ParameterObject[];
-  /** What it answers with status 200. Null: nothing, with status 204. */
+  /** The schema of the 200 response, or null for an empty 204 response. */
   readonly output: z.ZodType<O> | null;
-  /** For a stream of server-sent events: the data of each event, by its name. Documented instead of `output`. */
+  /** For server-sent events, the data schema of each event, keyed by name. It replaces `output` in the documentation. */
   readonly events?: Readonly<Record<string, z.ZodType>>;
-  /** Documents more of the successful answer than its schema. */
+  /** Additional documentation for the successful response. */
   readonly success?: Partial<ResponseObject>;
   /** Error statuses besides 500 and those that any request can get (openapi-errors.ts). Empty if the route cannot fail. */
   readonly refusals: readonly number[];
-  /** Time limit, ms, if shorter than that of all requests. */
+  /** The timeout, if it is shorter than the general request timeout. */
   readonly deadlineMs?: number;
-  /** Returns a cold Observable of one value. It is unsubscribed when the device hangs up. */
+  /** Returns a cold Observable that emits one value. It is unsubscribed if the client disconnects. */
   answer(inputs: InputsOf<I>, request: FastifyRequest, reply: FastifyReply): Observable<O>;
 }
 
-/** Only checks types: those of `answer` follow from the schemas. */
+/** Infers the types of `answer` from the schemas. It has no effect at run time. */
 export const defineRoute = <const I extends RouteInputs, O>(route: Route<I, O>): Route => route;

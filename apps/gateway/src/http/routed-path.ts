@@ -1,13 +1,13 @@
 /**
- * The path of a request as the router reads it: without query and origin, and decoded once. What is decided before a route is found must go by
- * this path. By the URL as written, a letter written as `%76` would be a way around limits.
+ * Returns the path as the router sees it: without the origin and the query, and decoded once. Checks that run before routing must
+ * use this path. Otherwise, a client could bypass the limits by writing `v` as `%76`.
  */
 
 /** HTTP allows `GET http://host/path`, which clients send to proxies. */
 const ORIGIN = /^https?:\/\/[^/?#]+/i;
 const QUERY = /[?#]/;
 
-/** @param url as in the request line */
+/** @param url the target from the request line */
 export function routedPath(url: string): string {
   const [path = ''] = (url.startsWith('/') ? url : url.replace(ORIGIN, '')).split(QUERY, 1);
   if (!path.includes('%')) return path;

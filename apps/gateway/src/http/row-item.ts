@@ -1,4 +1,4 @@
-/** Answers a request for one item: checks access, and answers 404 if there is none. */
+/** Serves a request for one item: checks access, reads the item, and responds with 404 if it does not exist. */
 import type { FastifyReply } from 'fastify';
 import type { Observable } from 'rxjs';
 import { deferMap } from '@app/circuit';
@@ -9,7 +9,10 @@ import { requireAccess } from '../access/policy.js';
 import { setAnswerHeaders } from './answer-headers.js';
 import { type Call, consistencyFor } from './request-context.js';
 
-/** Cold; unsubscribing cancels the read. Errors: ACCESS_DENIED, ITEM_NOT_FOUND with the text `missing`, and those of the service. */
+/**
+ * Cold; unsubscribing cancels the read. Errors: ACCESS_DENIED, ITEM_NOT_FOUND with the message `missing`, and the service's
+ * errors.
+ */
 export function readItem<T, V>(
   row: RowKey,
   filmId: string,
@@ -26,7 +29,7 @@ export function readItem<T, V>(
       return ask({ ...consistencyFor(row, call), films: [filmId] }, call.context);
     },
     ({ found: [item], ...rest }) => {
-      // A missing item is also an answer that the session has seen.
+      // The session must also record a read that found nothing.
       setAnswerHeaders(reply, rest, row, call, ports);
       if (item === undefined || item === null) throw new TriptychError('ITEM_NOT_FOUND', missing, { filmId });
       return viewOf(item);

@@ -1,4 +1,4 @@
-/** Answers a request for a page of a row: checks access, opens the cursor, and seals the next one. */
+/** Serves a request for a page of a row: checks access, opens the cursor, and seals the next cursor. */
 import type { FastifyReply } from 'fastify';
 import type { Observable } from 'rxjs';
 import { deferMap } from '@app/circuit';

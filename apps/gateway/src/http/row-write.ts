@@ -1,6 +1,6 @@
 /**
- * Answers a request that writes one item: opens the retry token, checks access, and returns the session token, also if the outcome is
- * unknown. Then the reply has a retry token too.
+ * Serves a request that writes one item: opens the retry token, checks access, and returns the session token. If the outcome is
+ * unknown, the response has both a session token and a retry token.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { Observable } from 'rxjs';
@@ -19,7 +19,6 @@ export interface WrittenItem extends RowKey {
   readonly item: string;
 }
 
-/** The options of a write. */
 export interface WriteOptions extends ConsistencyOptions {
   readonly pending?: PendingWrite;
 }

@@ -1,9 +1,9 @@
-/** Schemas shared by several routes. They validate, type and document. */
+/** Schemas that several routes share. */
 import { z } from 'zod';
 import { ID_PATTERN } from '@app/contracts';
 import { CURSOR_MAX_LENGTH } from './cursor.js';
 
-/** Strict schemas name the keys that they know; zod's own message only repeats the unknown one. */
+/** Makes strict schemas list the known keys in their errors. The default zod message names only the unknown key. */
 z.config({
   customError: ({ code, inst, ...issue }) => {
     const { shape } = (inst as z.ZodObject | undefined) ?? {};

@@ -1,8 +1,8 @@
 /**
- * Serves every route: validates the inputs, and sends the answer or a problem. Work stops at once when the device hangs up.
+ * Serves every route: validates the inputs, and sends the response or a problem. The work is cancelled if the client disconnects.
  *
- * Nest builds and connects the parts of a gateway, but does not answer its requests: its pipeline costs two promises per validated parameter
- * and five more per request.
+ * Nest wires up the gateway but does not handle its requests, because its pipeline costs five promises per request, plus two per
+ * validated parameter.
  */
 import type { Socket } from 'node:net';
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteHandlerMethod } from 'fastify';
@@ -47,7 +47,7 @@ function hasEmptySegment(params: Readonly<Record<string, string>>): boolean {
   return false;
 }
 
-/** Compiled schemas accept valid inputs in a fraction of the time, and leave all others to the originals. */
+/** Compiled schemas validate correct input much faster, and fall back to the original schemas for invalid input. */
 function compiled({ path, query, body }: RouteInputs): RouteInputs {
   return {
     ...(path && { path: z.compile(path) }),
@@ -72,7 +72,7 @@ function validated(schema: ZodType, value: unknown): unknown {
   return result.value;
 }
 
-/** Answers one request. Unsubscribed when the device hangs up; nothing is sent then. */
+/** Observes the result of one request and sends the response. If the client disconnects, it is unsubscribed and sends nothing. */
 class PendingResponse extends Subscription implements Observer<unknown> {
   #isAnswered = false;
   #value: unknown;
@@ -132,8 +132,8 @@ class PendingResponse extends Subscription implements Observer<unknown> {
 }
 
 /**
- * The requests being answered on a connection; more than one if they are pipelined. One listener per connection is enough, and a pipelined
- * response that waits for its turn would never notice the hang-up itself.
+ * Returns the requests in flight on a connection; with pipelining, there can be several. They share one `close` listener on the
+ * socket, because a queued pipelined response is not notified of a disconnect.
  */
 function pendingOn(socket: Socket): InFlightList<PendingResponse> {
   let pending = connections.get(socket);

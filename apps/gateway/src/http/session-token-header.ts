@@ -1,7 +1,8 @@
 /**
- * The `Session-Token` header: returned with every answer and with writes of unknown outcome, and accepted at every gateway. With it a
- * device reads its own writes and never sees an older list, at any level; its next write overrides one of unknown outcome. The token of
- * one of several parallel requests does not know of the others (docs/API.md). The token itself is defined in libs/list-store.
+ * The `Session-Token` header is returned with every successful response and with writes of unknown outcome. Any gateway accepts
+ * it. A client that sends it reads its own writes and never sees an older list, at any level, and its next write supersedes a
+ * write of unknown outcome. The token from one of several parallel requests does not cover the others (docs/use/consistency.md).
+ * libs/list-store defines the token.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CallContext, RowKey } from '@app/contracts';
@@ -24,7 +25,9 @@ export function sessionOf(request: FastifyRequest, secrets: readonly SealSecret[
     : openFor(request, (owner) => SessionToken.open(String(token), owner, secrets, memory));
 }
 
-/** The session after a reply about the row. Hosted services that keep no such record reply with an empty `seen`. */
+/**
+ * Returns the session updated with a reply for the row. Hosted services that do not track sessions reply with an empty `seen`.
+ */
 export function sessionAfter(session: SessionToken, row: RowKey, seen: Uint8Array): SessionToken {
   return seen.length === 0 ? session : session.after(row, seen);
 }
@@ -38,7 +41,7 @@ export function setSessionToken(
   void reply.header('session-token', session.seal(principal.name, secrets));
 }
 
-/** Adds the token of a session with a write of unknown outcome to the reply, before the error filter sends it. */
+/** Sets the session token after a write of unknown outcome. Call it before the error filter sends the response. */
 export function setSessionTokenOfFailure(
   reply: FastifyReply,
   failure: Failure,

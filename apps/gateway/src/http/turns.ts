@@ -1,6 +1,6 @@
 /**
- * Runs long pieces of work one at a time, each in its own turn of the event loop, so that other requests are served in between: when a
- * gateway restarts, hundreds of devices may open streams on long lists at once.
+ * Runs long tasks one per turn of the event loop, so that other requests are served in between. After a gateway restarts,
+ * hundreds of clients may open streams on long lists at once.
  */
 import { Observable } from 'rxjs';
 import type { Clock } from '@app/time';
@@ -11,7 +11,7 @@ export class Turns {
 
   constructor(private readonly clock: Pick<Clock, 'after'>) {}
 
-  /** Cold. Emits once, when it is this subscriber's turn. One that leaves takes no turn. */
+  /** Emits once, when it is this subscriber's turn. Cold; unsubscribing gives up the turn. */
   next$(): Observable<void> {
     return new Observable((subscriber) => {
       const begin = (): void => {
@@ -27,7 +27,7 @@ export class Turns {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // A timer, and no immediate: sockets are read before the next one runs.
+    // A timer is used instead of setImmediate, so that sockets are read before the next task runs.
     this.clock.after(0, () => {
       this.#isScheduled = false;
       const [begin] = this.#waiting;

@@ -1,15 +1,15 @@
 /**
- * Tells an EventSource about temporary failures with an `unavailable` event (libs/http/src/event-stream.ts): requests that accept
- * `text/event-stream` get every 5xx so. Permanent errors such as 400 and 403 keep their status, and so does every error for other clients,
- * since a script or probe would take a 200 for success.
+ * Reports temporary failures to an EventSource as an `unavailable` event (libs/http/src/event-stream.ts). This applies to every
+ * 5xx error if the request accepts `text/event-stream`. Permanent errors such as 400 and 403 keep their status. Other clients
+ * always get the real status, because a script or a probe would treat 200 as success.
  *
- * In counters by status these refusals are 2xx; `admission` in the gateway's admin state counts them as refusals.
+ * The status counters record these rejections as 2xx, but `admission` in the admin state counts them as rejections.
  */
 import { catchError, type MonoTypeOperatorFunction, of } from 'rxjs';
 import { type ErrorLog, problemOf, refusalOf } from '@app/http';
 import type { Step } from './event-stream.js';
 
-/** Ends a failed feed with the same event. */
+/** Ends a failed feed with an `unavailable` event. */
 export function endWithUnavailable(traceId: string, log: ErrorLog): MonoTypeOperatorFunction<Step> {
   return catchError((thrown: unknown) => {
     const { error, status } = refusalOf(thrown);

@@ -19,7 +19,9 @@ export function gatewayObservations(gateway: GatewaySnapshot): Observation[] {
   return [peers, membership, circuits, overload, rateLimits].flatMap((observe) => observe(gateway));
 }
 
-/** Store nodes, seeds and hosted services. The nodes of Cassandra have no wire connection. */
+/**
+ * Covers store nodes, seeds and hosted services. Cassandra nodes have no wire connection, so their state comes from the store.
+ */
 function peers({ store, connections }: GatewaySnapshot): Observation[] {
   const others = store.nodes
     .filter(({ node }) => !connections.has(node))

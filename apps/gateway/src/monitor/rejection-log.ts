@@ -1,4 +1,4 @@
-/** Logs the requests that end with an error, summarized by method and error code. Successful requests never get here. */
+/** Logs failed requests, summarized by method and error code. */
 import type { ErrorLog } from '@app/http';
 import { type LineLog, SummarizedLog } from '@app/logging';
 import type { ErrorCode, TriptychError } from '@app/contracts';
@@ -26,7 +26,7 @@ export class RejectionLog implements ErrorLog {
 
   rejected({ code, message }: TriptychError, status: number, { id: traceId, method, routeOptions }: FastifyRequest): void {
     const route = routeOptions.url;
-    // Changes of readiness have their own lines.
+    // Readiness changes are logged separately.
     if (NOT_LOGGED.has(code) || route === '/health/ready') return;
     // The message for an unknown route quotes the URL, whose query string may contain a token.
     const reason = (route === undefined ? message.replace(/\?.*/s, '') : message).slice(0, REASON_MAX_CHARACTERS);

@@ -56,7 +56,7 @@ export class SecretCheck {
 
   constructor(private readonly ports: SecretCheckPorts) {}
 
-  /** Checks until it is unsubscribed. Never fails: while the store cannot be reached, the last result stands. */
+  /** Runs the check until unsubscribed. It never fails; while the store is unreachable, the last result remains in effect. */
   run(): Observable<never> {
     return defer(() => {
       this.#isSettled = false;
@@ -84,7 +84,7 @@ export class SecretCheck {
       });
   }
 
-  /** Returns the writes that follow from the row. */
+  /** Compares the records with this gateway's keys, and returns the resulting writes. */
   #compare(items: readonly Item[]): Observable<unknown> {
     const { gateway, keyIds, clock, random } = this.ports;
     const nowMs = clock.monotonicMs();

@@ -1,8 +1,8 @@
 /**
- * The services bound to one request. request-services.ts is their interface, request-state.ts their state.
+ * The services bound to one request. request-services.ts defines the interface, and request-state.ts holds the state.
  *
- * A user's lookups are combined within the request, never across requests: the answer depends on the request's level, session and
- * principal, and two simultaneous requests for one user are rare.
+ * A user's lookups are batched within a request, but never across requests. The result depends on the request's level, session
+ * and principal, and concurrent requests for one user are rare.
  */
 import { catchError, defer, map, mergeMap, type Observable, of, tap, throwError } from 'rxjs';
 import { Collapser, isUnavailable, type LastAnswers, type Served, withDeadline, withFallback } from '@app/circuit';
@@ -69,7 +69,7 @@ export class BoundServices implements RequestServices {
     const { films: lookups, lastFilms } = this.layer;
     return defer(() => {
       this.state.requireRead(ALL_FILMS);
-      // Other requests share the lookup, and would be refused too.
+      // The batch is shared with other requests, and an invalid id would fail them too.
       const invalid = films.find((film) => !ID_PATTERN.test(film));
       if (invalid !== undefined) throw noId(invalid);
       // Films missing from the catalog are looked up again: they may have been added.
@@ -109,14 +109,14 @@ export class BoundServices implements RequestServices {
     return new BoundUserServices(user, this, this.layer, this.state);
   }
 
-  /** One call per request and key. The deadline of this share applies even if an earlier caller waits longer. */
+  /** Makes one call per request and key. This instance's deadline applies, even if an earlier caller has a later one. */
   shared<T>(key: string, call: () => Observable<T>): Observable<T> {
     return this.state.cache.get(key, call).pipe(withDeadline(this.layer.ports.clock, this.context.deadlineMs));
   }
 
   /**
-   * Like `shared`, but falls back to the last answer of any request. @param isComplete partial answers are remembered only if there is no
-   * other
+   * Like `shared`, but falls back to the last result that any request received.
+   * @param isComplete an incomplete result is cached only if there is no earlier one
    */
   orLastAnswer<T>(
     row: RowKey,
@@ -146,7 +146,7 @@ export class BoundServices implements RequestServices {
     return defer(() => {
       this.state.requireRead(ALL_FILMS);
       const recent = layer.lastFilmLists.recent(key, CATALOG_AGE_MAX_MS);
-      // An empty list means that the catalog was not loaded yet.
+      // An empty list means that the catalog had not been loaded yet.
       return recent !== null && recent.value.length > 0
         ? of(fresh(recent.value))
         : this.orLastAnswer(ALL_FILMS, key, key, layer.lastFilmLists, films);
@@ -174,7 +174,7 @@ class BoundUserServices implements UserServices {
     return isInExperiment(this.state.call.settings.experiments, name, this.user);
   }
 
-  /** For services of other teams, which decide what to show. */
+  /** Passes the user's experiments to hosted services, which decide what to show. */
   #experiments(): { readonly experiments?: readonly string[] } {
     const experiments = experimentsOf(this.state.call.settings.experiments, this.user);
     return experiments.length === 0 ? {} : { experiments };
@@ -228,7 +228,8 @@ class BoundUserServices implements UserServices {
       const call = () => layer.protected$('bookmarks', page, services.context, state.levelsOf(row)).pipe(state.recordSeen(row));
       return services.shared(`${row.table}/${user}/latest/${limit}`, call).pipe(
         map(({ items, next, hasEarlier }) => {
-          // A service that can only start with the first ones has the latest if that is all.
+          // A service that ignores `fromEnd` returns the first page. That page has the latest bookmarks only if it is the whole
+          // list.
           const isWhole = next === null && !hasEarlier;
           const isInOrder = isWhole || hasEarlier !== undefined;
           return fresh({ bookmarks: isInOrder ? items.toSorted(latestFirst) : [], hasEarlier: !isWhole });
@@ -247,7 +248,8 @@ class BoundUserServices implements UserServices {
   rows(limit: number): Observable<Served<FilmRows>> {
     const { user, services, layer } = this;
     const key = `${user}/rows/${limit}`;
-    // Copying fails for anything but lists. Here that counts as a bug in the service; later it would fail the page.
+    // Copying throws unless both fields are lists. Here, that counts as a bug in the service; later, it would fail the whole
+    // page.
     const call = () =>
       layer.ports.services.rows
         .rows({ user, limit, ...this.#experiments() }, services.context)
@@ -337,7 +339,10 @@ class BoundUserServices implements UserServices {
   }
 }
 
-/** Only the first page of a list can be linearizable. The next pages use a quorum and show at least what the session saw in the first. */
+/**
+ * Only the first page of a list can be linearizable. Later pages use a quorum, and the session keeps them at least as recent as
+ * the first.
+ */
 function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { after }: PageRequest): ConsistencyOptions {
   const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] =>
     after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked;

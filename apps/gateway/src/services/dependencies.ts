@@ -1,10 +1,10 @@
 /**
- * The gateway's dependencies: five services, each with its own circuit and bulkhead, so that a failing one affects only its own data. They
- * share one budget for retries. Late calls are hedged by the store client, which knows another replica to ask.
+ * Protects the five services that the gateway depends on. Each has its own circuit and bulkhead, so that a failing service
+ * affects only its own data. They share one retry budget. Hedging is left to the store client, which can choose another replica.
  *
- * The timeouts fit a page of 300 ms with three levels of calls (docs/ENDPOINTS.md). A call that hangs must time out before the page gives
- * up, or the circuit would never count it. So each timeout is shorter than the least time a level can have. A device that sets a shorter
- * deadline does not affect the circuit.
+ * The timeouts fit a 300 ms page with three levels of calls (docs/extend/endpoints.md). A hanging call must time out before the
+ * page abandons it, or the circuit would never count the failure. Each timeout is therefore shorter than the minimum time of its
+ * level. A client that sets a shorter deadline does not affect the circuit.
  */
 import {
   briefRetry,
@@ -26,10 +26,10 @@ import type { RequestedLevels } from '../http/consistency-header.js';
 
 export type DependencyName = keyof Services;
 
-/** A service that hangs must open its circuit although only a few pages a second ask for it. */
+/** The low threshold lets a hanging service open its circuit even at a few pages per second. */
 const ofPages: CircuitPolicy = { ...serviceRead, volumeThreshold: 10 };
 const lookups: CircuitPolicy = { ...ofPages, timeoutMs: 120, slow: { callMs: 100, rateThreshold: 0.5 } };
-/** The rows and their films, the first two levels. Each has a quarter of the page's time. */
+/** For the first two levels, the rows and their films. Each level has a quarter of the page's time. */
 const rowCalls: CircuitPolicy = { ...ofPages, timeoutMs: 70, slow: { callMs: 60, rateThreshold: 0.5 } };
 
 export const CIRCUIT_POLICIES: Readonly<Record<DependencyName, CircuitPolicy>> = {
@@ -40,10 +40,12 @@ export const CIRCUIT_POLICIES: Readonly<Record<DependencyName, CircuitPolicy>> =
   rows: rowCalls,
 };
 
-/** The lookups of a page become one call per service, unless they are made at different times or exceed the limit of a call. */
+/** Batches a page's lookups into one call per service, unless they are made at different times or exceed the batch size. */
 export const lookupCollapsing: CollapsePolicy = { ...pageLookups, keysMax: LOOKUP_MAX };
 
-/** The same policies with times that grow and shrink with those of the pages, so that the circuits still notice first. */
+/**
+ * Returns the policies with their times scaled by the `pageTime` setting, so that the circuits still time out before the pages.
+ */
 export function circuitPolicies(settings: {
   readonly current: Pick<Settings, 'pageTime'>;
 }): Readonly<Record<DependencyName, CircuitPolicy>> {
@@ -97,8 +99,8 @@ export class ServiceProtections {
   }
 
   /**
-   * @param levels of the request. A call that needs every zone is as slow as the slowest one, whatever the state of the service. So it
-   * bypasses the circuit, and is not retried
+   * @param levels the request's levels. A call that needs every zone is as slow as the slowest zone, however healthy the service
+   *   is, so it bypasses the circuit and is not retried.
    */
   protectionOf(name: DependencyName, { level, fallback }: RequestedLevels = {}): Protection {
     const protection = this.#protections[name];

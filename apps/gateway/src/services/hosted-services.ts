@@ -1,6 +1,6 @@
 /**
- * Services that other teams host, each in its own process, reached over the wire (`TRIPTYCH_SERVICES`). They get the same circuits,
- * deadlines and fallbacks as the gateway's own. examples/rows-service.ts is such a process.
+ * Connects to services that other teams run as separate processes (`TRIPTYCH_SERVICES`), over the wire protocol. They get the
+ * same circuits, deadlines and fallbacks as the built-in services. See examples/rows-service.ts.
  */
 import { remoteService, serviceDeclarations, type Services } from '@app/services';
 import { WireClient, type WireAddress, type WireClientOptions } from '@app/wire';
@@ -10,7 +10,7 @@ export interface HostedServices {
   readonly close: () => void;
 }
 
-/** @param addresses of the hosted services. Connections open now, and reopen by themselves when lost */
+/** Opens the connections immediately. Lost connections are reopened automatically. */
 export function hostedServices(
   addresses: Partial<Record<keyof Services, WireAddress>>,
   options: Omit<WireClientOptions, 'address'>,

@@ -1,7 +1,7 @@
 /**
- * Marks a part of a page as optional: if it fails, `missing` takes its place, degraded and with the cause. Client errors (4xx) still fail
- * the page. So do bugs of the page itself, recognised as anything but a TriptychError; a bug in a service arrives as INTERNAL
- * (service-layer.ts).
+ * Makes a part of a page optional. If the part fails, `missing` is emitted instead, marked as degraded and with the cause. Client
+ * errors (4xx) still fail the page, as does any error that is not a TriptychError, which indicates a bug in the page. A bug in a
+ * service arrives as INTERNAL (service-layer.ts).
  */
 import { catchError, of, type OperatorFunction } from 'rxjs';
 import { PROBLEMS } from '@app/http';
@@ -15,7 +15,7 @@ export function orMissing<T, M>(missing: M): OperatorFunction<Served<T>, Served<
   });
 }
 
-/** The same for `count` parts that fail together. */
+/** Like `orMissing`, for `count` parts that fail together. */
 export function eachOrMissing<T, M>(count: number, missing: M): OperatorFunction<readonly Served<T>[], readonly Served<T | M>[]> {
   return catchError((cause: unknown) => {
     if (isServerError(cause))
@@ -24,7 +24,7 @@ export function eachOrMissing<T, M>(count: number, missing: M): OperatorFunction
   });
 }
 
-/** The error code of a degraded part; null for others. */
+/** Returns the error code of a degraded part, or null if the part is not degraded. */
 export function causeOf(part: Served<unknown>): ErrorCode | null {
   if (!part.degraded) return null;
   return part.cause instanceof TriptychError ? part.cause.code : 'INTERNAL';

@@ -1,11 +1,11 @@
 /**
- * The services as endpoints use them, bound to one request: deadline, trace id, level and session are passed on automatically. Every method
- * returns a cold Observable of one value. Equal questions within a request share one call, and lookups made within 2 ms of each other are
- * combined.
+ * The services that an endpoint uses. They are bound to one request, and pass on its deadline, trace id, level and session
+ * automatically. Every method returns a cold Observable that emits one value. Identical calls within a request are shared, and
+ * lookups made within 2 ms of each other are batched.
  *
- * Answers are `Served`: `degraded` marks an earlier answer, used because no new one was available. That happens only for data that is the
- * same for everybody, and for suggestions. A user's own favorites, bookmarks and ratings are never out of date, since that would seem to
- * undo what the user has just done.
+ * Results are wrapped in `Served`, whose `degraded` flag marks a cached result that replaces an unavailable one. Only shared data
+ * and suggestions fall back in this way. A user's favorites, bookmarks and ratings are never stale, because stale data would
+ * appear to undo the user's last action.
  */
 import type { Observable } from 'rxjs';
 import type { Served } from '@app/circuit';
@@ -14,8 +14,9 @@ import type { Film } from '@app/films';
 import type { Bookmark, Favorite, FilmRow, Rating } from '@app/services';
 
 /**
- * Errors of every method, unless an earlier answer is available: those of a read of the service (INTERNAL for a bug in it), CIRCUIT_OPEN,
- * CIRCUIT_SATURATED, CIRCUIT_TIMEOUT, DEADLINE_EXCEEDED, ACCESS_DENIED. `orMissing` turns them into a missing part of the page.
+ * Unless a cached result is available, every method can fail with the service's read errors (INTERNAL for a bug in the service),
+ * CIRCUIT_OPEN, CIRCUIT_SATURATED, CIRCUIT_TIMEOUT, DEADLINE_EXCEEDED or ACCESS_DENIED. `orMissing` turns server errors into a
+ * missing part of the page.
  */
 export interface RequestServices {
   /** Deadline, trace id, priority and principal of the request, for other calls made on its behalf. */
@@ -23,21 +24,26 @@ export interface RequestServices {
   readonly zone: ZoneId;
 
   /**
-   * The same services with an earlier deadline: `share` of the request's time, counted from its start. It keeps a slow first level from
-   * using up the time of the second. Equal lists requested at once with two shares are one call, which ends with the first share.
-   * @param share in (0, 1]
+   * Returns the same services with an earlier deadline, so that a slow first level cannot use up the time of the second. If the
+   * same list is requested concurrently with two deadlines, the requests share one call, which has the deadline of the first.
+   * @param share a fraction of the request's time, counted from its start, in (0, 1]
    */
   by(share: number): RequestServices;
 
-  /** Null if the catalog has no such film. */
+  /** Emits null if the film is not in the catalog. */
   film(film: string): Observable<Served<Film | null>>;
   /**
-   * Many films in one call, in order; much cheaper than single lookups. If the call fails, each is an earlier answer, or degraded and null.
+   * Looks up many films in one call, preserving their order. This is much cheaper than single lookups. If the call fails, each
+   * film is degraded, and is either a cached value or null.
    */
   films(films: readonly string[]): Observable<readonly Served<Film | null>[]>;
-  /** The best films of the catalog, at most 300. */
+  /** Lists the highest-rated films, at most 300. */
   topRated(limit: number): Observable<Served<readonly Film[]>>;
-  /** In catalog order, in consecutive calls of 500. @param genre in any letter case @param limit default: all */
+  /**
+   * Lists the films of a genre in catalog order, reading 500 per call.
+   * @param genre case-insensitive
+   * @param limit unlimited by default
+   */
   filmsOfGenre(genre: string, limit?: number): Observable<Served<readonly Film[]>>;
 
   user(user: string): UserServices;
@@ -45,39 +51,45 @@ export interface RequestServices {
 
 export interface UserServices {
   /**
-   * Whether the user takes part in `experiment.NAME` of the settings; false if there is none. The same at every gateway, and to the end of the
-   * request. Users who take part stay when the share grows.
+   * Returns whether the user is enrolled in the setting `experiment.NAME`, or false if there is no such experiment. The result is
+   * the same on every gateway and for the whole request. Enrolled users stay enrolled when the experiment's share grows.
    */
   isInExperiment(name: string): boolean;
 
   isFavorite(film: string): Observable<Served<boolean>>;
-  /** Null: none. */
+  /** Emits null if the film has no bookmark. */
   bookmark(film: string): Observable<Served<Bookmark | null>>;
-  /** Null: none. */
+  /** Emits null if the film has no rating. */
   rating(film: string): Observable<Served<Rating | null>>;
-  /** Many films in one call, in order; much cheaper than single lookups. */
+  /** Looks up many films in one call, preserving their order. This is much cheaper than single lookups. */
   areFavorites(films: readonly string[]): Observable<readonly Served<boolean>[]>;
   bookmarksOf(films: readonly string[]): Observable<readonly Served<Bookmark | null>[]>;
   ratingsOf(films: readonly string[]): Observable<readonly Served<Rating | null>[]>;
 
-  /** The first `limit` films of the list, in consecutive calls of 500. */
+  /** Lists the first `limit` favorites, reading 500 per call. */
   favorites(limit: number): Observable<Served<readonly Favorite[]>>;
-  /** The first `limit` bookmarks, ordered by when they were last set, in consecutive calls of 500. */
+  /** Lists the first `limit` bookmarks in the order in which they were last set, reading 500 per call. */
   bookmarks(limit: number): Observable<Served<readonly Bookmark[]>>;
-  /** The latest bookmarks, in one call. */
+  /** Reads the most recent bookmarks in one call. */
   latestBookmarks(limit: number): Observable<Served<LatestBookmarks>>;
   ratings(limit: number): Observable<Served<readonly Rating[]>>;
 
   /** @param limit 1 to 50 */
   rows(limit: number): Observable<Served<FilmRows>>;
-  /** Film ids. Errors: ITEM_NOT_FOUND if the row does not exist. @param limit 1 to 100 */
+  /**
+   * Lists the film ids of a row. Errors: ITEM_NOT_FOUND if the row does not exist.
+   * @param limit 1 to 100
+   */
   rowFilms(row: string, limit: number): Observable<Served<readonly string[]>>;
 }
 
 export interface LatestBookmarks {
-  /** The latest first. At most `limit`, and fewer if some were set with an older release, whose order is another. */
+  /**
+   * Most recent first. There may be fewer than `limit` if some were set by an older release, which stored them in a different
+   * order.
+   */
   readonly bookmarks: readonly Bookmark[];
-  /** Whether there are others. */
+  /** Whether the user has more bookmarks. */
   readonly hasEarlier: boolean;
 }
 

@@ -1,4 +1,4 @@
-/** State of one request: its cache, the combined lookups per user, what its session has seen, and the rows it may read. */
+/** The state of one request: its cache, the lookup batches of each user, its session, and the rows that it may read. */
 import { type Observable, tap } from 'rxjs';
 import { type Collapser, RequestCache } from '@app/circuit';
 import type { AccessPolicy, RowKey } from '@app/contracts';
@@ -9,7 +9,7 @@ import { requireAccess } from '../access/policy.js';
 import type { RequestedLevels } from '../http/consistency-header.js';
 import { type Call, consistencyFor, levelsFor } from '../http/request-context.js';
 
-/** Enough for a few lookups of each of several hundred films. Larger pages look up many at once. */
+/** Enough for a few lookups for each of several hundred films. Larger pages should use the batch methods. */
 const CACHE = { entriesMax: 4_000, valuesMax: 1 };
 
 export type Lookups<T> = Collapser<string, T | null>;
@@ -25,7 +25,9 @@ export class RequestState {
   readonly startMs: number;
   readonly #lookups = new Map<string, UserLookups>();
   readonly #allowed = new Set<string>();
-  /** What all answers of this request have shown, by row: the last one to arrive may know less than the others. */
+  /**
+   * The merged `seen` of all replies, by row. Merging is needed because the last reply to arrive may be older than the others.
+   */
   readonly #seen = new Map<string, Uint8Array>();
   #session: SessionToken;
 
@@ -58,7 +60,7 @@ export class RequestState {
     return levelsFor(row, this.call);
   }
 
-  /** Records what an answer has shown of the row; nothing if `seen` is empty, as from some hosted services. */
+  /** Merges each reply's `seen` into the session. An empty `seen`, which some hosted services return, is ignored. */
   recordSeen<R extends ReplyMetadata>(row: RowKey): (source$: Observable<R>) => Observable<R> {
     return tap(({ seen }) => {
       if (seen.length === 0) return;

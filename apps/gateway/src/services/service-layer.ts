@@ -1,9 +1,9 @@
 /**
- * The parts of the service layer that all requests share: circuits and bulkheads (dependencies.ts), combined film lookups (films are the
- * same for everybody, so requests can share calls), and the last answers, used while a dependency is down. bound-services.ts binds it to a
- * request.
+ * The parts of the service layer that all requests share: circuits and bulkheads (dependencies.ts), batched film lookups, and the
+ * last good results, which are served while a dependency is down. Film lookups can be batched across requests because films are
+ * the same for all users. bound-services.ts binds the layer to a request.
  *
- * Order, from the caller inwards: last answers, request cache, collapser, `protect`. docs/CIRCUITS.md explains it.
+ * From the caller inwards, the order is: last results, request cache, collapser, `protect`. See docs/extend/circuits.md.
  */
 import { catchError, defer, mergeMap, type Observable } from 'rxjs';
 import { type ErrorLog, refusalOf } from '@app/http';
@@ -57,7 +57,7 @@ export class ServiceLayer {
         this.protected$('films', () => services.films.lookup({ films, level: 'ONE' }, context), context).pipe(
           mergeMap(({ found }) => found.map((value, at) => ({ key: films[at]!, value }))),
         ),
-      // Principals share calls. Access is checked before, for each request.
+      // All principals share a batch. Each request's access has already been checked.
       () => 'everybody',
     );
     this.lastFilms = new LastAnswers({ entriesMax: 10_000, ageMaxMs: HOUR_MS }, clock);
@@ -68,8 +68,9 @@ export class ServiceLayer {
   }
 
   /**
-   * Calls a dependency through its circuit. Calls must be idempotent, because they may be retried. A bug in the service becomes INTERNAL and
-   * is logged with the call's trace id. @param levels see `protectionOf`
+   * Calls a dependency through its circuit. The call must be idempotent, because it may be retried. A bug in the service becomes
+   * INTERNAL, and is logged with the call's trace id.
+   * @param levels see `protectionOf`
    */
   protected$<T>(name: DependencyName, call: () => Observable<T>, context: CallContext, levels?: RequestedLevels): Observable<T> {
     return protect(defer(call), this.protections.protectionOf(name, levels), {

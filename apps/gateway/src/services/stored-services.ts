@@ -1,4 +1,7 @@
-/** The gateway's own services, all stored in the replicated store. The rows read the catalog at ONE, because it hardly ever changes. */
+/**
+ * The built-in services, which keep their data in the store. The rows service reads the catalog at ONE, because it rarely
+ * changes.
+ */
 import type { ZoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import {

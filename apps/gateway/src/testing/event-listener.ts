@@ -1,4 +1,4 @@
-/** A device that listens to server-sent events, and the list it builds from them. Also used by end-to-end tests. */
+/** A test client that receives server-sent events and builds a list from them. End-to-end tests use it too. */
 import { get, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 
 export interface ReceivedEvent {
@@ -6,17 +6,17 @@ export interface ReceivedEvent {
   readonly data: any;
   /** Null if the event had no id. */
   readonly id: string | null;
-  /** Monotonic, ms. */
+  /** Monotonic time of arrival. */
   readonly atMs: number;
 }
 
 export interface ListenerOptions {
   readonly lastId?: string | undefined;
-  /** False: reads nothing until `read` is called. */
+  /** If false, nothing is read until `read` is called. */
   readonly reads?: boolean;
   /** A Session-Token. */
   readonly session?: string | undefined;
-  /** Of the page that listens. */
+  /** The Origin header. */
   readonly origin?: string;
   readonly authorization?: string;
 }
@@ -25,7 +25,7 @@ export class EventListener {
   readonly events: ReceivedEvent[] = [];
   comments = 0;
   retryMs: number | null = null;
-  /** The id it would send as Last-Event-ID. */
+  /** The id to send as Last-Event-ID when reconnecting. */
   lastId: string | undefined;
   status: number | null = null;
   contentType: string | undefined;
@@ -38,7 +38,7 @@ export class EventListener {
   readonly #request;
   #response: IncomingMessage | null = null;
 
-  /** Like an EventSource, but without reconnecting. */
+  /** Connects like an EventSource, but does not reconnect. */
   constructor(url: string, { lastId, reads = true, session, origin, authorization }: ListenerOptions = {}) {
     this.lastId = lastId;
     const headers = {
@@ -67,12 +67,11 @@ export class EventListener {
     this.#response!.resume();
   }
 
-  /** Hangs up. */
   disconnect(): void {
     this.#request.destroy();
   }
 
-  /** For example "added film-1", in order of arrival. */
+  /** The events in order of arrival, as text such as "added film-1". */
   get received(): string[] {
     return this.events.map(({ event, data }) =>
       event === 'list'

@@ -1,4 +1,4 @@
-/** Bytes held by disks and devices of earlier releases. Changing them requires a new format version. */
+/** Data that earlier releases wrote to disk or sent to clients. Changing it requires a new format version. */
 import { readFileSync } from 'node:fs';
 
 const FOLDER = new URL('../../../../test/golden/gateway/', import.meta.url);

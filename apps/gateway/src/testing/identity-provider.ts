@@ -1,4 +1,4 @@
-/** Issues tokens as an identity provider would, with keys of its own, and tells the gateway its public ones. */
+/** A fake identity provider, which generates keys, issues tokens, and publishes its public keys. */
 import {
   CompactSign,
   exportJWK,
@@ -23,20 +23,20 @@ export const RULES = { issuers: [ISSUER], audiences: [AUDIENCE], audienceClaim: 
 export interface TokenOptions {
   readonly claims?: Readonly<Record<string, unknown>>;
   readonly header?: Partial<JWTHeaderParameters>;
-  /** From now. Default: an hour. */
+  /** Default: one hour. */
   readonly expiresInS?: number;
   /** Id of the key to sign with. Default: the newest. */
   readonly kid?: string;
 }
 
 export class IdentityProvider {
-  /** Public keys by id, as it tells them now. */
+  /** The currently published public keys, by id. */
   readonly #published = new Map<string, JWK>();
   readonly #keys = new Map<string, GenerateKeyPairResult['privateKey']>();
   #newest = '';
-  /** How often the gateway has asked for the keys. */
+  /** Number of times that the gateway has read the keys. */
   readCount = 0;
-  /** While set, asking for the keys fails with it. */
+  /** While this is set, reading the keys fails with this error. */
   failure: Error | null = null;
 
   constructor(readonly clock: Clock) {}
@@ -47,7 +47,7 @@ export class IdentityProvider {
     return provider;
   }
 
-  /** @param isPublished false for a key that gateways do not learn of */
+  /** @param isPublished false to hide the key from gateways */
   async addKey(kid: string, isPublished = true): Promise<void> {
     const { publicKey, privateKey } = await generateKeyPair('ES256');
     this.#keys.set(kid, privateKey);
@@ -85,14 +85,14 @@ export class IdentityProvider {
       .sign(this.#keys.get(kid)!);
   }
 
-  /** For claims that JSON.stringify cannot write. @param claims JSON */
+  /** Signs claims given as JSON text, for values that JSON.stringify cannot produce. */
   sign(claims: string): Promise<string> {
     return new CompactSign(Buffer.from(claims))
       .setProtectedHeader({ alg: 'ES256', kid: this.#newest })
       .sign(this.#keys.get(this.#newest)!);
   }
 
-  /** What locks a gateway with this provider's keys. */
+  /** Returns the ports that enable access control with this provider's keys. */
   async lock(): Promise<Pick<GatewayPorts, 'authenticator' | 'accessPolicy'>> {
     const keyRing = new KeyRing(this.source, this.clock, pino({ level: 'silent' }));
     await keyRing.start();

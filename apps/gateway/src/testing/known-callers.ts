@@ -1,4 +1,4 @@
-/** An authenticator that believes its callers: `Authorization: ann`, `Authorization: recommender service`. */
+/** An authenticator that trusts the header, as in `Authorization: ann` or `Authorization: recommender service`. */
 import { type Principal, TriptychError } from '@app/contracts';
 import type { Authenticator, Caller } from '../access/caller.js';
 import { ownLists } from '../access/policy.js';

@@ -1,4 +1,4 @@
-/** The services that an endpoint gets, over the fakes of @app/services/testing, with the gateway's own circuits, collapsers and caches. */
+/** Builds an endpoint's services from the fakes in @app/services/testing, with the real circuits, collapsers and caches. */
 import type { ErrorLog } from '@app/http';
 import { CircuitRegistry, ownCircuit } from '@app/circuit';
 import { type AccessPolicy, type ConsistencyLevel, zoneId } from '@app/contracts';
@@ -12,7 +12,7 @@ import { type BoundServices, servicesFor } from '../services/bound-services.js';
 import { CIRCUIT_POLICIES } from '../services/dependencies.js';
 import { ServiceLayer } from '../services/service-layer.js';
 
-/** The service layer of one process. Requests made over the same one share circuits and last answers. */
+/** Creates a service layer. Requests that use the same layer share its circuits and cached results. */
 export function serviceLayerOver(
   fakes: FakeServices<Clock>,
   accessPolicy: AccessPolicy = allowEverything,
@@ -24,16 +24,16 @@ export function serviceLayerOver(
 }
 
 export interface TestCall {
-  /** Time limit of the request, ms; default 300. */
+  /** The request's timeout. Default: 300 ms. */
   readonly timeoutMs?: number;
   readonly session?: SessionToken;
   readonly level?: ConsistencyLevel;
   readonly fallback?: ConsistencyLevel;
-  /** The share of the users who take part in each experiment, 0 to 1. Default: there are none. */
+  /** The fraction of users enrolled in each experiment, from 0 to 1. By default, there are no experiments. */
   readonly experiments?: Readonly<Record<string, number>>;
 }
 
-/** Services of a request that starts now. */
+/** Returns the services for a request that starts now. */
 export function requestServices(
   fakes: FakeServices<Clock>,
   layer = serviceLayerOver(fakes),

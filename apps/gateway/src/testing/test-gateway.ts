@@ -46,7 +46,7 @@ export interface TestGatewayOptions extends Partial<GatewayPorts> {
   readonly store?: MemoryListStore;
   /** Genre of added films. Default: none, so an add is a single call to the store. */
   readonly genreOf?: GenreOf;
-  /** Default: those of the gateway. */
+  /** Default: the built-in endpoints. */
   readonly endpoints?: readonly Endpoint[];
 }
 
@@ -106,7 +106,7 @@ export async function testGateway({
   };
 }
 
-/** A GET during which virtual time passes, since lookups are gathered for a moment. */
+/** Sends a GET and advances virtual time until it completes, because lookups wait for a batching window. */
 export async function askOverTime({ ask, clock }: Pick<TestGateway, 'ask' | 'clock'>, url: string): Promise<Reply> {
   let isDone = false;
   const reply = ask('GET', url).finally(() => (isDone = true));

@@ -2,14 +2,14 @@ import type { AdmissionPolicy, LinePolicy } from './admission-queue.js';
 import type { LimitPolicy } from './concurrency-limit.js';
 
 /**
- * For the requests of one gateway, which take a few to some tens of milliseconds on average. A mean of up to 100 ms is fine
- * whatever the baseline, because nobody notices it and concurrent requests are cheaper (writes share a sync, messages a packet).
- * Beyond that, up to twice the baseline is allowed, since latencies of mixed requests vary that much. The baseline never exceeds
- * 100 ms: a store that is slower is full.
+ * The concurrency limit of a gateway, whose requests take from a few to tens of milliseconds on average. A mean latency of up to
+ * 100 ms is always acceptable, because users do not notice it, and concurrent requests are cheaper: writes share a sync, and
+ * messages share a packet. Above that, up to twice the baseline is tolerated, because the latency of mixed requests varies that
+ * much. The baseline is capped at 100 ms, because a slower store is saturated.
  *
- * At most 512 in flight, which at 1,000 requests a second is half a second. At least 24: with fewer, three gateways leave a
- * one-core cluster idle at times. The limit starts below that, because a gateway that has just started is still compiling its code: requests
- * beyond its capacity should get a quick 503 instead of slowing down all others. Under load the limit reaches 24 within a second.
+ * The maximum of 512 is half a second's worth at 1,000 requests per second. The minimum is 24, because with fewer, three gateways
+ * cannot keep a one-core cluster busy. The limit starts lower, because a new gateway is still compiling its code, and should
+ * reject excess requests quickly instead of slowing down all of them. Under load, the limit reaches 24 within a second.
  */
 export const gatewayLimit: LimitPolicy = Object.freeze({
   initial: 16,
@@ -26,8 +26,8 @@ export const gatewayLimit: LimitPolicy = Object.freeze({
 });
 
 /**
- * A quarter of a second absorbs the burst of a page or a restart. Under a lasting flood, 50 ms keep the permits busy; with longer waits,
- * devices hang up and reconnect, which costs more than a request.
+ * A wait of 250 ms absorbs the burst from a page or a restart. Under sustained overload, 50 ms is enough to keep the permits in
+ * use. Longer waits make clients disconnect and reconnect, which costs more than a request.
  */
 const line: LinePolicy = Object.freeze({ length: 256, standingLength: 8, burstWaitMs: 250, standingWaitMs: 50 });
 

@@ -1,14 +1,14 @@
 /**
- * Decides who is served under overload. Permits are bounded by an adaptive limit (concurrency-limit.ts), and each priority has a
- * waiting line. A line absorbs bursts, but a line that stands for long only makes every answer late. So a caller may wait long in a
- * line that has just formed, but only briefly in one that stands ("controlled delay"). Lines are also bounded in length, and
- * callers whose deadline has passed are dropped.
+ * Decides which callers are served under overload. An adaptive limit (concurrency-limit.ts) bounds the permits, and each priority
+ * has a queue, called a line. A queue absorbs bursts, but a standing queue, one that never empties, only delays every response.
+ * Callers may therefore wait long in a new queue, but only briefly in a standing one ("controlled delay"). Queues are also
+ * bounded in length, and callers whose deadline has passed are dropped.
  *
- * Higher priorities go first, but of every `lowerEvery` permits given out while a lower line waits, one goes to the next lower
- * line. So the first line cannot starve the second; the first two together can starve the third.
+ * Higher priorities go first, but while a lower queue is waiting, it receives one in every `lowerEvery` permits. The first queue
+ * therefore cannot starve the second, although the first two together can starve the third.
  *
- * First come, first served, except in a standing line, which serves the youngest and lets the old ones time out. This serves just
- * as many, but most of them without a wait: in simulation at twice the capacity, the median was 27 ms instead of 125.
+ * A queue is FIFO, but a standing queue switches to LIFO and lets its oldest callers time out. Throughput is the same, but most
+ * callers are served without waiting: in a simulation at twice the capacity, the median latency was 27 ms instead of 125 ms.
  *
  * Sources: Nichols and Jacobson, Controlling Queue Delay (ACM Queue 2012); Maurer, Fail at Scale (ACM Queue 2015).
  */
@@ -23,27 +23,38 @@ export const ADMISSION_PRIORITIES = ['write', 'read', 'prefetch'] as const;
 export type AdmissionPriority = (typeof ADMISSION_PRIORITIES)[number];
 
 export interface LinePolicy {
-  /** Callers who may wait, a count >= 0. */
+  /** Maximum number of waiting callers, >= 0. */
   readonly length: number;
-  /** Callers who may wait in a standing line, at most `length`. More would only time out, and refusing them at once is cheaper. */
+  /**
+   * Maximum length of a standing queue, at most `length`. Further callers would only time out, so it is cheaper to reject them at
+   * once.
+   */
   readonly standingLength: number;
-  /** Longest wait, ms, in a line that formed no longer ago than this. */
+  /** Maximum wait in a new queue, in ms. A queue that has existed for longer than this is standing. */
   readonly burstWaitMs: number;
-  /** Longest wait, ms, in a standing line; at most `burstWaitMs`. A line that was empty for this long no longer stands. */
+  /**
+   * Maximum wait in a standing queue, in ms, at most `burstWaitMs`. A queue stops standing once it has been empty for this long.
+   */
   readonly standingWaitMs: number;
 }
 
 export interface AdmissionPolicy {
   readonly limit: LimitPolicy;
   readonly lines: Readonly<Record<AdmissionPriority, LinePolicy>>;
-  /** Of this many permits given to a line, one goes to the next lower line, a count >= 2. */
+  /** One in this many permits goes to the next lower queue, >= 2. */
   readonly lowerEvery: number;
 }
 
-/** `line-full` at once, `waited` too long, or `deadline` passed. */
+/** Why a caller was rejected: the queue was full, the caller waited too long, or its deadline passed. */
 export type AdmissionRefusal = 'line-full' | 'waited' | 'deadline';
 
-/** `served`; `declined`: its latency says nothing about load; `dropped`: no time or capacity further back; `left`: by the caller. */
+/**
+ * How a request ended:
+ * - `served`: it succeeded.
+ * - `declined`: it ended in a way that does not reflect the load.
+ * - `dropped`: it timed out, or a downstream component had no capacity.
+ * - `left`: the caller cancelled it.
+ */
 export type VisitEnd = 'served' | 'declined' | 'dropped' | 'left';
 
 export interface LineState {
@@ -82,7 +93,9 @@ export class AdmissionQueue {
     this.#lines = ADMISSION_PRIORITIES.map((priority) => this.#lineOf[priority]);
   }
 
-  /** Whether a caller who came now would be refused at once. Lets the gateway refuse before it spends anything on a request. */
+  /**
+   * Returns whether a new caller would be rejected immediately, so that the gateway can reject a request before doing any work.
+   */
   isFull(priority: AdmissionPriority): boolean {
     const line = this.#lineOf[priority];
     return !this.#isFreeFor(line) && line.isFull(this.clock.monotonicMs());
@@ -93,9 +106,10 @@ export class AdmissionQueue {
   }
 
   /**
-   * Asks for a permit. `answer` is called once, possibly at once: with null when the permit is granted, otherwise with the reason
-   * for refusal. It is not called after `leave`. The holder of a permit must call `leave` once; a waiting caller may.
-   * @param deadlineMs monotonic; Infinity for none. Checked only when the caller's turn comes
+   * Requests a permit. `answer` is called once, possibly synchronously, with null if the permit is granted or with the reason for
+   * rejection. It is not called after `leave`. A caller that holds a permit must call `leave` once; a waiting caller may call it
+   * to cancel.
+   * @param deadlineMs monotonic time, or Infinity; checked only when the caller's turn comes
    */
   enter(priority: AdmissionPriority, deadlineMs: number, answer: (refusal: AdmissionRefusal | null) => void): Visit {
     const line = this.#lineOf[priority];
@@ -113,12 +127,13 @@ export class AdmissionQueue {
     return { limit: this.#limit.limit, baselineMs: this.#limit.baselineMs, inFlight: this.#inFlight, lines };
   }
 
-  // --- for Visit ---
+  // The next two methods are called by Visit.
 
   release(visit: Visit, end: VisitEnd): void {
     this.#inFlight--;
     const latencyMs = this.clock.monotonicMs() - visit.admittedMs;
-    // A caller who leaves at once says nothing about load. One who leaves later was not served in time, maybe the only sign of overload.
+    // An early cancellation does not reflect the load. A late one means that the caller timed out, which may be the only sign of
+    // overload.
     if (end !== 'declined' && (end !== 'left' || latencyMs > this.#limit.fineMs)) {
       this.#limit.sample({ latencyMs, inFlight: visit.inFlight, isDropped: end !== 'served' });
     }
@@ -131,7 +146,7 @@ export class AdmissionQueue {
     visit.answer(why);
   }
 
-  /** A permit is free, and nobody waits in this line or a higher one. */
+  /** Returns whether a permit is free and no caller is waiting at this or a higher priority. */
   #isFreeFor(line: Line): boolean {
     if (this.#inFlight >= this.#limit.limit) return false;
     for (const other of this.#lines) {
@@ -149,7 +164,9 @@ export class AdmissionQueue {
     visit.answer(null);
   }
 
-  /** Gives free permits to those waiting. Answering them may re-enter here; the outer run takes care of the rest. */
+  /**
+   * Gives free permits to waiting callers. Their callbacks may re-enter this method, in which case the outer call does the work.
+   */
   #admitWaiting(): void {
     if (this.#isAdmitting || !this.#isAnybodyWaiting()) return;
     this.#isAdmitting = true;
@@ -157,7 +174,7 @@ export class AdmissionQueue {
       while (this.#inFlight < this.#limit.limit) {
         const next = this.#next();
         if (next === null) return;
-        // It may have left while others were being refused.
+        // The caller may have cancelled while others were being rejected.
         if (next.state !== 'waiting') continue;
         next.line.leave(next);
         this.#admit(next);
@@ -181,7 +198,7 @@ export class AdmissionQueue {
     return this.#admittedPastLower === 0 ? lower : first;
   }
 
-  /** The next caller to admit from the highest line, from `index` on, that has one; refuses those who have waited too long. */
+  /** Returns the next caller from the first non-empty queue at or after `index`. Rejects callers that have waited too long. */
   #nextFrom(index: number): Visit | null {
     const nowMs = this.clock.monotonicMs();
     for (let at = index; at < this.#lines.length; at++) {
@@ -201,7 +218,7 @@ export class AdmissionQueue {
   }
 }
 
-/** One request: waiting, then inside with a permit, then gone. */
+/** One request's passage through the queue: it waits, holds a permit (`inside`), and ends (`gone`). */
 export class Visit implements TimedCall {
   state: 'new' | 'waiting' | 'inside' | 'gone' = 'new';
   enteredMs = 0;
@@ -263,7 +280,10 @@ class Line {
     return this.#visits.youngest as Visit | null;
   }
 
-  /** It formed longer ago than a burst lasts. Being empty for a moment does not count: one turn of the event loop ends many requests. */
+  /**
+   * Returns whether the queue has outlasted a burst. Briefly emptying does not reset it, because one event loop turn can end many
+   * requests.
+   */
   isStanding(nowMs: number): boolean {
     return this.waiting > 0 && nowMs - this.#formedMs > this.policy.burstWaitMs;
   }

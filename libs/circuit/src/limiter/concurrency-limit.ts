@@ -1,19 +1,21 @@
 /**
- * Finds out from latency how many requests may be in flight at once. A server with spare capacity answers equally fast whatever is in
- * flight; a full one answers ever later, but no more often. So the mean latency is compared with a baseline, that of a server with spare
- * capacity. Up to `tolerance` times the baseline, or `toleratedMs` if that is more, the limit grows; beyond that it shrinks in proportion:
+ * Derives a concurrency limit from latency. A server with spare capacity has the same latency at any concurrency, while a
+ * saturated server gets slower without gaining throughput. The mean latency is therefore compared with a baseline, the latency of
+ * an unsaturated server. The limit grows while the latency is within `tolerance` times the baseline, or within `toleratedMs`, and
+ * shrinks proportionally above that:
  *
  *     fine     = max(tolerance * baseline, tolerated)
  *     gradient = clamp(fine / latency, 1/2, 1)
  *     limit    <- (1 - smoothing) * limit + smoothing * (gradient * limit + sqrt(limit))
  *
- * This is Gradient2 of Netflix's concurrency-limits, except for the baseline. Theirs is a long average of all latencies, which
- * rises during a lasting flood until the limit reaches its maximum. TCP Vegas takes the minimum, which one cheap request makes too
- * small. Ours is a mean that falls with every faster window, but rises only in windows that hardly used the limit. If a flood
- * leaves none, the limit is lowered for a few requests now and then to measure it, as in BBR and brpc. The wall clock sets those
- * moments, so that gateways sharing a store measure together; a wrong clock only makes the measurement worse.
+ * This is Gradient2 from Netflix's concurrency-limits, with a different baseline. Gradient2 uses a long-term average, which rises
+ * under sustained overload until the limit reaches its maximum. TCP Vegas uses the minimum, which a single cheap request makes
+ * too small. Here, the baseline is a mean that falls with every faster window, but rises only in windows that used little of the
+ * limit. If overload leaves no such window, the limit is periodically lowered for a few requests to measure the baseline, as in
+ * BBR and brpc. These measurements are aligned to the wall clock, so that gateways that share a store measure at the same time.
+ * Clock skew only reduces their accuracy.
  *
- * It has no timers: every decision is made when a sample arrives.
+ * There are no timers. Every decision is made when a sample arrives.
  *
  * Sources: Netflix concurrency-limits (Gradient2Limit, VegasLimit); Brakmo and Peterson, TCP Vegas (1995); Cardwell et al., BBR
  * (ACM Queue 2016), ProbeRTT; Apache brpc, auto_concurrency_limiter.
@@ -24,8 +26,8 @@ import { assertCounts, assertDurations, assertRates } from '../circuit-policy.js
 
 export interface LimitPolicy {
   /**
-   * Initial value and bounds of the limit, counts of requests in flight. An `initial` below `min` is a slow start: the limit then grows by
-   * one in every window that uses it, whatever the latency, until it reaches `min`.
+   * The initial value and the bounds of the limit, in concurrent requests. An `initial` below `min` enables slow start: the limit
+   * grows by one in every window that uses it, regardless of latency, until it reaches `min`.
    */
   readonly initial: number;
   readonly min: number;
@@ -33,32 +35,34 @@ export interface LimitPolicy {
   /** The limit changes at most once per `windowMs`, and only after `windowSamples` samples. */
   readonly windowMs: number;
   readonly windowSamples: number;
-  /** How many times the baseline the mean latency may be, >= 1. */
+  /** The acceptable ratio of the mean latency to the baseline, >= 1. */
   readonly tolerance: number;
-  /** A mean latency that is fine whatever the baseline, ms; 0 for none. */
+  /** A mean latency that is always acceptable, in ms, or 0 for none. */
   readonly toleratedMs: number;
   /** Weight of the latest window, in (0, 1], in the limit and in the baseline. */
   readonly smoothing: number;
-  /** Upper bound of the baseline, ms, in case it is measured wrongly. */
+  /** Upper bound of the baseline, in ms, as a guard against bad measurements. */
   readonly baselineMaxMs: number;
-  /** How often the baseline is measured while latencies exceed it, ms. */
+  /** Interval between baseline measurements while the latency is too high, in ms. */
   readonly measureEveryMs: number;
-  /** Share of a window's requests that were dropped at which the limit backs off, in (0, 1]. */
+  /** The fraction of dropped requests in a window at which the limit backs off, in (0, 1]. */
   readonly dropShare: number;
 }
 
 export interface LimitSample {
-  /** From admission to the end, ms. */
+  /** Time from admission to the end of the request. */
   readonly latencyMs: number;
   /** Requests in flight when this one was admitted, including itself. */
   readonly inFlight: number;
-  /** It ran out of time, or was refused further back for lack of capacity. */
+  /** Whether the request timed out, or was rejected downstream for lack of capacity. */
   readonly isDropped: boolean;
 }
 
-/** The limit is divided by this while the baseline is measured; a window with so little in flight measures it anyway. */
+/**
+ * The limit is divided by this during a baseline measurement. Any window with such low concurrency also counts as a measurement.
+ */
 const MEASURE_DIVISOR = 4;
-/** A measurement that takes longer is given up, ms; an idle moment will do it better. */
+/** A measurement that takes longer is abandoned, because an idle period will give a better one. */
 const MEASURE_MAX_MS = 1_000;
 const BACK_OFF = 0.9;
 
@@ -90,7 +94,7 @@ export class ConcurrencyLimit {
     this.#nextMeasureWallMs = this.#momentAfter(clock.wallMs());
   }
 
-  /** Requests that may be in flight now, a count >= 1. */
+  /** The current number of permits, >= 1. */
   get limit(): number {
     return this.#isMeasuring ? Math.max(1, Math.floor(this.#limit / MEASURE_DIVISOR)) : Math.floor(this.#limit);
   }
@@ -106,7 +110,7 @@ export class ConcurrencyLimit {
     const window = this.#window;
     const ageMs = this.clock.monotonicMs() - window.beganMs;
     if (this.#isMeasuring) {
-      // Requests admitted before the measurement began ran beside the full load.
+      // Skip requests that were admitted before the measurement, because they ran under full load.
       if (sample.inFlight <= this.limit) window.add(sample);
       if (window.count >= windowSamples) this.#updateBaseline(window.meanMs);
       else if (ageMs <= MEASURE_MAX_MS) return;
@@ -151,7 +155,7 @@ export class ConcurrencyLimit {
   #isMomentToMeasure(): boolean {
     const wallMs = this.clock.wallMs();
     const untilMs = this.#nextMeasureWallMs - wallMs;
-    // If the clock was set back, do not wait for the old moment.
+    // If the clock was set back, do not wait for the previously scheduled time.
     if (untilMs > 0 && untilMs <= this.policy.measureEveryMs) return false;
     this.#nextMeasureWallMs = this.#momentAfter(wallMs);
     return true;

@@ -1,6 +1,6 @@
 /**
- * One subscription that an operator makes for a caller, whose end need not be the caller's. It is torn down before the operator hears of
- * its end, so permits are returned before anything new begins. Extends Subscriber for the reason given in guarded-circuit.ts.
+ * An inner subscription that can end without ending the caller's subscription. It is torn down before the operator is notified,
+ * so its permits are released before the next attempt begins. See guarded-circuit.ts for why it extends Subscription.
  */
 import { Subscription, type Observable, type Observer } from 'rxjs';
 
@@ -15,7 +15,7 @@ export class Attempt<T> extends Subscription implements Observer<T> {
     super();
   }
 
-  /** Subscribes to `source$`; torn down when `caller` unsubscribes. */
+  /** Subscribes to `source$` until `caller` unsubscribes. */
   begin(source$: Observable<T>, caller: Subscription): void {
     caller.add(this);
     source$.subscribe(this);

@@ -1,6 +1,6 @@
 /**
- * Limits the calls in flight, and queues a few more for bursts that pass within milliseconds, such as the lookups of one page. First come,
- * first served. An ended call is torn down before the next begins, so there are never more calls alive than slots.
+ * Limits concurrent calls, with a short FIFO queue for bursts that last milliseconds, such as the lookups of one page. A finished
+ * call is torn down before the next one begins, so the number of live calls never exceeds the number of slots.
  */
 import { TriptychError, assert } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -9,21 +9,24 @@ import { assertCounts, assertDurations, isCount } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 
 export interface BulkheadPolicy {
-  /** Slots: calls in flight at once, a count >= 1. At most the capacity of the circuit behind it, or that refuses first. */
+  /**
+   * Maximum number of concurrent calls (slots), >= 1. Keep it within the capacity of the inner circuit, or the circuit rejects
+   * calls first.
+   */
   readonly capacity: number;
-  /** Callers who may wait for a slot, a count >= 0. */
+  /** Maximum number of callers that wait for a slot, >= 0. */
   readonly queueLength: number;
-  /** How long a caller may wait, ms, > 0; well within the callers' deadlines. */
+  /** Maximum wait for a slot, in ms, > 0. Keep it well below the callers' deadlines. */
   readonly queueWaitMs: number;
 }
 
-/** For one dependency of a gateway: lets the bursts of a page's lookups pass, and refuses callers who would wait too long. */
+/** For one dependency of a gateway. It absorbs the burst of a page's lookups, and rejects callers that would wait too long. */
 export const shortLine: BulkheadPolicy = Object.freeze({ capacity: 64, queueLength: 128, queueWaitMs: 50 });
 
 export interface BulkheadStatistics {
   readonly inFlight: number;
   readonly waiting: number;
-  /** Callers refused since the bulkhead was made, because the queue was full or the wait too long. */
+  /** Cumulative number of callers that were rejected because the queue was full or the wait was too long. */
   readonly refused: number;
 }
 
@@ -48,8 +51,8 @@ export class Bulkhead {
   }
 
   /**
-   * Runs `call$` in a slot. Cold; subscribed once if a slot is free in time. Unsubscribing tears it down, or leaves the queue.
-   * Errors besides those of `call$`: CIRCUIT_SATURATED {circuit, capacity, waiting}; it was not subscribed.
+   * Subscribes to `call$` once a slot is free. Cold; unsubscribing tears down the call or removes it from the queue. Fails with
+   * CIRCUIT_SATURATED {circuit, capacity, waiting}, without subscribing to `call$`, if no slot is free in time.
    */
   protect<T>(call$: Observable<T>): Observable<T> {
     return new Observable<T>((subscriber) => this.#enter(new QueuedCall(subscriber, this, call$)));
@@ -98,7 +101,10 @@ export class Bulkhead {
     call.begin();
   }
 
-  /** Fills free slots from the queue. A call that ends while it begins re-enters here; the outer run takes care of the rest. */
+  /**
+   * Fills free slots from the queue. A call that ends synchronously re-enters this method, in which case the outer call does the
+   * work.
+   */
   #admitWaiting(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

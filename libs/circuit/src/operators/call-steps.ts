@@ -1,10 +1,14 @@
 /**
- * What comes before and after a call with one value, as one Observable with one Subscriber. A request passes some ten such steps; with
- * rxjs's own operators each would cost an Observable, a Subscriber and closures. Cold; unsubscribing unsubscribes from the call.
+ * Fused operators for single-value calls on the hot path. Each allocates one Observable and one observer, where the standard
+ * operators allocate both, plus closures, for every step. Prefer the standard operators elsewhere. Cold; unsubscribing cancels
+ * the call.
  */
 import { Observable, Subscription, type Observer, type Subscriber } from 'rxjs';
 
-/** `defer(call)`, then `map(project)`. @param mapError replaces an error of the call or of either function */
+/**
+ * Equivalent to `defer(call).pipe(map(project))`.
+ * @param mapError transforms an error that the call emits, or that `call` or `project` throws
+ */
 export function deferMap<T, R>(
   call: () => Observable<T>,
   project: (value: T) => R,
@@ -20,7 +24,7 @@ export function deferMap<T, R>(
   });
 }
 
-/** `defer(first)`, then `concatMap(next)`, for a first call with one value. */
+/** Equivalent to `defer(first).pipe(concatMap(next))`, if `first` emits a single value. */
 export function deferThen<T, R>(first: () => Observable<T>, next: (value: T) => Observable<R>): Observable<R> {
   return new Observable((subscriber) => first().subscribe(new ThenObserver(subscriber, next)));
 }
@@ -72,7 +76,7 @@ class MapObserver<T, R> extends Subscription implements Observer<T> {
   }
 }
 
-/** Subscribes to the first call; the destination itself subscribes to the next one. */
+/** Observes the first call. The destination subscribes to the second call directly. */
 class ThenObserver<T, R> extends Subscription implements Observer<T> {
   #continues = false;
 

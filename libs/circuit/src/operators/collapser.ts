@@ -1,16 +1,16 @@
 /**
- * Combines many lookups of one key each into one call for many keys: 150 film lookups of a page become a handful of calls. The
- * first lookup opens a batch, which is sent when its window ends, or at once when it is full.
+ * Combines single-key lookups into batch calls, so that the 150 film lookups of a page become a handful of calls. The first
+ * lookup opens a batch, which is sent when its window ends or it is full.
  *
- * Each caller gets its own result or error, and fails alone at its own deadline. A caller who leaves before the batch is sent takes
- * its key along; when nobody waits any more, the batch is torn down. So the batch carries the LATEST deadline of its callers: with
- * the earliest, a patient caller would fail with an impatient one, and nothing is wasted when all leave early.
+ * Each caller receives its own result or error, and times out at its own deadline. If a caller unsubscribes before the batch is
+ * sent, its key is removed. When no caller is left, the batch is torn down. The batch therefore uses the latest deadline of its
+ * callers: the earliest would fail callers that still have time, and the latest wastes nothing if they all unsubscribe early.
  *
- * A batch has one context: the most urgent priority of its callers, and the trace id and principal of the first. Callers with
- * different principals are therefore never in one batch, unless `groupOf` says so.
+ * A batch has a single context, with the highest priority of its callers, and the trace id and principal of the first. Callers
+ * with different principals therefore get separate batches, unless `groupOf` combines them.
  *
- * Source: Hystrix's request collapser (10 ms window) and DataLoader (one tick). Refused: answering a caller from a batch that was
- * already sent; that is the request cache's job.
+ * A caller never joins a batch that has already been sent; the request cache covers that case. Sources: Hystrix's request
+ * collapser (10 ms window) and DataLoader (one tick).
  */
 import { TriptychError, assert, type CallContext, type Priority } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -20,26 +20,26 @@ import { Attempt, type AttemptListener } from './attempt.js';
 import { deadlineError } from './with-timeout.js';
 
 export interface CollapsePolicy {
-  /** From the first lookup until the batch is sent, ms, >= 0; 0 gathers the lookups of one turn of the event loop. */
+  /** Time from the first lookup until the batch is sent, in ms, >= 0. With 0, a batch covers one turn of the event loop. */
   readonly windowMs: number;
-  /** Different keys per batch, a count >= 1; a full batch is sent at once. */
+  /** Maximum number of distinct keys in a batch, >= 1. A full batch is sent immediately. */
   readonly keysMax: number;
 }
 
-/** For the lookups of one page: made in one turn, or within the few milliseconds in which its rows arrive. */
+/** For the lookups of one page, which are made within the few milliseconds in which its rows arrive. */
 export const pageLookups: CollapsePolicy = Object.freeze({ windowMs: 2, keysMax: 50 });
 
-/** The result for one key. A key without one has failed when the batch completes. */
+/** The result for one key. If the batch completes without an entry for a key, that lookup fails. */
 export type BatchEntry<K, V> = { readonly key: K; readonly value: V } | { readonly key: K; readonly error: unknown };
 
 /**
- * The call for many keys. It may emit entries one by one, and each caller is answered when its own arrives. An error fails all who
- * still wait. Torn down when nobody waits any more, even because all were answered.
- * @param keys at least one, all different, in the order they were first asked for
+ * Looks up a batch of keys. Each caller receives its entry as soon as it is emitted, and an error fails all callers that are
+ * still waiting. The call is torn down when no caller is waiting, including when all have received their entries.
+ * @param keys one or more distinct keys, in the order in which they were first requested
  */
 export type BatchCall<K, V> = (keys: readonly K[], context: CallContext) => Observable<BatchEntry<K, V>>;
 
-/** Counts since the collapser was made; `callers / batches` is what collapsing saves. */
+/** Cumulative counts. `callers / batches` is the factor by which batching reduces the calls. */
 export interface CollapseStatistics {
   readonly callers: number;
   readonly batches: number;
@@ -63,8 +63,9 @@ export class Collapser<K extends string | number, V> {
   }
 
   /**
-   * Looks up one key. Cold: one value, then completion. Unsubscribing leaves the batch. Errors: that of its entry or of the batch;
-   * DEADLINE_EXCEEDED {lateMs} at the caller's deadline; INTERNAL {key} when the batch completes without an entry for it.
+   * Looks up one key. Cold; it emits one value and completes, and unsubscribing removes the caller from the batch. Errors: the
+   * error of the entry or the batch; DEADLINE_EXCEEDED {lateMs} at the caller's deadline; INTERNAL {key} if the batch completes
+   * without an entry for the key.
    */
   load(key: K, context: CallContext): Observable<V> {
     return new Observable<V>((subscriber) => {
@@ -78,7 +79,10 @@ export class Collapser<K extends string | number, V> {
     });
   }
 
-  /** Looks up several keys and emits their values once, in order. Much cheaper than `load` for each. Fails with the first error. */
+  /**
+   * Looks up several keys, and emits one array of their values in order. Much cheaper than one `load` per key. Fails with the
+   * first error.
+   */
   loadAll(keys: readonly K[], context: CallContext): Observable<readonly V[]> {
     return new Observable<readonly V[]>((subscriber) => {
       const values = new Array<V>(keys.length);
@@ -105,7 +109,7 @@ export class Collapser<K extends string | number, V> {
         const caller = { key, context, onValue: onValueAt(at), onError };
         const batch = this.#join(caller);
         joined.push({ batch, caller });
-        // It failed while joining, before the teardown knew of this caller.
+        // The lookup failed while joining, before this caller was registered for teardown.
         if (subscriber.closed) batch?.leave(caller);
       }
     });
@@ -115,7 +119,7 @@ export class Collapser<K extends string | number, V> {
     return { ...this.#counts };
   }
 
-  /** Returns null when the deadline has passed; the caller has failed then. */
+  /** Adds the caller to a batch. If its deadline has passed, fails the caller and returns null. */
   #join(caller: Caller<K, V>): Batch<K, V> | null {
     const nowMs = this.clock.monotonicMs();
     this.#counts.callers++;
@@ -162,7 +166,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
   #cancelDeadline: Cancel | null = null;
   #deadlineTimerMs = Infinity;
 
-  /** @param closed called when nobody may join any more */
+  /** @param closed called when the batch stops accepting callers */
   constructor(
     private readonly clock: Clock,
     private readonly batchCall: BatchCall<K, V>,
@@ -216,7 +220,10 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     }
   }
 
-  /** Removes and returns those who wait for `key`. Ends the call if they were the last, before they are answered. */
+  /**
+   * Removes and returns the callers that are waiting for `key`. If they were the last, the call is torn down before they are
+   * notified.
+   */
   #take(key: K): Iterable<Caller<K, V>> {
     const callers = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);
@@ -239,7 +246,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     this.#call.unsubscribe();
   }
 
-  /** One timer for the earliest deadline; it may fire for a caller who has left. */
+  /** Keeps one timer, for the earliest deadline. It may fire for a caller that has already unsubscribed. */
   #watchDeadline(deadlineMs: number): void {
     if (deadlineMs >= this.#deadlineTimerMs) return;
     this.#cancelDeadline?.();
@@ -274,7 +281,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
 
 const MOST_URGENT_FIRST: readonly Priority[] = ['write', 'read', 'prefetch', 'background'];
 
-/** The context of a batch. @param contexts of its callers, at least one, in the order they joined */
+/** Merges the contexts of a batch's callers. There must be at least one, and they must be in joining order. */
 function contextOf(contexts: readonly CallContext[]): CallContext {
   return {
     ...contexts[0]!,

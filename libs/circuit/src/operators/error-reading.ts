@@ -1,6 +1,7 @@
 /**
- * What an error means to the operators, by the error table. Errors that do not count against the dependency are refusals, which a fallback
- * may cover, or mistakes, which only the caller can fix. An unknown error is assumed to be the worst.
+ * Classifies errors for the operators, based on the error table. An error that does not count against the dependency is either a
+ * rejection, which a fallback may cover, or a caller's mistake, which only the caller can fix. Unknown errors are treated as the
+ * worst case.
  */
 import { InvariantViolation, TriptychError } from '@app/contracts';
 
@@ -8,18 +9,26 @@ export function mayHaveApplied(error: unknown): boolean {
   return !(error instanceof TriptychError) || error.applied === 'unknown';
 }
 
-/** Whether trying again may help: the dependency failed. Refusals, mistakes and bugs of ours are not retried. */
+/**
+ * Returns whether the dependency failed, so that a retry may help. Rejections, caller mistakes and invariant violations are not
+ * retried.
+ */
 export function isTransient(error: unknown): boolean {
   if (error instanceof InvariantViolation) return false;
   return !(error instanceof TriptychError) || error.breaker === 'counts';
 }
 
-/** Whether a fallback may stand in: the dependency failed or refused. Mistakes and bugs of ours are not covered up. */
+/**
+ * Returns whether the dependency failed or rejected the call, so that a fallback applies. Caller mistakes and invariant
+ * violations are not hidden.
+ */
 export function isUnavailable(error: unknown): boolean {
   return isTransient(error) || (error instanceof TriptychError && error.about !== 'request');
 }
 
-/** The error to report for two attempts at one call: the later one, unless only the earlier one leaves open whether it took effect. */
+/**
+ * Chooses which of two attempts' errors to report. The later error wins, unless only the earlier attempt may have taken effect.
+ */
 export function keepDoubt(earlier: unknown, later: unknown): unknown {
   return mayHaveApplied(earlier) && !mayHaveApplied(later) ? earlier : later;
 }

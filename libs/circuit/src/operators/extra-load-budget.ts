@@ -1,6 +1,6 @@
 /**
- * One budget of extra attempts for the whole process, so that its bound holds whichever dependency is failing. Earning is an operator of
- * its own, applied once per call: if retry and hedge earned, a call with both would earn twice.
+ * A process-wide budget for retries and hedges, which bounds the extra load regardless of which dependency is failing. Tokens are
+ * earned by a separate operator, so that a call with both a retry and a hedge earns only once.
  */
 import { assert } from '@app/contracts';
 import { TokenBucket } from '@app/time';
@@ -10,11 +10,11 @@ import { assertCounts } from '../circuit-policy.js';
 export interface ExtraLoadPolicy {
   /** Extra attempts earned per call, in (0, 1], in steps of a millionth. */
   readonly perCall: number;
-  /** Most extra attempts that can be saved up, and what the budget starts with, a count >= 1. */
+  /** Initial and maximum number of saved attempts, >= 1. */
   readonly burst: number;
 }
 
-/** For a gateway: a tenth more load than was asked for, plus 20 attempts at once after a quiet time. */
+/** For a gateway: allows 10% extra load, plus a burst of 20 attempts after a quiet period. */
 export const tenPercentMore: ExtraLoadPolicy = Object.freeze({ perCall: 0.1, burst: 20 });
 
 export type ExtraAttempt = 'retry' | 'hedge';
@@ -40,13 +40,13 @@ export class ExtraLoadBudget {
     this.#saved = new TokenBucket({ perRequest: perCall, burst });
   }
 
-  /** Call once per call that a caller makes. */
+  /** Call this once per original call, not per attempt. */
   earn(): void {
     this.#counts.calls++;
     this.#saved.earn();
   }
 
-  /** Pays for an extra attempt; false if nothing is saved. */
+  /** Spends a token on an extra attempt. Returns false if the budget is exhausted. */
   spend(kind: ExtraAttempt): boolean {
     const isPaid = this.#saved.spend();
     if (!isPaid) this.#counts.refused++;
@@ -60,7 +60,7 @@ export class ExtraLoadBudget {
   }
 }
 
-/** Earns once per subscription. Belongs outside retry and hedge, once in a chain. */
+/** Earns tokens once per subscription. Apply it once per chain, outside the retry and the hedge. */
 export function earning<T>(budget: ExtraLoadBudget): MonoTypeOperatorFunction<T> {
   return (source$) =>
     new Observable<T>((subscriber) => {

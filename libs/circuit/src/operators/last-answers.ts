@@ -1,6 +1,6 @@
 /**
- * Keeps the last good answer per key, for a fallback to serve. Bounded in number and age; the least recently used goes first. This
- * cache saves no calls: every call goes to the dependency, unless its caller is content with a `recent` answer.
+ * An LRU cache of the last good result per key, for use as a fallback. It is bounded in size and age. It does not save calls,
+ * unless a caller chooses to use `recent`.
  */
 import { assert } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -8,14 +8,14 @@ import { defer, EMPTY, of, tap, type MonoTypeOperatorFunction, type Observable }
 import { assertCounts } from '../circuit-policy.js';
 
 export interface LastAnswersPolicy {
-  /** Answers kept, a count >= 1. */
+  /** Maximum number of entries, >= 1. */
   readonly entriesMax: number;
-  /** Older answers are not served, ms, > 0. */
+  /** Maximum age of a result that is served, in ms, > 0. */
   readonly ageMaxMs: number;
 }
 
 export class LastAnswers<K, T> {
-  /** In order of use: each use inserts the entry again. */
+  /** In LRU order. Each use reinserts the entry. */
   readonly #entries = new Map<K, { readonly value: T; readonly atMs: number }>();
 
   /** @throws InvariantViolation on an invalid policy */
@@ -31,12 +31,12 @@ export class LastAnswers<K, T> {
     return this.#entries.size;
   }
 
-  /** Passes everything on and remembers each value as the answer to `key`. Belongs inside the fallback. */
+  /** Returns an operator that stores each value under `key` and passes it through. Apply it inside the fallback. */
   remembering(key: K): MonoTypeOperatorFunction<T> {
     return tap((value) => this.remember(key, value));
   }
 
-  /** Emits the last answer, if there is one, and completes at once. */
+  /** Emits the last result, if there is one, and completes synchronously. */
   recall(key: K): Observable<T> {
     return defer(() => {
       const last = this.last(key);
@@ -44,7 +44,7 @@ export class LastAnswers<K, T> {
     });
   }
 
-  /** `recall` without an Observable, for callers who need many. */
+  /** Like `recall`, but without an Observable, for bulk use. */
   last(key: K): { readonly value: T } | null {
     const entry = this.#entries.get(key);
     if (entry === undefined) return null;
@@ -54,7 +54,7 @@ export class LastAnswers<K, T> {
     return entry;
   }
 
-  /** The last answer if it is younger than `ageMs`, for a caller who can do without asking again. */
+  /** Returns the last result if it is younger than `ageMs`, so that the caller can skip the call. */
   recent(key: K, ageMs: number): { readonly value: T } | null {
     const entry = this.#entries.get(key);
     return entry !== undefined && this.clock.monotonicMs() - entry.atMs < ageMs ? entry : null;

@@ -1,4 +1,4 @@
-/** A pause within a chain of Observables. Refused: rxjs's `timer`, which waits on the system clock. */
+/** A replacement for the RxJS `timer` that uses the injected clock instead of the system clock. */
 import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 

@@ -1,6 +1,7 @@
 /**
- * Protects a call with these operators, in the order that docs/CIRCUITS.md explains. From the caller inwards: deadline, extra-load budget,
- * retry, hedge, bulkhead, circuit. Fallback and request cache go outside `protect`; a collapser has it around its batch call.
+ * Applies the operators in the order that docs/extend/circuits.md explains. From the caller inwards: deadline, extra-load budget,
+ * retry, hedge, bulkhead, circuit. Put fallbacks and the request cache outside `protect`. With a collapser, protect the batch
+ * call.
  */
 import type { Clock, Random } from '@app/time';
 import type { Observable } from 'rxjs';
@@ -11,7 +12,7 @@ import { withHedge, type HedgePolicy } from './with-hedge.js';
 import { withRetry, type RetryPolicy } from './with-retry.js';
 import { withDeadline } from './with-timeout.js';
 
-/** How calls to one dependency are protected; made once. Parts left out are not applied. */
+/** The protection for calls to one dependency. Create it once. Omitted parts are not applied. */
 export interface Protection {
   readonly clock: Clock;
   readonly circuit?: Circuit;
@@ -26,15 +27,15 @@ export interface Protection {
 }
 
 export interface CallTerms {
-  /** Monotonic, ms (`CallContext.deadlineMs`); none by default. */
+  /** Monotonic time in ms (`CallContext.deadlineMs`). By default, there is no deadline. */
   readonly deadlineMs?: number;
-  /** Whether two calls have the effect of one; false by default. If not, it is never hedged, and retried only if it had no effect. */
+  /** Default: false. A call that is not idempotent is never hedged, and is retried only if it is known to have had no effect. */
   readonly idempotent?: boolean;
 }
 
 /**
- * Cold: each subscription is one call. Unsubscribing tears down everything that runs for it, and counts nothing. Errors besides
- * those of `call$`: DEADLINE_EXCEEDED, CIRCUIT_OPEN, CIRCUIT_SATURATED, CIRCUIT_TIMEOUT.
+ * Cold: each subscription is one call. Unsubscribing tears down all of its attempts, and does not count against the dependency.
+ * Adds the errors DEADLINE_EXCEEDED, CIRCUIT_OPEN, CIRCUIT_SATURATED and CIRCUIT_TIMEOUT.
  */
 export function protect<T>(call$: Observable<T>, protection: Protection, terms: CallTerms = {}): Observable<T> {
   const { clock, circuit, bulkhead, extraLoad } = protection;

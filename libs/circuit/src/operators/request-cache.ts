@@ -1,9 +1,10 @@
 /**
- * Remembers answers within one request: everybody who asks for the same key shares one subscription. It is dropped with the request, so
- * nothing is evicted or stale for longer. Source: Hystrix's request cache.
+ * Caches results within one request. All callers of the same key share one subscription. The cache is discarded with the request,
+ * so it needs no eviction or expiry. Source: Hystrix's request cache.
  *
- * Errors are passed on but not kept. If everybody leaves before the first value, the call is torn down. After it the call runs to its end,
- * because `first` and `firstValueFrom` leave there and later callers need the answer.
+ * Errors are forwarded but not cached. If all callers unsubscribe before the first value, the call is torn down. After the first
+ * value, the call runs to completion, because `first` and `firstValueFrom` unsubscribe at that point and later callers still need
+ * the result.
  */
 import { InvariantViolation } from '@app/contracts';
 import {
@@ -21,13 +22,13 @@ import {
 import { assertCounts } from '../circuit-policy.js';
 
 export interface RequestCachePolicy {
-  /** Keys remembered, a count >= 1; further ones are called each time. */
+  /** Maximum number of cached keys, >= 1. Further keys are not cached. */
   readonly entriesMax: number;
-  /** Values per answer, a count >= 1. A longer stream fails: it would be kept for ever. */
+  /** Maximum number of values per key, >= 1. A longer stream fails, because it would be buffered without bound. */
   readonly valuesMax: number;
 }
 
-/** A page of some 150 lookups, several times over. */
+/** Enough for several times the 150 or so lookups of a page. */
 export const perRequest: RequestCachePolicy = Object.freeze({ entriesMax: 1_000, valuesMax: 1_000 });
 
 export class RequestCache<K> {
@@ -41,9 +42,9 @@ export class RequestCache<K> {
   }
 
   /**
-   * The answer to `key`. Cold; `call` is made for the first subscriber only. All calls for one key must have the same type.
-   * Unsubscribing tears the call down if nobody else waits and there is no value yet. Errors: those of the call; InvariantViolation
-   * when it emits more than `valuesMax` values.
+   * Returns the result for `key`. Cold; only the first subscriber triggers `call`. All calls for one key must have the same type.
+   * Unsubscribing tears down the call if it has no other subscriber and has not emitted yet. Errors: the call's errors, and
+   * InvariantViolation if it emits more than `valuesMax` values.
    */
   get<T>(key: K, call: () => Observable<T>): Observable<T> {
     return new Observable<T>((subscriber) => {
@@ -52,19 +53,22 @@ export class RequestCache<K> {
     });
   }
 
-  /** Makes the next caller call again, after a write for example. Those who wait now still get the old call's answer. */
+  /** Invalidates a key, for example after a write. Current subscribers still receive the result of the old call. */
   forget(key: K): void {
     this.#answers.delete(key);
     this.#forgotten.next();
   }
 
-  /** Ends the request, and with it calls that run without subscribers. An endless call without a deadline ends only here. */
+  /**
+   * Clears the cache at the end of the request, and tears down calls without subscribers. Nothing else ends an endless call
+   * without a deadline.
+   */
   clear(): void {
     this.#answers.clear();
     this.#forgotten.next();
   }
 
-  /** Counts since the cache was made: lookups, and the calls they took. */
+  /** Returns the cumulative number of lookups, and of the calls that they caused. */
   statistics(): { readonly asked: number; readonly called: number } {
     return { ...this.#counts };
   }
@@ -97,7 +101,7 @@ export class RequestCache<K> {
   }
 }
 
-/** Drops an answer that did not complete, before anybody sees it end, so that a retry calls again. */
+/** Evicts a result that did not complete before any subscriber is notified, so that a retry makes a new call. */
 class CachedCall<T> extends Subscription implements Observer<T> {
   #values = 0;
   #isComplete = false;

@@ -1,6 +1,7 @@
 /**
- * Serves something else when a call fails: a value, another call, or the last good answer. The result's type says which it was. Not for a
- * caller's mistake or a bug of ours, which it would hide, nor after the first value of a stream.
+ * Serves a fallback when a call fails: a constant, another call, or the last good result. `Served` shows whether the fallback was
+ * used. It does not apply after the first value of a stream, nor to caller mistakes and invariant violations, which it would
+ * hide.
  */
 import { defer, Observable, type OperatorFunction, type Subscriber } from 'rxjs';
 import { Attempt, type AttemptListener } from './attempt.js';
@@ -8,16 +9,19 @@ import { isUnavailable } from './error-reading.js';
 
 export type Served<T> =
   | { readonly value: T; readonly degraded: false }
-  /** From the fallback; `cause` is the error of the call. */
+  /** A value from the fallback. `cause` is the error of the original call. */
   | { readonly value: T; readonly degraded: true; readonly cause: unknown };
 
-/** `() => of(value)`, another call, or `() => answers.recall(key)`. Must be quick: the call's deadline does not apply to it. */
+/**
+ * For example, `() => of(value)`, another call, or `() => answers.recall(key)`. It must be fast, because the call's deadline does
+ * not apply.
+ */
 export type Fallback<T> = (cause: unknown) => Observable<T>;
 
 /**
- * Belongs outermost, so that it covers every failure below it. Unsubscribing tears down whichever of the two is running. If the
- * fallback fails or completes without a value, the call's own error is passed on.
- * @param covers whether the fallback covers an error; if it throws, the error is passed on
+ * Apply this operator outermost, so that it covers every inner failure. Unsubscribing tears down the call or the fallback,
+ * whichever is running. If the fallback fails or completes without a value, the original error is forwarded.
+ * @param covers decides whether the fallback applies to an error; if it throws, the error is forwarded
  */
 export function withFallback<T>(
   fallback: Fallback<T>,
@@ -68,7 +72,7 @@ class CallOrFallback<T> implements AttemptListener<T> {
   #fallBack(cause: unknown): void {
     this.#isFallback = true;
     this.#cause = cause;
-    // Deferred, so that the call's own error is also passed on if the fallback throws or returns no Observable.
+    // With `defer`, the original error is also forwarded if the fallback throws or does not return an Observable.
     this.begin(defer(() => this.fallback(cause)));
   }
 }

@@ -1,8 +1,9 @@
 /**
- * Makes a second attempt when the first one is late. This cuts off the tail latency that one slow instance causes (Dean and Barroso, "The
- * Tail at Scale", CACM 2013). Each hedge needs a token (extra-load-budget.ts), or they would double the load when all instances are slow.
+ * Starts a second attempt if the first is slow, which cuts the tail latency that one slow instance causes (Dean and Barroso, "The
+ * Tail at Scale", CACM 2013). Each hedge needs a token (extra-load-budget.ts); otherwise, hedges would double the load when all
+ * instances are slow.
  *
- * The first value wins, not the first end: if one attempt fails, the other may still answer. Both attempts reach the dependency, so the
+ * The first attempt to emit a value wins. If one attempt fails, the other may still succeed. Both reach the dependency, so the
  * call must be idempotent.
  */
 import { assert } from '@app/contracts';
@@ -15,13 +16,13 @@ import type { ExtraLoadBudget } from './extra-load-budget.js';
 
 export interface HedgePolicy {
   /**
-   * How long to wait for the first value before hedging, ms, > 0: about the 95th percentile, so that one call in twenty is hedged.
-   * A function is asked once per call; if it returns no valid duration, the call is not hedged.
+   * Time to wait for the first value before hedging, in ms, > 0. Use about the 95th percentile, so that one call in twenty is
+   * hedged. A function is evaluated once per call; if it returns an invalid duration, the call is not hedged.
    */
   readonly delayMs: number | (() => number);
 }
 
-/** For reads that take a few milliseconds: longer than nearly all of them, and well within 300 ms. */
+/** For reads that take a few milliseconds. The delay exceeds nearly all of them, and is well within a 300 ms deadline. */
 export const lateHedge: HedgePolicy = Object.freeze({ delayMs: 50 });
 
 export interface HedgePorts {
@@ -30,8 +31,8 @@ export interface HedgePorts {
 }
 
 /**
- * Subscribes to the source once, or twice if the first attempt is late and the budget allows it. Unsubscribing tears both down.
- * Fails when all attempts made have failed, with the later error, unless that one rules out an effect which the other leaves open.
+ * Subscribes to the source, and subscribes again if the first attempt is slow and the budget allows it. Unsubscribing tears down
+ * both attempts. If all attempts fail, the later error is reported, unless only the earlier attempt may have taken effect.
  */
 export function withHedge<T>(policy: HedgePolicy, ports: HedgePorts): MonoTypeOperatorFunction<T> {
   assert(

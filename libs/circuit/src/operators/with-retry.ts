@@ -1,6 +1,6 @@
 /**
- * Retries a failed call with growing waits, within the caller's deadline and the extra-load budget, and only what is safe to repeat.
- * After the first value of a stream an error is passed on. Refused: rxjs's `retry`, which waits on the system clock.
+ * Retries a failed call with exponential backoff, if that is safe and both the deadline and the extra-load budget allow it. A
+ * stream is not retried after its first value. The RxJS `retry` is not used, because it waits on the system clock.
  */
 import { assert } from '@app/contracts';
 import { backoffMs, type Clock, type Random } from '@app/time';
@@ -11,23 +11,23 @@ import { isTransient, keepDoubt, mayHaveApplied } from './error-reading.js';
 import type { ExtraLoadBudget } from './extra-load-budget.js';
 
 export interface RetryPolicy {
-  /** Attempts per call, including the first, a count >= 1. */
+  /** Maximum number of attempts, including the first, >= 1. */
   readonly attemptsMax: number;
-  /** Longest wait before the second attempt, ms, > 0; doubles before each further one. */
+  /** Maximum delay before the second attempt, in ms, > 0. It doubles for each further attempt. */
   readonly backoffMs: number;
-  /** Upper limit of that doubling, ms, >= backoffMs. */
+  /** Upper bound of the delay, in ms, >= backoffMs. */
   readonly backoffMaxMs: number;
   /** Whether a retry may help; `isTransient` by default. If it throws, there is no retry. */
   readonly judge?: (error: unknown) => boolean;
 }
 
-/** For reads within a request of some 300 ms. Longer waits are left to the device. */
+/** For reads within a request of about 300 ms. Longer backoff is left to the client. */
 export const briefRetry: RetryPolicy = Object.freeze({ attemptsMax: 3, backoffMs: 20, backoffMaxMs: 80 });
 
 export interface RetryTerms {
-  /** Making the call twice has the effect of making it once. Other calls are retried only if they surely had no effect. */
+  /** Whether the call is safe to repeat. Other calls are retried only if they are known to have had no effect. */
   readonly idempotent: boolean;
-  /** Monotonic, ms; Infinity for none. */
+  /** Monotonic time in ms, or Infinity for no deadline. */
   readonly deadlineMs: number;
 }
 
@@ -38,8 +38,8 @@ export interface RetryPorts {
 }
 
 /**
- * Each attempt subscribes to the source after the last one was torn down. Unsubscribing tears down the attempt in flight, or ends
- * the wait. Fails with the last error, unless that one rules out an effect which an earlier one leaves open.
+ * Each attempt subscribes to the source after the previous one has been torn down. Unsubscribing cancels the current attempt or
+ * delay. The last error is reported, unless an earlier attempt may have taken effect and the last one did not.
  */
 export function withRetry<T>(policy: RetryPolicy, terms: RetryTerms, ports: RetryPorts): MonoTypeOperatorFunction<T> {
   const isValid = isCount(policy.attemptsMax) && isDuration(policy.backoffMs) && policy.backoffMaxMs >= policy.backoffMs;
@@ -48,13 +48,16 @@ export function withRetry<T>(policy: RetryPolicy, terms: RetryTerms, ports: Retr
 }
 
 export interface FailedAttempt extends RetryTerms {
-  /** 1 for the first. */
+  /** Starts at 1. */
   readonly attempt: number;
   readonly error: unknown;
   readonly nowMs: number;
 }
 
-/** How long to wait before the next attempt, ms, or null to give up. @param draw random, in [0, 1) */
+/**
+ * Returns the delay before the next attempt, in ms, or null to give up.
+ * @param draw a random number in [0, 1)
+ */
 export function retryWaitMs(failed: FailedAttempt, policy: RetryPolicy, draw: number): number | null {
   const { attempt, error, idempotent, nowMs, deadlineMs } = failed;
   if (attempt >= policy.attemptsMax || !(policy.judge ?? isTransient)(error)) return null;

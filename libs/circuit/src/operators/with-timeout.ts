@@ -1,20 +1,20 @@
-/** Limits a caller's wait, by a duration or a deadline, and judges nobody. Also goes around a retry, a hedge or a queue. */
+/** Limits how long a caller waits, without counting against any circuit. It can also wrap a retry, a hedge or a queue. */
 import { TriptychError, assert } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
 import { isDuration } from '../circuit-policy.js';
 
 export interface TimeoutPolicy {
-  /** From subscription, ms, > 0. */
+  /** Counted from subscription, in ms, > 0. */
   readonly timeoutMs: number;
   /** What must happen in time: completion, or the first value (or completion) of an endless stream. */
   readonly until: 'end' | 'first-value';
 }
 
 /**
- * Unsubscribing tears the source down. Errors besides the source's: CIRCUIT_TIMEOUT {circuit, timeoutMs}; the source was torn down,
- * but may have taken effect.
- * @param name the error's field `circuit`
+ * Unsubscribing tears down the source. On timeout, tears down the source and fails with CIRCUIT_TIMEOUT {circuit, timeoutMs}. The
+ * call may still have taken effect.
+ * @param name the value of the error's `circuit` field
  */
 export function withTimeout<T>(clock: Clock, name: string, policy: TimeoutPolicy): MonoTypeOperatorFunction<T> {
   const { timeoutMs, until } = policy;
@@ -28,9 +28,9 @@ export function withTimeout<T>(clock: Clock, name: string, policy: TimeoutPolicy
 }
 
 /**
- * Ends a call at the deadline it came with. If that has passed already, the source is not subscribed. Unsubscribing tears the
- * source down. Errors besides the source's: DEADLINE_EXCEEDED {lateMs}; the call may have taken effect.
- * @param deadlineMs monotonic (`CallContext.deadlineMs`); Infinity for none
+ * Fails with DEADLINE_EXCEEDED {lateMs} at the deadline, although the call may still have taken effect. If the deadline has
+ * already passed, the source is not subscribed. Unsubscribing tears down the source.
+ * @param deadlineMs monotonic time (`CallContext.deadlineMs`), or Infinity for no deadline
  */
 export function withDeadline<T>(clock: Clock, deadlineMs: number): MonoTypeOperatorFunction<T> {
   const late = () => deadlineError(clock.monotonicMs() - deadlineMs);
@@ -65,7 +65,7 @@ class CallWithTimeout<T> extends Subscription implements Observer<T> {
 
   begin(source$: Observable<T>): void {
     source$.subscribe(this);
-    // An answer during subscription needs no timer.
+    // A synchronous result needs no timer.
     if (this.closed || (this.#answered && this.until === 'first-value')) return;
     const delayMs = Math.max(0, this.dueMs - this.clock.monotonicMs());
     this.#cancelTimer = this.clock.after(delayMs, () => this.#timeOut());

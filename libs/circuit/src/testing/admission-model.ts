@@ -1,4 +1,6 @@
-/** A simple model of an admission queue with a fixed number of permits: a list of all requests, searched for every answer. */
+/**
+ * A reference model of an admission queue with a fixed number of permits. It searches a list of all requests for every decision.
+ */
 import { ADMISSION_PRIORITIES, type AdmissionPolicy, type AdmissionPriority } from '../limiter/admission-queue.js';
 
 interface Visitor {
@@ -50,7 +52,7 @@ export class AdmissionModel {
     while (wasInside && this.inFlight < this.permits && this.#callOne());
   }
 
-  /** Refuses those who have waited too long, in the order of their time, then of their lines. */
+  /** Rejects callers that have waited too long, in order of time and then priority. */
   advance(durationMs: number): void {
     const untilMs = this.#nowMs + durationMs;
     for (; this.#nowMs <= untilMs; this.#nowMs++) {

@@ -1,4 +1,4 @@
-/** The contract, first half: one call, from subscription to end, and callers who leave. */
+/** The first half of the circuit contract: the life cycle of a single call, including cancellation. */
 import { TriptychError } from '@app/contracts';
 import { EMPTY, Observable, Subscriber, firstValueFrom, of, range } from 'rxjs';
 import { first, repeat, retry, take, takeUntil } from 'rxjs/operators';

@@ -1,6 +1,6 @@
 /**
- * CPU cost of a call through a closed circuit, beside a bare subscription measured in the same run: compare within a run, not
- * between runs. circuit-bench.spec.ts runs it at a small size, so that it keeps working.
+ * Measures the CPU cost of a call through a closed circuit against a bare subscription. Compare results only within one run.
+ * circuit-bench.spec.ts runs a small version, to keep it working.
  */
 import { type CallContext, serviceContext } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
@@ -20,26 +20,30 @@ import { opossumCircuit } from '../opossum-circuit.js';
 import { ownCircuit } from '../own-circuit.js';
 
 /**
- * CPU-microseconds (user and system, all threads) per call. The lowest of all rounds, since anything above it is other load on the machine.
+ * CPU time per call, in microseconds (user and system, all threads). Each value is the minimum of all rounds, to exclude
+ * unrelated load.
  */
 export interface CircuitBenchResult {
-  /** A call answered after its subscription, as over a network: its timeout is set and cleared. */
+  /** An asynchronous response, as over a network, which sets and clears a timeout. */
   readonly later: { readonly bare: number; readonly own: number; readonly opossum: number };
-  /** A call answered during its subscription, as from a cache. */
+  /** A synchronous response, as from a cache. */
   readonly atOnce: { readonly bare: number; readonly own: number; readonly opossum: number };
-  /** A call refused by an open circuit: an error with its stack. */
+  /** A rejection by an open circuit, including the error's stack trace. */
   readonly refused: { readonly own: number; readonly opossum: number };
-  /** Plain opossum, fired with a promise that has settled, beside awaiting such a promise. */
+  /** Plain opossum with a settled promise, compared with awaiting the promise directly. */
   readonly promise: { readonly bare: number; readonly opossumAlone: number };
-  /** Each operator on a call that needs nothing of it; `protected` is all of them but the fallback. */
+  /** The overhead of each operator on a successful call. `protected` combines all of them except the fallback. */
   readonly operators: Readonly<Record<OperatorName, number>>;
-  /** One lookup among 50: sent as one batch, and answered from a cache. */
+  /** The cost of one lookup out of 50, when batched and when cached. */
   readonly lookup: { readonly collapsed: number; readonly cached: number };
 }
 
 export type OperatorName = 'deadline' | 'bulkhead' | 'retry' | 'hedge' | 'fallback' | 'protected';
 
-/** @param callCount calls per round and case   @param roundCount rounds, each through all cases */
+/**
+ * @param callCount calls per round and case
+ * @param roundCount number of rounds, each of which runs all cases
+ */
 export async function circuitBench(callCount: number, roundCount: number): Promise<CircuitBenchResult> {
   const own = ownCircuit('bench', storeRead, systemClock);
   const opossum = opossumCircuit('bench', storeRead);
@@ -121,7 +125,7 @@ function operatorCases(callCount: number, protection: Protected): Record<Operato
 const KEYS = Array.from({ length: pageLookups.keysMax }, (_, key) => key);
 const CONTEXT: CallContext = serviceContext('bench', Infinity, 'read');
 
-/** Each batch is full, so it is sent and answered at once. */
+/** Each batch is full, so it is sent and completed synchronously. */
 function gathered(callCount: number): void {
   const policy = { windowMs: 1, keysMax: KEYS.length };
   const collapser = new Collapser<number, number>(policy, systemClock, (keys) => from(keys.map((key) => ({ key, value: key }))));

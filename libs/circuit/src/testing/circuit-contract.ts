@@ -1,6 +1,6 @@
 /**
- * The contract of every circuit, whichever state machine it uses: run by own-circuit.spec.ts in virtual time and by
- * opossum-circuit.spec.ts with fake timers. All of it is synchronous: a call is judged before its caller sees it end.
+ * The contract that both state machines must satisfy. own-circuit.spec.ts runs it in virtual time, and opossum-circuit.spec.ts
+ * with fake timers. All tests are synchronous, because an outcome is recorded before the caller is notified.
  */
 import { afterEach, beforeEach, describe } from 'vitest';
 import { callClauses } from './call-clauses.js';

@@ -1,6 +1,6 @@
 /**
- * A simple model of a circuit to check the real ones against: it keeps every call it ever saw and computes everything from that
- * list. The test advances its time, which triggers timeouts.
+ * A reference model of a circuit. It keeps a list of every call, and computes everything from that list. The test advances its
+ * time, which triggers timeouts.
  */
 import type { CallOutcome } from '../call-outcome.js';
 import type { CircuitPolicy } from '../circuit-policy.js';
@@ -10,7 +10,7 @@ type ModelEnding = 'answer' | 'fail' | 'mistake' | 'leave';
 
 interface ModelCall {
   readonly beganMs: number;
-  /** Number of the period, between two transitions, in which it began. */
+  /** Index of the period between two transitions in which the call began. */
   readonly period: number;
   valueSeen: boolean;
   judged: { readonly outcome: CallOutcome; readonly atMs: number; readonly period: number } | null;
@@ -78,7 +78,7 @@ export class CircuitModel {
     }
   }
 
-  /** Judged calls that the rates are computed over, from the last closed period. */
+  /** Returns the sliding window of the last closed period. */
   window(): { calls: number; failures: number; slowCalls: number } {
     const { window } = this.policy;
     const period = this.#lastClosedPeriod();

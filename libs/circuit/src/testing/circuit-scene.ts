@@ -1,9 +1,9 @@
-/** The setting of the contract tests: circuits, calls through them, and time that the test advances. */
+/** Fixtures for the contract tests: circuits, calls through them, and a clock that the test advances. */
 import type { CircuitPolicy } from '../circuit-policy.js';
 import type { Circuit } from '../circuit.js';
 import { Diary, FakeCall } from './fake-call.js';
 
-/** Makes circuits and advances their time; one per state machine. */
+/** Creates circuits and advances their time. Each state machine has an implementation. */
 export interface CircuitWorld {
   circuit(policy: CircuitPolicy): Circuit;
   advance(durationMs: number): void;
@@ -12,7 +12,7 @@ export interface CircuitWorld {
   end(): void;
 }
 
-/** Small numbers: opens at 2 failures of 4 calls, allows 2 probes and 4 calls in flight. */
+/** Opens when 2 of 4 calls fail, and allows 2 probes and 4 concurrent calls. */
 export const SMALL_POLICY: CircuitPolicy = {
   timeoutMs: 100,
   timeoutUntil: 'end',
@@ -24,7 +24,7 @@ export const SMALL_POLICY: CircuitPolicy = {
   probeCount: 2,
 };
 
-/** One world at a time, made for each test. */
+/** Creates a new world for each test. */
 export class CircuitScene {
   #world: CircuitWorld | undefined;
 
@@ -63,7 +63,7 @@ export class CircuitScene {
   }
 }
 
-/** A call in flight through the circuit. */
+/** Starts a call through the circuit. */
 export function begin(circuit: Circuit): { readonly call: FakeCall; readonly diary: Diary } {
   const call = new FakeCall();
   return { call, diary: new Diary(circuit.protect(call.call$)) };

@@ -1,6 +1,6 @@
 /**
- * A simple model of a collapser: it keeps every caller and batch it ever saw, and searches all of them for each answer. The test
- * advances its time, one millisecond at a time.
+ * A reference model of a collapser. It keeps every caller and batch, and searches them all for each result. The test advances its
+ * time one millisecond at a time.
  */
 import type { CollapsePolicy } from '../operators/collapser.js';
 
@@ -9,7 +9,7 @@ export interface ModelCaller {
   readonly group: string;
   readonly deadlineMs: number;
   readonly batch: ModelBatch;
-  /** What it received; it waits while this is empty and it has not left. */
+  /** What the caller has received. A caller is waiting while this is empty, unless it has unsubscribed. */
   readonly received: string[];
   left: boolean;
 }
@@ -17,7 +17,7 @@ export interface ModelCaller {
 export interface ModelBatch {
   readonly group: string;
   readonly openedMs: number;
-  /** Set when it is sent; sorted. */
+  /** The sorted keys, or null until the batch is sent. */
   keys: string[] | null;
   deadlineMs: number;
   ended: boolean;
@@ -91,7 +91,7 @@ export class CollapserModel {
     this.sent.push(batch);
   }
 
-  /** Ends a batch for which nobody waits. */
+  /** Ends the batches that have no waiting callers. */
   #settle(): void {
     for (const batch of this.batches) if (this.waitingIn(batch).length === 0) batch.ended = true;
   }

@@ -1,6 +1,6 @@
 /**
- * A server behind an admission queue, and a flood of callers (open loop) in virtual time. Callers wait for one second; later answers
- * are wasted work.
+ * Simulates a server behind an admission queue under open-loop overload, in virtual time. Callers time out after one second, so
+ * later responses are wasted work.
  */
 import { SeededRandom, type SimClock } from '@app/time';
 import { AdmissionQueue, type AdmissionPolicy, type AdmissionPriority } from '../limiter/admission-queue.js';
@@ -8,9 +8,9 @@ import { AdmissionQueue, type AdmissionPolicy, type AdmissionPriority } from '..
 export const PATIENCE_MS = 1_000;
 
 export interface ServerShape {
-  /** Jobs done at a time. */
+  /** Number of concurrent jobs. */
   readonly workers: number;
-  /** Mean duration of a job, ms; each takes between half and one and a half times this. */
+  /** Mean duration of a job. Each job takes between 0.5 and 1.5 times as long. */
   readonly serviceMs: number;
 }
 
@@ -28,7 +28,7 @@ export class FloodedServer {
     this.shape = shape;
   }
 
-  /** Jobs a second. */
+  /** Throughput in jobs per second. */
   get capacity(): number {
     return (this.shape.workers * 1_000) / this.shape.serviceMs;
   }
@@ -55,17 +55,17 @@ export class FloodedServer {
 export interface Tally {
   came: number;
   refused: number;
-  /** Answered in time. */
+  /** Responses that arrived in time. */
   good: number;
   late: number;
-  /** Of the good ones, ms. */
+  /** Latencies of the `good` responses. */
   latenciesMs: number[];
 }
 
 export class Flood {
   readonly queue: AdmissionQueue;
   tallies: Record<AdmissionPriority, Tally>;
-  /** Callers hang up when their time is over, as devices do; the server keeps working on their requests. */
+  /** Whether callers disconnect when they time out, as real clients do. The server keeps working on their requests. */
   leaveAtOnce = false;
 
   constructor(
@@ -89,7 +89,7 @@ export class Flood {
     return this.tallies;
   }
 
-  /** As `runMixed`, without letting time pass. */
+  /** Like `runMixed`, but does not advance the clock. */
   begin(rates: Partial<Record<AdmissionPriority, number>>, durationMs: number): void {
     const tallies = (this.tallies = noTallies());
     const endMs = this.clock.monotonicMs() + durationMs;

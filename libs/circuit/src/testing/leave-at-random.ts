@@ -1,5 +1,5 @@
 /**
- * For leak tests: callers who leave at random, before, during and after the answer, while the dependency fails now and then.
+ * For leak tests. Callers unsubscribe at random before, during and after the response, while the dependency fails occasionally.
  */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
@@ -9,7 +9,7 @@ import { SMALL_POLICY, type CircuitWorld } from './circuit-scene.js';
 
 const FLYING_COUNT = 40;
 
-/** What is left when all calls are over: counts, and bytes for the heap. */
+/** The resources that remain after all calls have ended. The heap is measured in bytes. */
 export interface Remains {
   readonly leavers: number;
   readonly subscriptions: number;
@@ -18,7 +18,7 @@ export interface Remains {
   readonly heapGrowthBytes: number;
 }
 
-/** Makes `callCount` calls through a circuit, most of whose callers leave, after a warm-up of a tenth as many. */
+/** Makes `callCount` calls through a circuit and cancels most of them, after a warm-up with a tenth as many. */
 export async function leaveAtRandom(world: CircuitWorld, callCount: number): Promise<Remains> {
   const policy = { ...SMALL_POLICY, capacity: 64, volumeThreshold: 20, slow: { callMs: 60, rateThreshold: 0.9 } };
   const circuit = world.circuit(policy);
@@ -34,7 +34,7 @@ export async function leaveAtRandom(world: CircuitWorld, callCount: number): Pro
   });
 }
 
-/** What stands between the callers and the dependency. */
+/** The protection under test. */
 export interface ProtectedCalls {
   readonly protect: (call$: Observable<string>) => Observable<string>;
   readonly advance: (durationMs: number) => void;
@@ -91,7 +91,7 @@ function callAtRandom({ protect, advance }: ProtectedCalls, callCount: number): 
   return { leavers, live: () => live };
 }
 
-/** After the microtasks that opossum's promises left, and a full collection. */
+/** Measures the heap after opossum's pending microtasks and a full garbage collection. */
 export async function heapBytes(): Promise<number> {
   await Promise.resolve();
   setFlagsFromString('--expose-gc');

@@ -1,6 +1,6 @@
 /**
- * Marble tests for operators that take a `Clock`, which runs on rxjs's TestScheduler. One character is one millisecond. They work with any
- * test runner.
+ * Marble tests for operators that take a `Clock`, with any test runner. The RxJS TestScheduler drives the clock, at one
+ * millisecond per character.
  */
 import { deepEqual } from 'node:assert/strict';
 import { TestScheduler, type RunHelpers } from 'rxjs/testing';

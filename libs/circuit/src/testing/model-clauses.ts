@@ -1,4 +1,4 @@
-/** The contract against a simple model, for random sequences of calls, ends and waits. */
+/** Compares a circuit with the reference model, on random sequences of calls, outcomes and delays. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { CallOutcome } from '../call-outcome.js';
@@ -29,7 +29,7 @@ const policies: fc.Arbitrary<CircuitPolicy> = fc.record({
   probeCount: fc.integer({ min: 1, max: 3 }),
 }) as fc.Arbitrary<CircuitPolicy>;
 
-/** Ends mostly hit the youngest calls, which are the likeliest to be in flight. */
+/** Outcomes mostly apply to the newest calls, which are the most likely to be in flight. */
 const which = fc.nat({ max: 3 });
 const steps: fc.Arbitrary<Step[]> = fc.array(
   fc.oneof(

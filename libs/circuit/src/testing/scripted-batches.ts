@@ -1,4 +1,4 @@
-/** The dependency behind a collapser: the test answers each batch, by default the latest. */
+/** A fake dependency for a collapser. The test supplies the results of each batch, by default the latest one. */
 import type { CallContext } from '@app/contracts';
 import { Observable, type Subscriber } from 'rxjs';
 import type { BatchCall, BatchEntry } from '../operators/collapser.js';

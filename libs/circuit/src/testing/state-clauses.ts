@@ -1,4 +1,4 @@
-/** The contract, second half: how calls change the circuit's state, and how the state affects calls. */
+/** The second half of the circuit contract: how calls change the state, and how the state affects calls. */
 import { describe, expect, it } from 'vitest';
 import type { CircuitPolicy } from '../circuit-policy.js';
 import type { Circuit, Transition } from '../circuit.js';

@@ -1,6 +1,4 @@
-/**
- * For leak tests: all operators around one dependency, in virtual time.
- */
+/** For leak tests: all operators around one dependency, in virtual time. */
 import { SeededRandom, SimClock } from '@app/time';
 import { defer, map, type Observable } from 'rxjs';
 import { Bulkhead } from '../operators/bulkhead.js';
@@ -23,7 +21,7 @@ export interface WholeStack extends ProtectedCalls {
   visited(): Readonly<Record<string, number>>;
 }
 
-/** Half of the calls go alone, the others through cache and collapser, with random deadlines and keys. */
+/** Half of the calls are direct, and half go through the cache and the collapser. Deadlines and keys are random. */
 export function wholeStack(): WholeStack {
   const clock = new SimClock();
   const random = new SeededRandom(43);

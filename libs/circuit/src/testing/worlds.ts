@@ -1,11 +1,11 @@
-/** The two settings in which circuits are tested. */
+/** The two environments in which circuits are tested. */
 import { SimClock } from '@app/time';
 import { vi } from 'vitest';
 import { opossumCircuit } from '../opossum-circuit.js';
 import { ownCircuit } from '../own-circuit.js';
 import type { CircuitWorld } from './circuit-scene.js';
 
-/** Our own state machine, in virtual time. */
+/** The built-in state machine, in virtual time. */
 export function ownWorld(): CircuitWorld {
   const clock = new SimClock();
   return {

@@ -1,15 +1,15 @@
 /**
- * The client side of a declaration: a service in another process, used like a local one.
+ * The client for a service in another process. It is used like a local service:
  *
  *     const films = remoteService(filmsDeclaration, new WireClient({ address, peer: 'films-a1', ... }));
  *     films.lookup({ films: ['heat-1995'] }, context).subscribe(...);
  *
- * A call is sent on subscription, with the deadline, trace id, priority and principal of its context. Unsubscribing tears down the server's
- * Observable. Besides the service's own errors a call may fail with WIRE_UNREACHABLE or WIRE_OVERLOADED (nothing was done), or
- * WIRE_CONNECTION_LOST or WIRE_DEADLINE (outcome unknown). A write that fails with one of the last two has no `pending`, because only the
- * server knew it.
+ * A call is sent on subscription, with the deadline, trace id, priority and principal of its context. Unsubscribing tears down
+ * the server's Observable. In addition to the service's errors, a call can fail with WIRE_UNREACHABLE or WIRE_OVERLOADED (not
+ * executed), or with WIRE_CONNECTION_LOST or WIRE_DEADLINE (outcome unknown). A write that fails with one of the last two has no
+ * `pending`, because only the server had that value.
  *
- * Each client speaks to one process. To use several, put each behind a circuit and choose between them.
+ * Each client connects to one process. To use several, put each behind a circuit and choose between them.
  */
 import { catchError, map, type Observable } from 'rxjs';
 import { type CallContext, TriptychError } from '@app/contracts';
@@ -17,13 +17,15 @@ import type { WireClient } from '@app/wire';
 import { openEnvelope } from './reply-envelope.js';
 import type { ServiceDeclaration } from './service-declaration.js';
 
-/** A process that lacks the method, for example an older one, is no mistake of the device. */
+/**
+ * If the host lacks the method, for example because it runs an older release, that is a server error rather than a client error.
+ */
 function notHosted(error: unknown): never {
   if (!(error instanceof TriptychError) || error.code !== 'ROUTE_UNKNOWN') throw error;
   throw new TriptychError('WIRE_UNREACHABLE', error.message, error.details, { cause: error });
 }
 
-/** @param client closed by the caller, not here */
+/** @param client remains owned by the caller, who must close it */
 export function remoteService<S>({ name, methods }: ServiceDeclaration<S>, client: Pick<WireClient, 'call'>): S {
   const called = Object.keys(methods).map((method) => {
     const pattern = `${name}.${method}`;

@@ -1,7 +1,7 @@
 /**
- * How replies cross the wire: `{ reply }` for a value, `{ failure }` for a write of unknown outcome. Wire errors have no room for the
- * `pending` and `seen` that the caller needs to resume such a write. All other failures are sent as wire errors, with code, message and
- * details (wire-error.ts). Causes and stacks stay on the server.
+ * The wire format of replies: `{ reply }` for a value, and `{ failure }` for a write of unknown outcome. The second form is
+ * needed because wire errors cannot carry the `pending` and `seen` that the caller needs to resume the write. All other failures
+ * are sent as wire errors, with code, message and details (wire-error.ts). Causes and stack traces stay on the server.
  */
 import { ERRORS, type ErrorCode, type ErrorDetails, TriptychError } from '@app/contracts';
 import { type PendingWrite, UncertainWrite, type WriteFailure } from '@app/list-store';
@@ -17,7 +17,7 @@ interface WireFailure {
 
 export type ReplyEnvelope = { readonly reply: unknown } | { readonly failure: WireFailure };
 
-/** Null if the failure can be sent as a wire error. */
+/** Wraps a write of unknown outcome. Returns null for failures that can be sent as a wire error. */
 export function envelopeOfFailure(error: unknown): ReplyEnvelope | null {
   const { pending, seen } = error as Partial<WriteFailure>;
   if (!(error instanceof TriptychError) || pending === undefined) return null;
@@ -26,8 +26,8 @@ export function envelopeOfFailure(error: unknown): ReplyEnvelope | null {
 }
 
 /**
- * @returns the reply
- * @throws TriptychError the failure it holds, or WIRE_PROTOCOL if it is not an envelope
+ * Returns the reply in an envelope.
+ * @throws TriptychError the enclosed failure, or WIRE_PROTOCOL if the value is not an envelope
  */
 export function openEnvelope(received: unknown): unknown {
   const envelope = received as { readonly reply?: unknown; readonly failure?: WireFailure } | null;

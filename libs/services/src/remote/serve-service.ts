@@ -1,17 +1,17 @@
 /**
- * The server side of a declaration: hosts a service for other processes, on any WireServer or as a Nest microservice:
+ * Hosts a service for other processes, on a WireServer or as a Nest microservice:
  *
  *     const strategy = new WireTransport({ identity: processIdentity({ clusterId, name: 'films-a1', role: 'films' }), ... });
  *     serveService(filmsDeclaration, storedFilms(connection.store), strategy, systemClock);
  *     const app = await NestFactory.createMicroservice(AppModule, { strategy });
  *     await app.listen();
  *
- * examples/rows-service.ts is a complete process. Handlers are registered directly (`WireTransport.handle`), without decorators or Nest's
- * dispatch.
+ * examples/rows-service.ts is a complete process. Handlers are registered directly (`WireTransport.handle`), without decorators
+ * or Nest's dispatch.
  *
- * The service gets slightly less time than its caller has left, so that a late answer, such as a write of unknown outcome, still arrives.
- * Requests are not authenticated: the handshake only rejects other clusters by mistake. Use the network or TLS to control access. Each
- * service checks its own limits.
+ * The service's deadline is slightly earlier than its caller's, so that a last-moment reply, such as a write of unknown outcome,
+ * still arrives. Requests are not authenticated; the handshake only guards against accidental connections from other clusters.
+ * Use the network or TLS to control access. Each service enforces its own limits.
  */
 import { catchError, map, type Observable, of, take, throwIfEmpty } from 'rxjs';
 import { BACKUP_ROLE, TriptychError, type CallContext } from '@app/contracts';
@@ -26,7 +26,7 @@ export interface HandlerHost {
   handle(pattern: string, handler: WireHandler): unknown;
 }
 
-/** Time reserved for sending the reply, ms, and at most this share of the time left. */
+/** Time reserved for sending the reply. It is capped at REPLY_TIME_SHARE of the remaining time. */
 const REPLY_TIME_MS = 20;
 const REPLY_TIME_SHARE = 0.2;
 
@@ -49,7 +49,10 @@ function withTimeToReply(context: CallContext, clock: Clock): CallContext {
   return { ...context, deadlineMs: context.deadlineMs - Math.max(0, Math.min(REPLY_TIME_MS, leftMs * REPLY_TIME_SHARE)) };
 }
 
-/** Callers rely on exactly one: a cached answer may be followed by a fresh one, an error be turned into nothing, or a subject stay open. */
+/**
+ * Enforces exactly one reply, which callers rely on. A service might emit a cached and then a fresh value, emit nothing, or never
+ * complete.
+ */
 const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unknown> =>
   answer$.pipe(
     take(1),

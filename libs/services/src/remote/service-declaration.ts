@@ -8,11 +8,11 @@ import type { FilmsService } from '../films-service.js';
 import type { RowsService } from '../rows-service.js';
 import type { Services } from '../services.js';
 
-/** Reads and writes have one reply, and a read may be repeated. A stream runs until unsubscribed. */
+/** Reads and writes have one reply, and reads may be retried. A stream runs until unsubscribed. */
 export type MethodKind = 'read' | 'write' | 'stream';
 
 export interface ServiceDeclaration<S> {
-  /** With a method's name it forms the pattern on the wire: `films.lookup`. */
+  /** The prefix of the wire patterns, such as `films` in `films.lookup`. */
   readonly name: string;
   readonly methods: { readonly [M in keyof S]: MethodKind };
 }

@@ -1,7 +1,7 @@
 /**
- * The catalog lists behind the rows: top rated and each genre. They are the same for all users and change only when a catalog is loaded,
- * but every home page needs a dozen of them, so each is cached for a minute, as film ids and directors. Failures and empty lists (the
- * catalog is not loaded yet) are not cached.
+ * Caches the catalog lists that the rows use: top rated, and one per genre. Every home page needs a dozen of them, but they are
+ * the same for all users and change only when a catalog is loaded. Each list is cached for a minute, as film ids and directors.
+ * Failures are not cached, nor are empty lists, which mean that the catalog has not been loaded yet.
  */
 import { defer, map, type Observable, of, tap } from 'rxjs';
 import type { CallContext } from '@app/contracts';
@@ -43,7 +43,7 @@ export class CatalogLists {
     });
   }
 
-  /** Bounded to the known genres and the top rated, whatever genres a catalog has. */
+  /** The cache holds at most one list per known genre plus the top-rated list, however many genres the catalog has. */
   #keep(name: string, films: readonly ListedFilm[]): void {
     this.#kept.delete(name);
     this.#kept.set(name, { films, untilMs: this.clock.monotonicMs() + LIST_TTL_MS });

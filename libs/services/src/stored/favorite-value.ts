@@ -1,9 +1,9 @@
 /**
- * The value of a favorite in the store: where the film was added from, and its genre. The film's id is the item's name, and the store keeps
- * the date.
+ * Encodes the stored value of a favorite: where the film was added from, and its genre. The film id is the item's name, and the
+ * store records the date.
  *
- * Bytes: version 1, then JSON {"zone","device","genre"}. An unknown device is null, an unknown genre is absent. The store can search
- * attributes in this form, so lists can be filtered by device and genre.
+ * Format: version 1, then JSON {"zone","device","genre"}. An unknown device is null, and an unknown genre is omitted. The store
+ * can search attributes in this format, so lists can be filtered by device and genre.
  */
 import type { Item } from '@app/contracts';
 import type { Favorite } from '../favorites-service.js';
@@ -18,7 +18,7 @@ export function encodeAddedFrom({ zone, device }: AddedFrom, genre: string | nul
   return Buffer.from(`\u0001${JSON.stringify(genre === null ? { zone, device } : { zone, device, genre })}`);
 }
 
-/** Unknown versions and damaged bytes hide where a film came from, never the film. */
+/** Returns null fields for an unknown version or corrupt bytes, so that the film itself is still listed. */
 export function decodeAddedFrom(value: Uint8Array): AddedFrom {
   const text = Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString('latin1');
   let from = decoded.get(text);
@@ -31,9 +31,9 @@ export function decodeAddedFrom(value: Uint8Array): AddedFrom {
 }
 
 const DECODED_MAX = 1_000;
-/** Decoded values by their bytes: there are few zones and devices, but each reply has its own copy of the bytes. */
+/** Caches decoded values by content. There are few distinct zones and devices, but each reply has its own copy of the bytes. */
 const decoded = new Map<string, AddedFrom>();
-/** Items of one page share the bytes of equal values. */
+/** Within a page, equal values share one buffer, so an identity check usually avoids decoding. */
 let lastValue: Uint8Array | null = null;
 let lastFrom = UNREADABLE;
 

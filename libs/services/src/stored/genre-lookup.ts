@@ -1,9 +1,9 @@
 /**
- * Looks up the genre of a film when it is added to a list. A favorite stores its genre as an attribute, so lists can be filtered without
- * the catalog (attributes.ts of the store).
+ * Looks up the genre of a film when it is added to a list. A favorite stores its genre as an attribute, so that lists can be
+ * filtered without the catalog (attributes.ts in the store).
  *
- * The genres of the whole catalog are loaded at start, so most adds need no call. For an unknown film one replica is asked, briefly. If it
- * does not answer, the favorite has no genre, permanently: an add must not fail or wait because the catalog is down.
+ * Genres are cached, so most adds need no call. For an unknown film, one replica is queried with a short timeout. If that fails,
+ * the favorite is permanently stored without a genre, because a catalog outage must not fail or delay an add.
  */
 import { catchError, concatMap, defer, expand, filter, ignoreElements, map, type Observable, of } from 'rxjs';
 import { pause } from '@app/circuit';
@@ -13,20 +13,22 @@ import type { Clock } from '@app/time';
 import type { FilmsService } from '../films-service.js';
 import { readInPages } from '../read-in-pages.js';
 
-/** Returns a slug such as `romantic-comedy`, or null if there is none or it is unknown. Known genres are returned directly. */
+/**
+ * Returns a slug such as `romantic-comedy`, or null if the genre is missing or unknown. Cached genres are returned synchronously.
+ */
 export type GenreOf = (film: string, context: CallContext) => string | null | Observable<string | null>;
 
 export interface GenreLookup {
   readonly genreOf: GenreOf;
   /**
-   * Loads the genres of up to 20,000 films. Subscribe once, when the process starts. Repeats after a failure, and until the catalog has
-   * stopped growing, as it may still be loading; then completes. Never fails. Unsubscribing stops it.
+   * Preloads the genres of up to 20,000 films. Subscribe once, at startup. It repeats until a read succeeds and the catalog has
+   * stopped growing, and then completes. It never fails, and unsubscribing stops it.
    */
   readonly learning$: Observable<never>;
 }
 
 const FILMS_MAX = 20_000;
-/** How long a film counts as missing from the catalog: it may still be loaded. */
+/** How long a failed match is cached. It expires because the film may still be added to the catalog. */
 const UNKNOWN_FILM_TTL_MS = 60_000;
 const LOOKUP_TIMEOUT_MS = 200;
 const PAGE_TIMEOUT_MS = 2_000;

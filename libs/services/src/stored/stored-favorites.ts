@@ -39,7 +39,7 @@ const TABLE = 'favorites';
 
 export const favoritesRow = (user: string): RowKey => ({ table: TABLE, row: user });
 
-/** Errors besides those of the store: REQUEST_INVALID if a film is placed next to itself, or if the text cannot be a genre. */
+/** Adds REQUEST_INVALID to the store's errors, if a film is placed next to itself or a genre name is malformed. */
 export function storedFavorites(
   listStore: Pick<ListStore, 'write' | 'list' | 'get' | 'count' | 'watch'>,
   { zone, genreOf }: StoredFavoritesOptions,
@@ -108,8 +108,8 @@ const changeOf = (change: ItemChange): FavoriteChange =>
     : { kind: change.kind, favorite: placedFavorite(change.now) };
 
 /**
- * The operation to send with a pending write: the pending one itself if the request is the same. Only place and device are compared,
- * because another gateway would store its own zone.
+ * Chooses the operation to send with a pending write. If the request is a retry, that is the pending operation. Only the
+ * placement and the device are compared, because a retry through another gateway has a different zone.
  */
 export function operationToSend(asked: Operation, pending: Operation): Operation {
   return JSON.stringify(intentOf(asked)) === JSON.stringify(intentOf(pending)) ? pending : asked;

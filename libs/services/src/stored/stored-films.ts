@@ -1,5 +1,6 @@
 /**
- * The catalog in the replicated store, in the rows of @app/films. Each film is an item stored as JSON, so the loader decides its contents.
+ * The catalog in the replicated store, using the rows that @app/films defines. Each film is a JSON item, whose fields the loader
+ * determines.
  */
 import { defer } from 'rxjs';
 import type { Item } from '@app/contracts';
@@ -17,7 +18,7 @@ export function storedFilms(listStore: Pick<ListStore, 'list' | 'get'>): FilmsSe
   };
 }
 
-/** Null for invalid JSON: the film is treated as missing, and the others are still shown. */
+/** Returns null for invalid JSON, so that the film is treated as missing and the others are still listed. */
 function filmOf({ value }: Item): Film | null {
   try {
     return JSON.parse(Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString()) as Film;

@@ -1,12 +1,12 @@
 /**
- * Marks in the replicated store: a table per kind of mark, a row per user, an item per film. Bookmarks and ratings differ only in their
- * table and in the meaning of the value.
+ * Marks in the replicated store: one table per kind of mark, one row per user, and one item per film. Bookmarks and ratings
+ * differ only in their table and in the meaning of the value.
  *
- * Bytes of a mark: version 1, then JSON {"<name of the value>": number}. The store can search attributes in this form. The store keeps the
- * date of the last set.
+ * Format: version 1, then JSON {"<name of the value>": number}. The store can search attributes in this format, and records when
+ * each mark was last set.
  *
- * Setting a bookmark also moves it to the end of the row, so that the latest ones are found without reading all. It then has `"last": 1`:
- * those that releases before this one have set lack it, and are in the order in which the films were first marked.
+ * Setting a bookmark also moves it to the end of the row and adds `"last": 1`, so that the latest bookmarks can be found without
+ * a full read. Bookmarks from older releases lack this field, and are ordered by when each film was first bookmarked.
  */
 import { defer, map, type Observable } from 'rxjs';
 import { assert, type CallContext, type Item, type Operation, type RowKey, TriptychError } from '@app/contracts';
@@ -19,10 +19,10 @@ export interface MarkKind<Mark> {
   readonly table: string;
   /** The value's name in the store and in errors. */
   readonly name: string;
-  /** Integers, inclusive. */
+  /** The inclusive range of the integer value. */
   readonly min: number;
   readonly max: number;
-  /** Whether a set moves the mark to the end of the list. */
+  /** Whether setting a mark moves it to the end of the list. */
   readonly latestLast?: boolean;
   readonly markOf: (film: string, value: number, at: string) => Mark;
 }
@@ -49,7 +49,7 @@ type MarkStore = Pick<ListStore, 'write' | 'list' | 'get'>;
 export const storedBookmarks = (listStore: MarkStore): BookmarksService => storedMarks(listStore, BOOKMARKS);
 export const storedRatings = (listStore: MarkStore): RatingsService => storedMarks(listStore, RATINGS);
 
-/** Errors besides those of the store: REQUEST_INVALID for a value that is not an integer in the kind's range. */
+/** Adds REQUEST_INVALID to the store's errors, if a value is not an integer in the kind's range. */
 export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): FilmMarks<Mark, number> {
   const rowOf = (user: string): RowKey => marksRow(kind, user);
   const shown = ({ item, value, writtenAtMs }: Item): Mark | null => {
@@ -68,7 +68,10 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
       context,
     );
   };
-  /** Ends a page from the end before the first mark that may have later ones before it. */
+  /**
+   * Truncates a `fromEnd` page at the first mark from an older release, because more recent marks may precede that one in the
+   * row.
+   */
   const listInOrder: MarkStore['list'] = (request, context) =>
     listStore.list(request, context).pipe(
       map((reply) => {
@@ -103,7 +106,7 @@ export function encodeMark({ name, latestLast }: MarkKind<unknown>, value: numbe
 
 const isPlacedLast = (value: Uint8Array): boolean => bufferOf(value).includes('"last":1');
 
-/** Null for unknown versions and damaged bytes: such a mark is not shown, the others are. */
+/** Returns null for an unknown version or corrupt bytes, so that the mark is skipped and the others are still listed. */
 export function decodeMark({ name }: MarkKind<unknown>, bytes: Uint8Array): number | null {
   if (bytes[0] !== VERSION) return null;
   try {

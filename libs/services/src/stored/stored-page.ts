@@ -8,7 +8,10 @@ export const consistencyOf = ({ level, fallback, seen }: ConsistencyOptions): Co
 
 export const metadataOf = ({ achieved, seen }: RowReply): ReplyMetadata => ({ achieved, seen });
 
-/** @param shown returns null for items to leave out, so a page may be short. Errors: those of `ListStore.list`. */
+/**
+ * Reads one page. Errors of `ListStore.list` are forwarded.
+ * @param shown converts an item, or returns null to omit it, so a page may be shorter than the limit
+ */
 export function storedPage<T>(
   listStore: Pick<ListStore, 'list'>,
   row: RowKey,
@@ -40,7 +43,10 @@ function allShown<T>(items: readonly Item[], shown: (item: Item) => T | null): T
   return all;
 }
 
-/** @param shown returns null for items that cannot be shown. Errors: those of `ListStore.get`. */
+/**
+ * Looks up items by film id. Errors of `ListStore.get` are forwarded.
+ * @param shown converts an item, or returns null if it is unreadable
+ */
 export function storedLookup<T>(
   listStore: Pick<ListStore, 'get'>,
   row: RowKey,

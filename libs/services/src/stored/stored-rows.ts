@@ -1,8 +1,10 @@
 /**
- * The rows of the home page, computed from the catalog and the user's favorites. Nothing is stored; equal favorites give equal rows.
+ * Computes the rows of the home page from the catalog and the user's favorites. Nothing is stored, and the same favorites always
+ * produce the same rows.
  *
- * Order: top rated, "because you added ..." for the films added last, then the genres, largest first. If favorites do not answer, only
- * their rows are missing. They get half of the caller's remaining time, so that the answer without them still arrives.
+ * The order is: top rated, "because you added ..." for the most recently added films, and then the genres, largest first. If the
+ * favorites are unavailable, only their rows are missing. They get half of the caller's remaining time, so that a reply without
+ * them still arrives in time.
  */
 import { catchError, concatMap, defer, map, type Observable, of } from 'rxjs';
 import { isUnavailable, withDeadline } from '@app/circuit';
@@ -21,7 +23,7 @@ export interface StoredRowsOptions {
 }
 
 export const BECAUSE_ROWS_MAX = 3;
-/** How many favorites, from the start and the end of the list, are searched for the films added last. */
+/** Number of favorites at each end of the list that are searched for the most recently added films. */
 export const FAVORITES_LOOKED_AT = 100;
 
 const ROWS_MAX = 50;
@@ -30,7 +32,9 @@ const FAVORITES_TIME_SHARE = 0.5;
 
 const TOP_RATED_ROW: FilmRow = { id: 'top-rated', title: 'Top rated' };
 const GENRE_ROWS: readonly FilmRow[] = GENRES.map(({ slug, title }) => ({ id: `genre.${slug}`, title }));
-/** Prefix of rows that depend on favorites. `missing` has it alone if the favorites themselves are unavailable. */
+/**
+ * The id prefix of rows that depend on favorites. `missing` contains the bare prefix if the favorites themselves are unavailable.
+ */
 const BECAUSE = 'because';
 
 interface Because {
@@ -38,11 +42,11 @@ interface Because {
   readonly missing: readonly string[];
 }
 
-/** Errors besides those of the films service: REQUEST_INVALID for a limit out of range. */
+/** Adds REQUEST_INVALID to the errors of the films service, if a limit is out of range. */
 export function storedRows({ films, favorites, clock }: StoredRowsOptions): RowsService {
   const lists = new CatalogLists(films, clock);
 
-  /** New films go to either end of a list, unless somebody puts them elsewhere. */
+  /** Reads both ends of a list, which is where new films usually are. */
   const endsOfList = (user: string, context: CallContext): Observable<readonly Favorite[]> =>
     favorites.page({ user, limit: FAVORITES_LOOKED_AT }, context).pipe(
       concatMap(({ items: first, next }) => {
@@ -53,7 +57,7 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
       }),
     );
 
-  /** No rows if the favorites, or the films they refer to, do not answer in their share of the time. */
+  /** Emits no rows if the favorites or their films do not arrive within their share of the time. */
   const becauseRows = (user: string, context: CallContext): Observable<Because> =>
     defer(() => {
       const nowMs = clock.monotonicMs();
@@ -76,7 +80,7 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
       );
     });
 
-  /** Other films of the same genre, those of the same director first. */
+  /** Lists other films of the same genre, starting with those by the same director. */
   const becauseOf = (film: string, context: CallContext): Observable<readonly ListedFilm[]> =>
     films.lookup({ films: [film] }, context).pipe(
       concatMap(({ found: [like] }) => {
@@ -127,7 +131,7 @@ function latestFirst(a: { addedAt: string; film: string }, b: { addedAt: string;
   return a.film < b.film ? -1 : 1;
 }
 
-/** Applies only if a service is unavailable. Bugs are not hidden. */
+/** Reports the rows as missing if a service is unavailable. Other errors are rethrown, so that bugs are not hidden. */
 const missingIfUnavailable = (missing: readonly string[]) =>
   catchError<Because, Observable<Because>>((error: unknown) => {
     if (!isUnavailable(error)) throw error;

@@ -1,15 +1,20 @@
-/** The last ms of year 9999, for which ISO 8601 has four digits: a wrong clock must not make a list unreadable. */
+/**
+ * The end of 9999, the last four-digit year. Timestamps are clamped to it, so that a wrong clock cannot make a list unreadable.
+ */
 const LAST_MS = 253_402_300_799_999;
 const HOUR_MS = 3_600_000;
 
-/** The last hour formatted: most dates share it, and `toISOString` is several times slower than this. */
+/** Caches the last formatted hour. Most dates share it, and `toISOString` is several times slower. */
 let lastHour = -1;
 let upToHour = '';
 const MINUTES = Array.from({ length: 60 }, (_, minute) => `${String(minute).padStart(2, '0')}:`);
 const SECONDS = Array.from({ length: 60 }, (_, second) => `${String(second).padStart(2, '0')}.`);
 const MILLISECONDS = Array.from({ length: 1_000 }, (_, ms) => `${String(ms).padStart(3, '0')}Z`);
 
-/** Formats a store timestamp as ISO 8601, UTC, with milliseconds. @param writtenAtMs ms since 1970; clamped to the years 1970 to 9999 */
+/**
+ * Formats a store timestamp as ISO 8601, in UTC, with milliseconds.
+ * @param writtenAtMs ms since 1970, clamped to the years 1970 to 9999
+ */
 export function isoOf(writtenAtMs: number): string {
   const ms = Math.min(Math.max(Math.floor(writtenAtMs), 0), LAST_MS);
   const hour = Math.floor(ms / HOUR_MS);

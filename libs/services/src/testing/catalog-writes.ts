@@ -2,7 +2,7 @@
 import type { WriteRequest } from '@app/list-store';
 import { catalogRows, type Film } from '@app/films';
 
-/** A film with defaults: a drama with a high rating and many votes. */
+/** Creates a film. The default is a drama with a high rating and many votes. */
 export function aFilm(id: string, known: Partial<Film> = {}): Film {
   return {
     id,
@@ -20,7 +20,7 @@ export function aFilm(id: string, known: Partial<Film> = {}): Film {
   };
 }
 
-/** To be written in sequence: rows keep the order of writing. */
+/** Returns writes that must be applied in sequence, because rows preserve the write order. */
 export function catalogWrites(films: readonly Film[]): WriteRequest[] {
   return catalogRows(films).flatMap(({ row, films: itsFilms }) =>
     itsFilms.map(

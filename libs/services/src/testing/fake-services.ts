@@ -1,23 +1,24 @@
 /**
- * Test kit for endpoints: all services in memory and in virtual time. A test can make each service, method or key slow, failing or silent.
+ * A test kit for endpoints, with all services in memory and in virtual time. A test can make any service, method or key slow,
+ * fail or hang.
  *
  *     const fakes = new FakeServices();
  *     fakes.catalog(aFilm('heat-1995', { title: 'Heat', director: 'Michael Mann' }), aFilm('alien-1979'));
  *     fakes.favorite('ada', 'heat-1995');
  *     fakes.rate('ada', 'heat-1995', 5);
  *
- *     fakes.slow('films', 50);                               // every answer of the catalog takes 50 ms
+ *     fakes.slow('films', 50);                                // every catalog call takes 50 ms
  *     fakes.slow('films.lookup', 200, { key: 'alien-1979' }); // lookups of this film take 200 ms
- *     fakes.failing('ratings');                              // fails with STORE_QUORUM_UNAVAILABLE, or an error of your own
- *     fakes.hanging('bookmarks');                            // no answer until the caller's deadline
+ *     fakes.failing('ratings');                               // fails with STORE_QUORUM_UNAVAILABLE, or a custom error
+ *     fakes.hanging('bookmarks');                             // hangs until the caller's deadline
  *
  *     const { value, tookMs } = fakes.outcome(home(fakes.services, { user: 'ada' }, fakes.context(300)));
  *     expect(tookMs).toBe(200);
  *     expect(fakes.calls('films.lookup')).toMatchObject({ made: 1, inFlightMost: 1, tornDown: 0 });
  *
- * The fakes keep the contract of services: cold, one terminal event, torn down with their caller, never later than its deadline.
- * `fakes.services.rows` reads the plain favorites and films, not the scripted ones, like a service in another process. To test the whole
- * chain, build `storedRows` from `fakes.services`. See marbles.ts for marble diagrams.
+ * The fakes honor the service contract: calls are cold, end once, are cancelled with their caller, and never outlive its
+ * deadline. Like a service in another process, `fakes.services.rows` is not affected by the rules for favorites and films. To
+ * test the whole chain, build `storedRows` from `fakes.services`. See marbles.ts for marble diagrams.
  */
 import { Observable, Subscription } from 'rxjs';
 import { assert, type CallContext, TriptychError } from '@app/contracts';
@@ -41,7 +42,7 @@ export interface When {
 interface Rule extends When {
   readonly target: Target;
   readonly afterMs: number;
-  /** The service's own answer, an error, or nothing until the deadline. */
+  /** How the call ends: with the normal reply, by hanging until the deadline, or with an error. */
   readonly ends: 'answer' | 'never' | Error;
 }
 
@@ -49,11 +50,11 @@ interface Rule extends When {
 export interface CallCount {
   readonly made: number;
   readonly inFlight: number;
-  /** The most at any one time. */
+  /** The peak number of concurrent calls. */
   readonly inFlightMost: number;
   readonly answered: number;
   readonly failed: number;
-  /** Unsubscribed before they ended. */
+  /** Calls that were unsubscribed before they ended. */
   readonly tornDown: number;
   /** In call order. */
   readonly requests: readonly unknown[];
@@ -110,7 +111,7 @@ export class FakeServices<C extends Clock = SimClock> {
 
   // --- behavior ---
 
-  /** Answers after `afterMs`. */
+  /** Delays each reply by `afterMs`. */
   slow(target: Target, afterMs: number, when: When = {}): this {
     return this.#rule({ ...when, target, afterMs, ends: 'answer' });
   }
@@ -127,7 +128,7 @@ export class FakeServices<C extends Clock = SimClock> {
     return this.#rule({ ...when, target, afterMs, ends: error ?? tooFewReplicas });
   }
 
-  /** Never answers: the caller gets DEADLINE_EXCEEDED at its own deadline. */
+  /** Makes calls hang, so that each caller gets DEADLINE_EXCEEDED at its deadline. */
   hanging(target: Target, when: When = {}): this {
     return this.#rule({ ...when, target, afterMs: Infinity, ends: 'never' });
   }
@@ -140,7 +141,7 @@ export class FakeServices<C extends Clock = SimClock> {
 
   // --- calls ---
 
-  /** The context of a device's request with this timeout. */
+  /** Returns the context of a client request with this timeout. */
   context(timeoutMs = 300): CallContext {
     return {
       deadlineMs: this.clock.monotonicMs() + timeoutMs,

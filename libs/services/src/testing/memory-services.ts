@@ -1,8 +1,8 @@
 /**
- * All services in memory: the production code of the stored services over an in-memory ListStore, so limits, errors, sessions and writes of
- * unknown outcome are real. Separate fakes would duplicate those rules and drift from them.
+ * All services in memory. They run the production code over an in-memory ListStore, so limits, errors, sessions and writes of
+ * unknown outcome behave as in production. Separate fakes would duplicate those rules and drift from them.
  *
- * With `store.delayMs` 0 they answer synchronously. `store.failNext` and `store.loseNextReply` make single calls fail.
+ * If `store.delayMs` is 0, they reply synchronously. `store.failNext` and `store.loseNextReply` make single calls fail.
  */
 import { serviceContext, zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -28,7 +28,7 @@ export function memoryServices(clock: Clock, films: readonly Film[] = []): Memor
   return { ...servicesOver(store, clock), store };
 }
 
-/** The stored services over any ListStore, as a gateway in zone-a has them. */
+/** Returns the stored services over any ListStore, configured as for a gateway in zone-a. */
 export function servicesOver(store: ListStore, clock: Clock): Services {
   const films = storedFilms(store);
   const favorites = storedFavorites(store, { zone: zoneId('zone-a'), genreOf: genreLookup(films, clock).genreOf });
@@ -41,7 +41,7 @@ export function servicesOver(store: ListStore, clock: Clock): Services {
   };
 }
 
-/** Synchronous, for a store with `delayMs` 0. */
+/** Loads the films synchronously. The store's `delayMs` must be 0. */
 export function loadFilms(store: MemoryListStore, films: readonly Film[]): void {
   const context = serviceContext('test', Infinity);
   for (const write of catalogWrites(films)) store.write(write, context).subscribe();

@@ -24,8 +24,8 @@ export function rowsClauses(run: RunClause): void {
           driver.clock.advance(1_000);
         }
         driver.addFavorites(USER, 'ran-1985');
-        // The last three are a film missing from the catalog, a romantic comedy and an action film. A film without genre has no similar
-        // films.
+        // The last three favorites are a film that is missing from the catalog, a romantic comedy and an action film. A film
+        // without a genre has no similar films.
         const because = [
           { id: 'because.ran-1985', title: 'Because you added Ran' },
           { id: 'because.emma-1996', title: 'Because you added Emma' },

@@ -1,8 +1,8 @@
 /**
- * The contract of all services as one test suite, run in virtual time over each form: in memory, over the replicated store, in another
- * process. A new form must pass it too.
+ * The contract of all services. It runs in virtual time against each implementation: in memory, on the replicated store, and
+ * remote. Any new implementation must pass it too.
  *
- * This file has the clauses common to all methods. The files named after the services have the rest.
+ * This file tests what all methods have in common. The *-clauses.ts files test the individual services.
  */
 import type { Observable } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -47,7 +47,7 @@ const CALLS: Readonly<Record<string, AnyCall>> = {
 /** These run until unsubscribed. favorites-clauses.ts tests them. */
 const STREAMS = ['favorites.watch'];
 
-/** Methods that answer without their dependencies. */
+/** Methods that still reply when their dependencies are down. */
 const ANSWERS_ALONE = ['favorites.count', 'rows.rows'];
 
 export function servicesContract(name: string, open: OpenServices): void {

@@ -1,4 +1,4 @@
-/** Calls services and advances virtual time until they answer. Used by services-contract.ts. */
+/** Calls services and advances virtual time until they reply. Used by services-contract.ts. */
 import type { Observable } from 'rxjs';
 import { assert, type CallContext, type TriptychError } from '@app/contracts';
 import type { WriteFailure } from '@app/list-store';
@@ -8,11 +8,11 @@ import type { Services } from '../services.js';
 export interface ServicesHarness {
   readonly services: Services;
   readonly clock: SimClock;
-  /** Whatever the services depend on stops answering. */
+  /** Makes the dependencies of the services stop responding. */
   stall(): void;
-  /** Calls of the services to their dependencies that have not ended. */
+  /** Returns the number of open calls from the services to their dependencies. */
   inFlight(): number;
-  /** Loses the reply to the next write. @param applied whether the write takes effect */
+  /** Drops the reply to the next write. `applied` determines whether the write takes effect. */
   loseNextReply(applied: boolean): void;
 }
 
@@ -86,7 +86,7 @@ export class ServicesDriver {
     return settled;
   }
 
-  /** Long enough for started calls to reach the dependencies. */
+  /** Advances time enough for started calls to reach the dependencies. */
   pause(): void {
     this.clock.advance(50);
   }

@@ -1,4 +1,4 @@
-/** The services in all their forms, in virtual time. The contract suite runs over each. */
+/** Every implementation of the services, in virtual time, for the contract suite. */
 import { finalize, Observable } from 'rxjs';
 import { CircuitRegistry, ownCircuit, storeRead, storeWrite } from '@app/circuit';
 import { assert, type CallContext, type CommitRequest, serviceContext, zoneId } from '@app/contracts';
@@ -36,7 +36,7 @@ export function servicesInMemory(films: readonly Film[], clock = new SimClock())
   };
 }
 
-/** On production store nodes in three zones, through the production client. */
+/** Runs the services on production store nodes in three zones, through the production client. */
 export function servicesOverCluster(films: readonly Film[]): ServicesHarness {
   const cluster = new TestCluster({ seed: 5 });
   const { clock } = cluster;
@@ -75,7 +75,7 @@ function clientOf(cluster: TestCluster, transport: StoreTransport): ReplicatedLi
   return store;
 }
 
-/** The next write loses the reply to its first COMMIT, or the COMMIT itself, and then enough attempts to make it give up. */
+/** Makes the next write lose its first COMMIT or that COMMIT's reply, followed by enough attempts for the client to give up. */
 function losing(transport: ClusterTransport): (applied: boolean) => void {
   const LOST_ATTEMPTS = 12;
   const lost: boolean[] = [];
