@@ -37,7 +37,7 @@ async function main(): Promise<void> {
   if (!overZones.ok) log.warn({ reason: overZones.reason }, 'this layout does not survive the loss of a zone');
   const unbalanced = imbalancesOf(initialMembership(members, replicationFactor, survive)).find(({ node }) => node === nodeId);
   if (unbalanced !== undefined)
-    log.warn(unbalanced, 'this node holds more or fewer rows than its weight asks for: each zone needs a copy');
+    log.warn(unbalanced, 'the share of rows on this node does not match its weight, because each zone needs a replica');
   const token = adminToken(configuration.adminTokenFile);
 
   const die = (why: string, error?: unknown): void => {
@@ -55,14 +55,14 @@ async function main(): Promise<void> {
     };
     // If the start fails, it closes the data directory itself, and the error is reported below.
     starting.then(
-      (store) => store.stop(graceMs).then(stopped, (error: unknown) => die('the stop failed', error)),
+      (store) => store.stop(graceMs).then(stopped, (error: unknown) => die('shutdown failed', error)),
       () => {},
     );
   };
   // Installed before the data directory is opened, so that a signal during startup also closes it.
   process.once('SIGTERM', () => stop('SIGTERM', DRAIN_GRACE_MS));
   process.once('SIGINT', () => stop('SIGINT', DRAIN_GRACE_MS));
-  process.once('disconnect', () => stop('the supervisor is gone', ORPHAN_GRACE_MS));
+  process.once('disconnect', () => stop('the supervisor disconnected', ORPHAN_GRACE_MS));
 
   const { durability, periodicSyncMs } = configuration;
   const settings = { periodicSyncMs, cutsTail: durability === 'periodic' };
@@ -79,7 +79,7 @@ async function main(): Promise<void> {
   log.info({ recovery: opened.recovery, dataDirectory }, 'data directory open');
   const network = configuration.tls === undefined ? null : tlsNetwork({ ...configuration.tls, clock: systemClock });
   if (network?.state().mode !== 'required')
-    log.warn('there is no access control: everyone who can reach this node can read and change every row');
+    log.warn('there is no access control: anyone who can reach this node can read and change every row');
   if (configuration.faults) log.warn('faults can be injected through the admin port: do not use this in production');
 
   const injectable = { ...(clock instanceof SkewedClock && { clock }), ...fullable };
@@ -98,7 +98,7 @@ async function main(): Promise<void> {
   log.info({ host, ...store.ports, release }, 'listening');
   // If the supervisor exited while the program was loading, the `disconnect` event was missed, but this send fails.
   process.send?.({ type: 'listening', ports: store.ports }, (error) => {
-    if (error !== null) stop('the supervisor is gone', ORPHAN_GRACE_MS);
+    if (error !== null) stop('the supervisor disconnected', ORPHAN_GRACE_MS);
   });
 }
 

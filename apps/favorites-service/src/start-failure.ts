@@ -1,7 +1,4 @@
-/**
- * Formats a startup error: one line for an external cause (a setting, a file, a port, the data directory), a stack trace for a
- * bug.
- */
+/** Formats a startup error: one line for an external cause, such as a setting, file or port, and a stack trace for a bug. */
 import { ConfigurationError, type StoreConfiguration } from '@app/environment';
 import { TriptychError } from '@app/contracts';
 

@@ -58,7 +58,7 @@ export function watchStorage(ports: StorageWatchPorts): () => void {
     if (engine.state !== 'failed') return;
     clearInterval(watch);
     const { code, cause } = engine.failure as Error & { readonly code?: unknown; readonly cause?: { readonly code?: unknown } };
-    log.fatal({ err: engine.failure }, 'storage has failed: this node refuses writes and serves reads from what is durable');
+    log.fatal({ err: engine.failure }, 'storage has failed: this node rejects writes and serves reads from durable data');
     if (code === 'STORE_RECORD_CORRUPT') die('the table cannot be read: a restart will rebuild it');
     else if (FULL.has(cause?.code)) checkSpaceIn(CHECK_SPACE_MS);
   }, CHECK_MS);

@@ -26,7 +26,7 @@ export interface StoreProcessPorts {
   readonly configuration: StoreConfiguration;
   /** The running release. Defaults to null, for tests that run the sources. */
   readonly release?: string | null;
-  /** Closed by `stop`, or if the start fails. */
+  /** The open storage. The process closes it in `stop`, or if the start fails. */
   readonly opened: { readonly engine: StorageEngine; readonly recovery: Recovery };
   readonly adminToken: string;
   /** Defaults to the system clock. */

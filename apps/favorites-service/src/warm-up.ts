@@ -120,7 +120,7 @@ function onFreePorts(network: WireNetwork): WireNetwork {
     connect({ host, port }, events) {
       const free = ports.get(port);
       if (free !== undefined) return network.connect({ host, port: free }, events);
-      setImmediate(() => events.closed(new Error('the node does not listen yet')));
+      setImmediate(() => events.closed(new Error('the node is not listening yet')));
       return { send() {}, unsentBytes: 0, end() {}, destroy() {} };
     },
   };

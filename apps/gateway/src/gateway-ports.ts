@@ -46,10 +46,7 @@ export interface GatewayPorts {
    * clients can forge the others.
    */
   readonly addressHeader?: string | undefined;
-  /**
-   * Keys for retry tokens and cursors, shared by all gateways of a cluster. The first key seals new values, and any key opens
-   * them.
-   */
+  /** Cluster-wide keys for retry tokens and cursors. The first key seals new values, and all keys can open values. */
   readonly secrets: readonly SealSecret[];
   readonly clock: Clock;
   readonly random: Random;

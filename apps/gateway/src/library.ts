@@ -1,6 +1,4 @@
-/**
- * `@triptych-queue/triptych/gateway`: the API for custom endpoints, which a gateway loads from a file (docs/extend/endpoints.md).
- */
+/** `@triptych-queue/triptych/gateway`: the API for custom endpoints (docs/extend/endpoints.md). */
 export type { Served } from '@app/circuit';
 export { type CallContext, TriptychError } from '@app/contracts';
 export { defineEndpoint, type Endpoint, type EndpointInputs, type InputsOf } from './endpoints/endpoint.js';

@@ -21,7 +21,7 @@ function metricsOf(names: ProcessNames): string {
   return text.toString();
 }
 
-answerHelp(usageOfProcess('Passes requests to the gateways in turn.', PROCESS_VARIABLES.roundRobin));
+answerHelp(usageOfProcess('Forwards requests to the gateways in turn.', PROCESS_VARIABLES.roundRobin));
 try {
   const { nodeId, clusterId, host, httpPort, gateways, corsOrigins, logLevel, metrics, warmsUp } = roundRobinConfiguration(
     process.env,

@@ -23,10 +23,7 @@ export class Backlog {
     return this.#pending >= PENDING_MAX && this.clock.monotonicMs() - this.#slowAtMs < SLOW_MS;
   }
 
-  /**
-   * Counts a request as pending. Call the returned function when the response begins or the request fails; further calls have no
-   * effect.
-   */
+  /** Counts a request as pending. Call the returned idempotent function when the response begins or the request fails. */
   add(): (outcome: 'response' | 'failure') => void {
     const beganMs = this.clock.monotonicMs();
     let isPending = true;

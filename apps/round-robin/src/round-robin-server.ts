@@ -30,10 +30,7 @@ export interface GatewayAddress {
 export interface RoundRobinOptions {
   /** How long a gateway may stay silent while a request is waiting. It must exceed the gateway's own deadlines. */
   readonly answerTimeoutMs: number;
-  /**
-   * How long an event stream may stay silent. Gateways send a comment every 15 s, so silence means that one is paused or
-   * unreachable.
-   */
+  /** Idle timeout of an event stream. A gateway sends a comment every 15 s, unless it is paused or unreachable. */
   readonly streamTimeoutMs: number;
   /** Idle timeout of client connections. */
   readonly keepAliveMs: number;
@@ -50,9 +47,7 @@ const DEFAULTS: RoundRobinOptions = {
   onOverload: () => {},
 };
 
-/**
- * The same header size limit as a gateway's. Node's default is too small for the longest retry token, in a request or a response.
- */
+/** Matches the gateway's limit. Node's default is too small for the longest retry token, in a request or a response. */
 const HEADERS_MAX_BYTES = 32 * 1024;
 
 /** Hop-by-hop headers, which are not forwarded (RFC 9110, 7.6.1). */
@@ -126,10 +121,16 @@ export function createRoundRobin(gateways: readonly GatewayAddress[], options: P
       else if (error.code === 'ECONNREFUSED' && attempt === 0) forward(incoming, outgoing, first, 1);
       else if (error.code === 'ECONNREFUSED')
         refuse(503, 'WIRE_UNREACHABLE', 'two gateways refused the connection; nothing was sent');
-      else if (timedOut) refuse(504, 'DEADLINE_EXCEEDED', `no answer within ${answerTimeoutMs} ms; the gateway may still act`);
+      else if (timedOut)
+        refuse(504, 'DEADLINE_EXCEEDED', `no response within ${answerTimeoutMs} ms; the request may still take effect`);
       else if (!upstream.writableFinished)
-        refuse(503, 'WIRE_UNREACHABLE', 'the connection broke before the gateway had the whole request');
-      else refuse(502, 'WIRE_CONNECTION_LOST', 'the connection broke before the gateway answered; it may have acted');
+        refuse(503, 'WIRE_UNREACHABLE', 'the connection was lost before the gateway received the whole request');
+      else
+        refuse(
+          502,
+          'WIRE_CONNECTION_LOST',
+          'the connection was lost before the gateway responded; the request may have taken effect',
+        );
     });
     if (hasBody(incoming)) whenConnected(upstream, () => incoming.pipe(upstream));
     else upstream.end();
@@ -221,7 +222,7 @@ function refuseWith(
   const instance = traceIdOf(headers);
   const problem = JSON.stringify({
     type: `urn:triptych:error:${code}`,
-    title: 'No gateway answered',
+    title: 'No gateway responded',
     status,
     detail,
     instance,

@@ -1,4 +1,4 @@
-/** Runs the forwarding code before the round robin listens. A second round robin forwards to a stub, so no gateway sees the requests. */
+/** Warms up the forwarding code before listening. A second round robin forwards to a stub, so no gateway is involved. */
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -7,10 +7,7 @@ export interface CircuitMachine {
   readonly name: CircuitStatistics['machine'];
   /** Returns the state that a call at `nowMs` would encounter. */
   stateAt(nowMs: number): CircuitState;
-  /**
-   * Requests admission for one call, and returns a ticket for `settle`, or REFUSED. A ticket is valid until the next state
-   * change.
-   */
+  /** Returns a ticket for `settle` if the call is admitted, or REFUSED. A ticket is valid until the next state change. */
   admit(nowMs: number): number;
   /** Records an outcome. `slow` means that the call took at least the policy's `slow.callMs`. */
   settle(ticket: number, evidence: Evidence, failed: boolean, slow: boolean, nowMs: number): void;

@@ -19,10 +19,7 @@ export interface CircuitPolicy {
    * call holds its permit until it ends.
    */
   readonly timeoutUntil: 'end' | 'first-value';
-  /**
-   * Maximum number of concurrent calls (permits), >= 1. Further calls are rejected. A hanging dependency uses call rate x
-   * `timeoutMs` permits.
-   */
+  /** Maximum concurrent calls, >= 1; further calls are rejected. A hanging dependency holds call rate x `timeoutMs`. */
   readonly capacity: number;
   /** The window over which the rates are computed. A shorter window reacts faster, and to smaller disturbances. */
   readonly window: CallWindowPolicy;
@@ -30,16 +27,11 @@ export interface CircuitPolicy {
   readonly volumeThreshold: number;
   /** The fraction of failures and timeouts that opens the circuit, in (0, 1]. */
   readonly failureRateThreshold: number;
-  /**
-   * Opens the circuit when the fraction of calls that take at least `callMs` reaches `rateThreshold`, in (0, 1]. Off by default.
-   */
+  /** Opens the circuit when the fraction of calls that take `callMs` or longer reaches `rateThreshold`, in (0, 1]. */
   readonly slow?: { readonly callMs: number; readonly rateThreshold: number };
   /** How long an open circuit rejects all calls before it admits probes, in ms, > 0. */
   readonly openMs: number;
-  /**
-   * Number of probes in the half-open state, >= 1. The circuit closes if all succeed, and reopens if one is bad. A neutral probe
-   * is replaced.
-   */
+  /** Half-open probes, >= 1. The circuit closes if all succeed, and reopens if one is bad. Neutral probes are replaced. */
   readonly probeCount: number;
   /** Classifies an error of the call; `judgeByErrorTable` by default. If it throws, the call counts as a failure. */
   readonly judge?: (error: unknown) => ErrorVerdict;
@@ -99,7 +91,7 @@ export function assertPolicy(policy: CircuitPolicy): void {
   assertCounts({ capacity, volumeThreshold, probeCount });
   assertRates({ failureRateThreshold });
   if (slow !== undefined) {
-    assert(slow.callMs > 0 && slow.callMs <= timeoutMs, `slow.callMs must be in (0, timeoutMs], is ${slow.callMs}`);
+    assert(slow.callMs > 0 && slow.callMs <= timeoutMs, `slow.callMs must be in (0, timeoutMs], got ${slow.callMs}`);
     assertRates({ 'slow.rateThreshold': slow.rateThreshold });
   }
   if (window.kind === 'time') {
@@ -122,5 +114,5 @@ export const assertCounts = (settings: Settings): void => assertEach(settings, i
 export const assertRates = (settings: Settings): void => assertEach(settings, isRate, 'in (0, 1]');
 
 function assertEach(settings: Settings, isValid: (value: number) => boolean, range: string): void {
-  for (const [name, value] of Object.entries(settings)) assert(isValid(value), `${name} must be ${range}, is ${value}`);
+  for (const [name, value] of Object.entries(settings)) assert(isValid(value), `${name} must be ${range}, got ${value}`);
 }

@@ -1,7 +1,4 @@
-/**
- * Holds one circuit per dependency and instance, so that a dead node does not block the others. Circuits are created on first
- * use.
- */
+/** Holds one circuit per dependency and instance, so that a dead node does not block the others. */
 import { assert } from '@app/contracts';
 import { Subject, type Observable } from 'rxjs';
 import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';

@@ -49,17 +49,12 @@ export interface Circuit {
   /** The state that a new call would encounter. */
   readonly state: CircuitState;
 
-  /**
-   * Hot; completes at `stop`. The built-in machine emits half-open only at the first call after `openMs`, so `state` may show it
-   * earlier.
-   */
+  /** Hot; completes at `stop`. The built-in machine emits half-open at the first call after `openMs`, later than `state`. */
   readonly transitions$: Observable<Transition>;
 
   statistics(): CircuitStatistics;
 
-  /**
-   * Stops the circuit permanently. New calls fail with CIRCUIT_OPEN, and calls in flight no longer affect the state. Idempotent.
-   */
+  /** Stops the circuit permanently. New calls fail with CIRCUIT_OPEN, and calls in flight no longer count. Idempotent. */
   stop(): void;
 }
 
@@ -76,9 +71,7 @@ export interface CircuitStatistics {
   readonly machine: 'own' | 'opossum';
   readonly state: CircuitState;
   readonly inFlight: number;
-  /**
-   * The sliding window. While the circuit is open or half-open, it contains the calls that opened the circuit, until they expire.
-   */
+  /** The sliding window. Until the circuit closes again, it shows the unexpired calls that opened it. */
   readonly window: WindowReading;
   /** Cumulative number of calls by outcome. */
   readonly totals: Readonly<Record<CallOutcome, number>>;

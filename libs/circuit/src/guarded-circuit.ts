@@ -15,10 +15,7 @@ import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
 import type { Circuit, CircuitState, CircuitStatistics, Transition } from './circuit.js';
 import { TimeoutQueue, type TimedCall } from './timeout-queue.js';
 
-/**
- * After this fraction of `timeoutMs`, a "deadline exceeded" error counts as a timeout, because it can arrive just before the
- * circuit's timer.
- */
+/** After this fraction of `timeoutMs`, "deadline exceeded" counts as a timeout: it can just beat the circuit's timer. */
 const NEARLY_ALL = 0.95;
 
 export class GuardedCircuit implements Circuit {

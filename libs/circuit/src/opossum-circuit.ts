@@ -149,10 +149,7 @@ class OpossumMachine implements CircuitMachine {
   }
 }
 
-/**
- * Thenables that opossum processes synchronously, because it calls `then` on any object. The contract suite's first test verifies
- * this.
- */
+/** opossum calls `then` on any object, so these settle synchronously. The contract suite's first test verifies this. */
 const FAILURE = new Error('a call failed');
 const SUCCEEDED = {
   then(callback: () => void) {

@@ -31,15 +31,15 @@ export interface BookmarksPage {
   readonly items: readonly Bookmark[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
-  /** Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date. */
+  /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
 
 export interface ContinueWatching {
   readonly items: readonly BegunFilm[];
   /**
-   * True if the catalog was not available, so that films may be missing, out of date or already finished, or if the user has too many
-   * bookmarks to search all of them in time.
+   * True if the catalog was not available, in which case films may be missing, stale or already finished. Also true if the user has too
+   * many bookmarks to search all of them in time.
    */
   readonly degraded: boolean;
 }
@@ -58,13 +58,13 @@ export interface Favorite {
 
 export interface FavoritesCount {
   readonly filmId: string;
-  /** Number of lists that contain the film, in the ranges that answered. */
+  /** Number of lists that contain the film, in the ranges that responded. */
   readonly count: number;
   /** Always true. One replica counts each range, so recent writes may be missing. */
   readonly eventual: true;
-  /** Share of all lists that were counted, 0 to 1. Below 1 the count is too low. */
+  /** Fraction of all lists that were counted, from 0 to 1. If it is below 1, the count is a lower bound. */
   readonly coverage: number;
-  /** Ranges that did not answer: their nodes, and their size in slots out of 4,096. */
+  /** The ranges that did not respond, with their nodes and their size in slots (out of 4,096). */
   readonly missing: readonly { readonly nodes: readonly string[]; readonly slots: number }[];
 }
 
@@ -72,7 +72,7 @@ export interface FavoritesPage {
   readonly items: readonly Favorite[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
-  /** Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date. */
+  /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
 
@@ -88,7 +88,7 @@ export interface Film {
   readonly distributor: string | null;
   readonly imdbRating: number | null;
   readonly imdbVotes: number | null;
-  /** Positive reviews, percent. */
+  /** Percentage of positive reviews. */
   readonly rottenTomatoes: number | null;
 }
 
@@ -112,28 +112,28 @@ export interface Genres {
 export interface HomeCell {
   readonly filmId: string;
   /**
-   * Null and listed in `degraded`: the film exists but its data was not available in time; show the cell without a title. Null and not
-   * listed: the catalog has no such film; leave the cell out.
+   * If null and listed in `degraded`, the film data did not arrive in time; show the cell without a title. If null and not listed, the film
+   * is not in the catalog; omit the cell.
    */
   readonly film: Film | null;
-  /** Null: none, unless listed in `degraded`. */
+  /** Null if there is none, or if this part is listed in `degraded`. */
   readonly bookmark: { readonly secondsWatched: number; readonly at: string } | null;
-  /** Null: none, unless listed in `degraded`. */
+  /** Null if there is none, or if this part is listed in `degraded`. */
   readonly rating: { readonly stars: number; readonly at: string } | null;
   /** Null only if listed in `degraded`. */
   readonly isFavorite: boolean | null;
-  /** Parts of this cell that are missing, or for `film` possibly out of date. Empty if the cell is complete. */
+  /** The parts of this cell that are missing or, in the case of `film`, possibly stale. Empty if the cell is complete. */
   readonly degraded: readonly ('film' | 'bookmark' | 'rating' | 'isFavorite')[];
 }
 
 export interface HomeDegradedPart {
-  /** `rows`: the list of rows; `row`: the films of a row; otherwise a part of a cell. */
+  /** `rows` is the list of rows, and `row` is the films of one row. The other values are parts of a cell. */
   readonly part: 'rows' | 'row' | 'film' | 'bookmark' | 'rating' | 'isFavorite';
   /** Error code of the failure, or null if unknown. */
   readonly cause: string | null;
-  /** True if an earlier answer is shown instead, false if the part is missing. */
+  /** True if a cached result is shown instead, and false if the part is missing. */
   readonly earlier: boolean;
-  /** The affected rows by id and cells as `row/film`. Empty for the whole page. */
+  /** The affected rows (by id) and cells (as `row/film`). Empty if the whole page is affected. */
   readonly where: readonly string[];
 }
 
@@ -146,7 +146,7 @@ export interface HomePage {
 export interface HomeRow {
   readonly id: string;
   readonly title: string;
-  /** True if the films of this row were not available: the row shows an earlier answer, or no films. */
+  /** True if the films of this row were not available. The row then shows a cached result, or no films. */
   readonly degraded: boolean;
   readonly cells: readonly HomeCell[];
 }
@@ -158,7 +158,7 @@ export interface MoveFavorite {
 
 export interface Rating {
   readonly filmId: string;
-  /** More stars are better. */
+  /** Number of stars; higher is better. */
   readonly stars: number;
   /** When the rating was set. */
   readonly at: string;
@@ -170,7 +170,7 @@ export interface RatingsPage {
   readonly items: readonly Rating[];
   /** Pass it as `cursor` to get the next page. Null on the last page. */
   readonly nextCursor: string | null;
-  /** Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date. */
+  /** Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale. */
   readonly degraded?: boolean;
 }
 
@@ -180,7 +180,7 @@ export interface SetBookmark {
 }
 
 export interface SetRating {
-  /** More stars are better. */
+  /** Number of stars; higher is better. */
   readonly stars: number;
 }
 

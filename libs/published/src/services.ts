@@ -1,7 +1,4 @@
-/**
- * `@triptych-queue/triptych/services`: host a custom service for the gateways, or call a hosted service
- * (docs/extend/services.md).
- */
+/** `@triptych-queue/triptych/services`: host a custom service, or call a hosted one (docs/extend/services.md). */
 export { type CallContext, TriptychError } from '@app/contracts';
 export {
   type BookmarksService,

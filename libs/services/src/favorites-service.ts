@@ -42,10 +42,7 @@ export interface FavoritesWatch {
   readonly user: string;
   /** The `seen` of the last event received, from any gateway. If omitted, the stream starts with the whole list. */
   readonly seen?: Uint8Array;
-  /**
-   * The state of the list that the caller's session has seen. The first event is at least as recent, provided that a quorum has
-   * that state.
-   */
+  /** The session's `seen` for the list. The first event is at least as recent, provided that a quorum has that state. */
   readonly atLeast?: Uint8Array;
 }
 

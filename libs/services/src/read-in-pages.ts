@@ -4,10 +4,7 @@ import type { PageReply, PageRequest } from './service.js';
 
 const PAGE_MAX = 500;
 
-/**
- * Emits the first `limit` items, or all items for Infinity. Cold; unsubscribing cancels the current read. Errors of `page` are
- * forwarded.
- */
+/** Emits the first `limit` items, which may be Infinity, or an error of `page`. Cold; unsubscribing cancels the read. */
 export function readInPages<T>(
   limit: number,
   page: (request: Pick<PageRequest, 'limit' | 'after'>) => Observable<PageReply<T>>,

@@ -13,10 +13,7 @@ export interface FilmRow {
 
 interface OfUser {
   readonly user: string;
-  /**
-   * The experiments in which the user is enrolled, in alphabetical order. Omitted if there are none. The built-in rows service
-   * ignores them.
-   */
+  /** The user's experiments, sorted by name; omitted if there are none. The built-in rows service ignores them. */
   readonly experiments?: readonly string[];
 }
 
@@ -32,10 +29,7 @@ export interface RowFilmsRequest extends OfUser {
 }
 
 export interface RowsService {
-  /**
-   * Lists the rows in display order. `missing` names the rows that could not be determined because the favorites were
-   * unavailable.
-   */
+  /** Lists the rows in display order. `missing` names the rows that were omitted because favorites were unavailable. */
   readonly rows: ServiceCall<RowsRequest, { readonly rows: readonly FilmRow[]; readonly missing: readonly string[] }>;
   /** Film ids in display order. Errors: ITEM_NOT_FOUND if the row does not exist. */
   readonly films: ServiceCall<RowFilmsRequest, { readonly films: readonly string[] }>;

@@ -22,10 +22,7 @@ export interface ConsistencyOptions {
   readonly seen?: Uint8Array;
 }
 
-/**
- * The achieved consistency and the session's new `seen`. `seen` is empty if the service keeps its data outside the cluster's
- * store.
- */
+/** The achieved consistency and the session's new `seen`, which is empty if the service does not use the store. */
 export type ReplyMetadata = RowReply;
 
 /** The last item of a page. The next page starts after it. */

@@ -31,6 +31,6 @@ function accepted(node: RowNode, key: RowKey): Promise<HeldRow> {
 function keyIn({ table = '', row = '' }: Readonly<Record<string, string>>): RowKey {
   if (!FILM_TABLES.some(({ name }) => name === table)) throw new TriptychError('REQUEST_INVALID', 'no such table', { table });
   if (!ID_PATTERN.test(row))
-    throw new TriptychError('REQUEST_INVALID', 'a row name has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
+    throw new TriptychError('REQUEST_INVALID', 'a row name must be 1 to 128 characters of A-Z a-z 0-9 . _ ~ -');
   return { table, row };
 }

@@ -40,15 +40,15 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
   text
     .gauge(
       'triptych_peer_up',
-      'Whether this node believes the other store node to be up.',
+      'Whether this node considers the peer to be up.',
       Object.entries(peers).map(([peer, { state }]) => [{ peer }, Number(state !== 'down')]),
     )
-    .counter('triptych_event_loop_stalls_total', 'Times that the event loop stood still.', stalls)
-    .counter('triptych_event_loop_stalled_seconds_total', 'Time for which the event loop stood still.', stalledMs / 1_000)
-    .gauge('triptych_membership_epoch', 'The version of the member list that this node uses.', membership.epoch)
+    .counter('triptych_event_loop_stalls_total', 'Number of event loop stalls.', stalls)
+    .counter('triptych_event_loop_stalled_seconds_total', 'Total duration of event loop stalls.', stalledMs / 1_000)
+    .gauge('triptych_membership_epoch', 'Membership epoch that this node is using.', membership.epoch)
     .gauge(
       'triptych_membership_strangers',
-      'Nodes that ask for this one with another list of members. They take no part.',
+      'Nodes that contact this node with a conflicting member list, and are ignored.',
       membership.gossip.strangers.length,
     );
   tlsMetrics(text, tls());
@@ -57,7 +57,11 @@ export function storeMetrics({ names, running, freeBytes, tls, status }: StoreFi
 }
 
 function readiness(text: MetricsText, { notReadyReason, problems }: ProcessStatus): void {
-  text.gauge('triptych_store_ready', 'Whether the store node is ready, as in /health/ready.', Number(notReadyReason === null));
+  text.gauge(
+    'triptych_store_ready',
+    'Whether the store node is ready, as reported by /health/ready.',
+    Number(notReadyReason === null),
+  );
   problemMetrics(text, problems);
 }
 
@@ -66,14 +70,14 @@ function calls(text: MetricsText, server: StoreFigures['running']['server']): vo
   text
     .counter(
       'triptych_store_calls_total',
-      'Calls to this node by outcome. `peer` are those of other store nodes, the others those of gateways.',
+      'Calls to this node by outcome. `peer` calls come from other store nodes, and all others from gateways.',
       patterns.flatMap(({ call, ended }) =>
         (['answered', 'failed', 'expired', 'cancelled'] as const).map((outcome): Sample => [{ call, outcome }, ended[outcome]]),
       ),
     )
     .latencies(
       'triptych_store_call_duration_seconds',
-      'Duration of answered calls. `list` and `get` wait for a read quorum, `commit` for a write quorum on disk.',
+      'Duration of successful calls. `list` and `get` wait for a read quorum, `commit` for a write quorum on disk.',
       patterns.filter(({ ended }) => ended.latencies.count > 0).map(({ call, ended }) => [{ call }, ended.latencies]),
     );
 }
@@ -82,14 +86,14 @@ function storage(text: MetricsText, { engine, scrub }: StoreNodeStats, state: st
   text
     .gauge(
       'triptych_storage_open',
-      'Whether the node takes writes. 0 after its disk was full or has failed.',
+      'Whether the node accepts writes. 0 after its disk has filled up or failed.',
       Number(state === 'open'),
     )
     .gauge('triptych_disk_free_bytes', 'Free space on the file system of the data directory.', freeBytes)
     .gauge('triptych_log_bytes', 'Size of the commit log.', engine.logBytes)
-    .gauge('triptych_log_pending_batches', 'Writes on their way to disk.', engine.pendingBatches)
+    .gauge('triptych_log_pending_batches', 'Writes that are not yet on disk.', engine.pendingBatches)
     .counter('triptych_log_batches_total', 'Writes that reached the disk.', engine.batches)
-    .counter('triptych_log_syncs_total', 'Syncs of the commit log. Writes that arrive together share one.', engine.syncs)
+    .counter('triptych_log_syncs_total', 'Syncs of the commit log. Concurrent writes share a sync.', engine.syncs)
     .counter('triptych_checkpoints_total', 'Checkpoints taken.', engine.checkpoints)
     .counter(
       'triptych_checkpoint_failures_total',
@@ -98,7 +102,7 @@ function storage(text: MetricsText, { engine, scrub }: StoreNodeStats, state: st
     )
     .counter(
       'triptych_corrupt_records_total',
-      'Records found with a wrong checksum. They are not served, but repaired.',
+      'Records that failed their checksum. They are repaired instead of being served.',
       engine.corruptRecords,
     )
     .gauge('triptych_damaged_files', 'Damaged files found by the scrubber.', scrub.damagedFiles.length);
@@ -108,32 +112,28 @@ function replicas(text: MetricsText, { hints, antiEntropy, slotSync, damagedRows
   text
     .gauge(
       'triptych_hints_waiting',
-      'Writes that this node holds for another one until it is back.',
+      'Hints stored for a peer until it is reachable again.',
       Object.entries(hints.targets).map(([peer, { waitingCount }]) => [{ peer }, waitingCount]),
     )
-    .gauge('triptych_hints_waiting_bytes', 'Size of these writes.', hints.waitingBytes)
-    .counter('triptych_hints_stored_total', 'Writes stored for another node.', hints.stored)
-    .counter('triptych_hints_replayed_total', 'Stored writes that were delivered.', hints.replayed)
+    .gauge('triptych_hints_waiting_bytes', 'Total size of the waiting hints.', hints.waitingBytes)
+    .counter('triptych_hints_stored_total', 'Hints stored for peers.', hints.stored)
+    .counter('triptych_hints_replayed_total', 'Hints delivered to peers.', hints.replayed)
     .counter(
       'triptych_hints_dropped_total',
-      'Stored writes that were given up, because the node was away for too long. Anti-entropy repairs them.',
+      'Hints dropped because the peer was down for too long. Anti-entropy repairs the affected rows.',
       hints.dropped,
     )
-    .counter('triptych_anti_entropy_rounds_total', 'Comparisons with another node.', antiEntropy.rounds)
-    .counter('triptych_anti_entropy_failed_rounds_total', 'Comparisons that failed.', antiEntropy.failedRounds)
-    .counter(
-      'triptych_anti_entropy_repaired_rows_total',
-      "Rows that differed from another node's and were repaired.",
-      antiEntropy.rowsRepaired,
-    )
+    .counter('triptych_anti_entropy_rounds_total', 'Anti-entropy rounds with a peer.', antiEntropy.rounds)
+    .counter('triptych_anti_entropy_failed_rounds_total', 'Anti-entropy rounds that failed.', antiEntropy.failedRounds)
+    .counter('triptych_anti_entropy_repaired_rows_total', 'Rows repaired by anti-entropy.', antiEntropy.rowsRepaired)
     .gauge(
       'triptych_slots_without_vote',
-      'Slots of the ring, of 4096, for which this replica does not count in a quorum until it has synced with the others.',
+      'Ring slots, out of 4096, that this replica must sync before it counts towards their quorums.',
       slotSync.waitingSlots,
     )
     .gauge(
       'triptych_damaged_rows',
-      'Rows that do not count in a quorum because their copy here is damaged and not rebuilt yet.',
+      'Damaged rows on this node. They do not count towards a quorum until they are rebuilt.',
       damagedRows,
     )
     .counter('triptych_rebuilt_rows_total', 'Damaged rows that were rebuilt from other replicas.', rebuiltRows);

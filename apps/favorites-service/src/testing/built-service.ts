@@ -35,7 +35,7 @@ export function runService(environment: NodeJS.ProcessEnv, output: number | 'pip
   );
   const listening = new Promise<{ wire: number; admin: number }>((resolve, reject) => {
     child.on('message', (message) => resolve((message as { ports: { wire: number; admin: number } }).ports));
-    void ended.then(() => reject(new Error(`ended before it listened: ${said.out}${said.err}`)));
+    void ended.then(() => reject(new Error(`exited before listening: ${said.out}${said.err}`)));
   });
   // Tests of a failed start usually await only `ended`.
   listening.catch(() => {});

@@ -17,10 +17,7 @@ export interface AccessControl {
   stop(): void;
 }
 
-/**
- * Rejects with a one-line Error if the keys are unusable. If the key URL is unreachable, it resolves and retries in the
- * background.
- */
+/** Rejects with a one-line Error if the keys are unusable. An unreachable key URL is retried in the background instead. */
 export async function startAccessControl(
   { keys, userClaim, rolesClaim, ...rules }: NonNullable<GatewayConfiguration['auth']>,
   clock: Clock,
@@ -41,9 +38,9 @@ export function warnOfOpenDoor(host: string, log: Pick<Logger, 'warn'>): void {
   if (isLoopback(host)) return;
   log.warn(
     { host },
-    'there is no access control: everyone who can reach this gateway can read and change every list; set TRIPTYCH_AUTH_KEYS',
+    'there is no access control: anyone who can reach this gateway can read and change every list; set TRIPTYCH_AUTH_KEYS',
   );
 }
 
 const noKeys = (): TriptychError =>
-  new TriptychError('GATEWAY_STARTING', 'this gateway has no keys yet to check tokens with: TRIPTYCH_AUTH_KEYS does not answer');
+  new TriptychError('GATEWAY_STARTING', 'this gateway cannot verify tokens yet: TRIPTYCH_AUTH_KEYS is unreachable');

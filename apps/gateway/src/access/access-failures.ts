@@ -19,9 +19,7 @@ export interface Evidence {
 const evidenceOf = new WeakMap<Error, Evidence>();
 
 const VALUE_MAX_LENGTH = 300;
-/**
- * Rejections caused by claims that are checked after the signature and have few distinct values. Each value is logged separately.
- */
+/** These claims are checked after the signature and have few distinct values, so each value is logged separately. */
 const CONFIGURED = /^the token is (?:for another audience|from another issuer)$/;
 
 /** @param reason must not quote the token, so that the number of distinct reasons is bounded */

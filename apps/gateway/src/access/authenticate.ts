@@ -45,7 +45,7 @@ function authenticate(
     // Replace `me`, so that routes, tokens and cursors see only the real user id.
     if (params.userId === ME && caller.me !== undefined) {
       if (caller.me === null)
-        return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} names no user for "${ME}"`));
+        return done(new TriptychError('ACCESS_DENIED', `the token of ${principal.name} does not identify a user for "${ME}"`));
       params.userId = caller.me;
     }
     if (params.userId === undefined || mayActFor(principal, params.userId)) return done();

@@ -73,9 +73,9 @@ describe('a locked gateway', () => {
     ['for another audience', /another audience/, claims({ aud: 'billing' })],
     ['without audience', /no claim 'aud'/, claims({ aud: undefined })],
     ['of another issuer', /another issuer/, claims({ iss: 'https://other.example/' })],
-    ['without a subject', /not the id of a user/, claims({ sub: undefined })],
-    ['with a subject that is no id', /not the id of a user/, claims({ sub: 'ann/../bob' })],
-    ['of the subject "anonymous"', /not the id of a user/, claims({ sub: 'anonymous' })],
+    ['without a subject', /not a valid user id/, claims({ sub: undefined })],
+    ['with a subject that is no id', /not a valid user id/, claims({ sub: 'ann/../bob' })],
+    ['of the subject "anonymous"', /not a valid user id/, claims({ sub: 'anonymous' })],
     [
       'signed by nobody',
       /algorithm that is not accepted/,
@@ -88,7 +88,7 @@ describe('a locked gateway', () => {
     ],
     [
       'with the subject changed',
-      /signature is wrong/,
+      /signature is invalid/,
       () =>
         tampered(([head = '', , signature = '']) => [
           head,
@@ -96,7 +96,7 @@ describe('a locked gateway', () => {
           signature,
         ]),
     ],
-    ['without its signature', /signature is wrong/, () => tampered(([head = '', body = '']) => [head, body, ''])],
+    ['without its signature', /signature is invalid/, () => tampered(([head = '', body = '']) => [head, body, ''])],
     ['that is none', /not a valid JSON Web Token/, async () => 'x.y.z'],
     [
       'signed with an unknown key',
@@ -109,7 +109,7 @@ describe('a locked gateway', () => {
     ],
     [
       'signed with another key than it says',
-      /signature is wrong/,
+      /signature is invalid/,
       async () => {
         await provider.addKey('stolen', false);
         return provider.tokenFor('ann', { header: { kid: 'k1' } });
@@ -183,7 +183,7 @@ describe('the keys', () => {
     expect([(await ask(await tokenOf('k1'))).status, (await ask(await tokenOf('k2'))).status]).toEqual([200, 200]);
     clock.advance(10_000);
     const refused = await ask(await tokenOf('stolen'));
-    expect([refused.status, refused.body.detail]).toEqual([401, "the token's signature is wrong"]);
+    expect([refused.status, refused.body.detail]).toEqual([401, "the token's signature is invalid"]);
     expect(
       (await ask(await provider.tokenFor('ann', { kid: 'k2', header: { kid: undefined }, expiresInS: -60 }))).body.detail,
     ).toBe('the token has expired');
@@ -389,7 +389,7 @@ describe('TRIPTYCH_AUTH_KEYS', () => {
     ] as (typeof answer)[]) {
       answer = wrong;
       await expect(start(keys)).rejects.toThrow(
-        /^TRIPTYCH_AUTH_KEYS \(http:.*\) (?:answers (?:404|302): expected the address|has no keys)/,
+        /^TRIPTYCH_AUTH_KEYS \(http:.*\) (?:responded with (?:404|302): expected the URL|has no keys)/,
       );
     }
     answer = [200, 'x'.repeat(600_000)];

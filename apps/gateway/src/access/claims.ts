@@ -29,9 +29,7 @@ export interface Holder {
 /** The role names are prefixed, because a token often carries its holder's roles for other applications too. */
 export const ROLES = { service: 'triptych-service', admin: 'triptych-admin' } as const;
 
-/**
- * The maximum length is that of OpenID Connect. Control characters are excluded because NUL separates the fields of signed data.
- */
+/** OpenID Connect sets the maximum length. Control characters are excluded, because NUL separates signed fields. */
 const SUBJECT = /^\P{Cc}{1,255}$/u;
 
 /**
@@ -48,7 +46,7 @@ export function holderOf(claims: Claims, rules: ClaimRules, exactClaims: () => C
   // Many identity providers give an id to users, but not to services.
   const name = kind === 'device' ? userId : isUserId(subject) ? subject : (nameOfSubject(claims) ?? userId);
   if (name !== null) return { principal: { kind, name }, userId };
-  const message = `the token's claim ${JSON.stringify(claim)} is not the id of a user`;
+  const message = `the token's claim ${JSON.stringify(claim)} is not a valid user id`;
   throw tokenRejected(message, { claim, expected: expectedUser(rules, value), actual: value }, { claim });
 }
 
@@ -80,10 +78,7 @@ function kindOf(roles: readonly unknown[]): Principal['kind'] {
   return roles.includes(ROLES.service) ? 'service' : 'device';
 }
 
-/**
- * Returns the roles. If the claim is an object, they are the keys whose value is `true` or, as Zitadel sends it, a non-empty
- * object or array.
- */
+/** In an object claim, a key is a role if its value is `true` or, as Zitadel sends it, a non-empty object or array. */
 export function rolesIn(claims: Claims, { roles }: ClaimRules): readonly unknown[] {
   const value = claimAt(claims, roles ?? 'roles');
   if (typeof value === 'string') return value.split(' ');

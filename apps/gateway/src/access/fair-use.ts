@@ -46,10 +46,7 @@ export class FairUse {
     return refusal(this.#addresses, addressOf(request, addressHeader), this.#problems.address, request, response);
   }
 
-  /**
-   * Returns a rejection if the user is already over the limit, or null. It does not count the request; `refusalOfUser` does that
-   * later.
-   */
+  /** Returns a rejection if the user is already over the limit, or null. `refusalOfUser` counts the request later. */
   refusalOfBusyUser({ kind, name }: Principal, request: IncomingMessage): Refusal | null {
     const waitMs = this.#isLimited(kind) ? this.#users.waitMsOf(name) : 0;
     return waitMs === 0 ? null : refusalAfter(waitMs, this.#problems.user, request);

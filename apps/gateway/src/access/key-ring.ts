@@ -93,15 +93,15 @@ export class KeyRing {
     if (keys.length === 0 && this.current === null) throw noKeysIn(this.source.name);
     this.current = createLocalJWKSet({ keys });
     this.#text = text;
-    this.log.info({ keys: keys.map(({ kid }) => kid ?? null) }, 'the keys for tokens were read');
+    this.log.info({ keys: keys.map(({ kid }) => kid ?? null) }, 'token verification keys loaded');
   }
 
   #warn({ message }: Error): void {
     this.log.warn(
       { why: message },
       this.current === null
-        ? 'there are no keys for tokens yet'
-        : 'the keys for tokens could not be read again; the last ones stay in use',
+        ? 'could not load the token verification keys; will retry'
+        : 'could not reload the token verification keys; keeping the previous keys',
     );
   }
 }
@@ -119,7 +119,7 @@ function publicKeysIn(text: string, name: string): JWK[] {
   const secret = keys.find((key) => SECRET_MEMBERS.some((member) => member in key));
   if (secret === undefined) return keys;
   throw new Error(
-    `${name} contains a private or shared key (${secret.kid ?? secret.kty}): gateways need only public keys, and nobody else should see the others`,
+    `${name} contains a private or shared key (${secret.kid ?? secret.kty}): remove it, because gateways need only public keys`,
   );
 }
 

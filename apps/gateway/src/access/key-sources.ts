@@ -43,11 +43,12 @@ function addressSource(url: string, name: string): KeySource {
         text = await textOf(response);
       } catch (error) {
         const { message, cause } = error as Error;
-        throw new KeysUnreachable(`${name} does not answer: ${(cause as Error | undefined)?.message || message}`);
+        throw new KeysUnreachable(`${name} is unreachable: ${(cause as Error | undefined)?.message || message}`);
       }
-      if (response.status >= 500 || response.status === 429) throw new KeysUnreachable(`${name} answers ${response.status}`);
+      if (response.status >= 500 || response.status === 429)
+        throw new KeysUnreachable(`${name} responded with ${response.status}`);
       if (response.status !== 200)
-        throw new Error(`${name} answers ${response.status}: expected the address of a JSON Web Key Set`);
+        throw new Error(`${name} responded with ${response.status}: expected the URL of a JSON Web Key Set`);
       return text;
     },
   };
@@ -58,7 +59,7 @@ async function textOf({ body }: Response): Promise<string> {
   let text = '';
   for await (const bytes of body ?? []) {
     text += decoder.decode(bytes, { stream: true });
-    if (text.length > ANSWER_MAX_BYTES) throw new Error(`the answer has more than ${ANSWER_MAX_BYTES} bytes`);
+    if (text.length > ANSWER_MAX_BYTES) throw new Error(`the response exceeds ${ANSWER_MAX_BYTES} bytes`);
   }
   return text;
 }

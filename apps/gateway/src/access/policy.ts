@@ -27,5 +27,8 @@ export function requireAccess(
   { principal }: CallContext,
 ): void {
   if (policy.mayAccess(principal, action, table, row)) return;
-  throw new TriptychError('ACCESS_DENIED', `${principal.name} may not ${action} this`, { principal: principal.name, action });
+  throw new TriptychError('ACCESS_DENIED', `${principal.name} may not ${action} this resource`, {
+    principal: principal.name,
+    action,
+  });
 }

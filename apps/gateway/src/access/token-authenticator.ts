@@ -46,7 +46,7 @@ export class TokenAuthenticator implements Authenticator {
   ) {}
 
   identify(authorization: string | undefined): Caller | Promise<Caller> {
-    if (!authorization) throw new TriptychError('AUTHENTICATION_REQUIRED', 'this needs a bearer token');
+    if (!authorization) throw new TriptychError('AUTHENTICATION_REQUIRED', 'a bearer token is required');
     const token = tokenIn(authorization);
     if (token === undefined)
       throw new TriptychError('AUTHENTICATION_REQUIRED', 'expected the header Authorization: Bearer TOKEN');
@@ -101,7 +101,7 @@ export class TokenAuthenticator implements Authenticator {
 
   async #verified(token: string, isRepeated = false): Promise<{ readonly payload: JWTPayload; readonly keys: KeySet }> {
     const keys = this.keyRing.current;
-    if (keys === null) throw new TriptychError('GATEWAY_STARTING', 'this gateway has no keys yet to check tokens with');
+    if (keys === null) throw new TriptychError('GATEWAY_STARTING', 'this gateway cannot verify tokens yet: it has no keys');
     try {
       return { payload: await this.#payloadOf(token, keys), keys };
     } catch (error) {
@@ -109,7 +109,7 @@ export class TokenAuthenticator implements Authenticator {
         const isRead = await this.keyRing.refresh();
         if (this.keyRing.current !== keys) return this.#verified(token, true);
         if (!isRead && this.#mayHaveNewKey(token))
-          throw new TriptychError('GATEWAY_STARTING', 'this gateway could not read the key yet that the token is signed with');
+          throw new TriptychError('GATEWAY_STARTING', 'this gateway has not loaded the signing key of the token yet');
       }
       throw rejectionOf(error, token, {
         ...this.rules,
@@ -176,10 +176,7 @@ function claimsIn(token: string): JWTPayload {
   }
 }
 
-/**
- * The claims of a verified token, with each number as its source text. Parsing long ids as doubles could give two users the same
- * id.
- */
+/** Returns a verified token's claims with numbers as source text. As doubles, two long user ids could become equal. */
 function exactClaimsIn(token: string): Claims {
   const asSource = (_: string, value: unknown, context?: { readonly source?: string }): unknown =>
     typeof value === 'number' ? context?.source : value;

@@ -1,6 +1,7 @@
 /** Translates a jose error into a reason for the caller and details for the log. */
 import { decodeProtectedHeader, errors } from 'jose';
 import type { TriptychError } from '@app/contracts';
+import { counted } from '@app/terminal';
 import type { KeySet } from './key-ring.js';
 import { type Evidence, tokenRejected } from './access-failures.js';
 
@@ -22,7 +23,7 @@ export function rejectionOf(error: unknown, token: string, expectations: Expecta
     return { claim: 'kid', expected, actual: decodeProtectedHeader(token).kid };
   };
   if (error instanceof errors.JWKSNoMatchingKey) return tokenRejected('the token is signed with an unknown key', keyIds());
-  if (error instanceof errors.JWSSignatureVerificationFailed) return tokenRejected("the token's signature is wrong", keyIds());
+  if (error instanceof errors.JWSSignatureVerificationFailed) return tokenRejected("the token's signature is invalid", keyIds());
   if (error instanceof errors.JOSEAlgNotAllowed) {
     const evidence = { claim: 'alg', expected: expectations.algorithms, actual: decodeProtectedHeader(token).alg };
     return tokenRejected('the token is unsigned, or is signed with an algorithm that is not accepted', evidence);
@@ -30,7 +31,7 @@ export function rejectionOf(error: unknown, token: string, expectations: Expecta
   const evidence = {
     claim: 'format',
     expected: '3 parts: header, claims and signature',
-    actual: `${token.split('.').length} part(s)`,
+    actual: counted(token.split('.').length, 'part'),
   };
   return tokenRejected('the token is not a valid JSON Web Token', evidence);
 }

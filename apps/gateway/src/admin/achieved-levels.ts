@@ -1,6 +1,4 @@
-/**
- * Counts responses by achieved consistency level, by replica count, and by whether they needed a fallback, a repair or a hedge.
- */
+/** Counts responses by achieved consistency level and replica count, and counts fallbacks, repairs and hedges. */
 import type { ConsistencyLevel } from '@app/contracts';
 import type { Achieved } from '@app/list-store';
 

@@ -49,10 +49,10 @@ export function gatewayMetrics({
 }: GatewayFigures): string {
   const text = new MetricsText();
   processMetrics(text, names);
-  text.gauge('triptych_ready', 'Whether the gateway can serve requests, as /health/ready says.', Number(isReady()));
+  text.gauge('triptych_ready', 'Whether the gateway can serve requests, as reported by /health/ready.', Number(isReady()));
   text.gauge(
     'triptych_settings_version',
-    'The latest change of the settings that is in force here; 0 if there is none or it was not read yet.',
+    'Settings version in effect on this gateway. 0 if the settings are unchanged or have not been read yet.',
     settings.version ?? 0,
   );
   requests(text, counters);
@@ -62,28 +62,28 @@ export function gatewayMetrics({
   const { circuits: ofServices, extraLoad } = services.statistics();
   text
     .counter('triptych_service_calls_total', 'Calls that pages made to their services.', extraLoad.calls)
-    .counter('triptych_service_retries_total', 'Calls to services that were repeated.', extraLoad.retries)
+    .counter('triptych_service_retries_total', 'Service calls that were retried.', extraLoad.retries)
     .counter(
       'triptych_service_retries_refused_total',
-      'Calls to services that were not repeated, because the budget for extra load was used up.',
+      'Service calls that were not retried because the retry budget was exhausted.',
       extraLoad.refused,
     )
     .gauge(
       'triptych_store_node_reachable',
-      'Whether the gateway reaches the store node.',
+      'Whether the gateway can reach the store node.',
       nodes.map(({ node, connection }) => [{ peer: node }, Number(connection === 'up' || connection === 'idle')]),
     )
     .counter(
       'triptych_store_requests_total',
-      'Requests to the store: reads, PREPAREs and COMMITs, however often each was tried.',
+      'Store requests (reads, PREPAREs and COMMITs), excluding retries.',
       attempts.requests,
     )
-    .counter('triptych_store_attempts_total', 'Attempts at these requests, each at one store node.', attempts.attempts)
-    .counter('triptych_store_failovers_total', 'Attempts at another store node because one had failed.', attempts.failovers)
-    .counter('triptych_store_hedges_total', 'Attempts at another store node because one was late.', attempts.hedges)
+    .counter('triptych_store_attempts_total', 'Attempts sent to store nodes, including failovers and hedges.', attempts.attempts)
+    .counter('triptych_store_failovers_total', 'Attempts sent to another store node after a failure.', attempts.failovers)
+    .counter('triptych_store_hedges_total', 'Attempts sent to another store node because the first was slow.', attempts.hedges)
     .counter(
       'triptych_store_uncertain_writes_total',
-      'Writes that ended with an unknown outcome. Devices repeat them with a retry token.',
+      'Writes that ended with an unknown outcome. Clients retry them with a retry token.',
       attempts.uncertainWrites,
     );
   circuitMetrics(text, [...ofServices, ...circuits]);
@@ -98,25 +98,25 @@ function requests(text: MetricsText, { routes, inFlight }: GatewayFigures['count
     [...statuses].map(([status, counted]) => ({ labels: { method, route: path, status: String(status) }, counted })),
   );
   text
-    .gauge('triptych_http_requests_in_flight', 'Requests that are being answered, event streams included.', inFlight)
+    .gauge('triptych_http_requests_in_flight', 'Requests in flight, including event streams.', inFlight)
     .counter(
       'triptych_http_requests_total',
-      'Answered requests. Without a route: refused by their headers, or for an unknown path.',
+      'Completed requests. The route is empty for unknown paths and for requests rejected before routing.',
       byStatus.map(({ labels, counted }) => [labels, counted.count]),
     )
     .counter(
       'triptych_http_internal_errors_total',
-      'Answers with the code INTERNAL, which are bugs. The log has their cause.',
+      'Responses with the code INTERNAL, which indicates a bug. See the log for the cause.',
       byStatus.reduce((sum, { labels, counted }) => sum + (labels.status === '500' ? counted.count : 0), 0),
     )
     .counter(
       'triptych_http_requests_abandoned_total',
-      'Requests whose device left before it had the whole answer.',
+      'Requests whose client disconnected before the response was complete.',
       routes.map(({ method, path, abandoned }) => [{ method, route: path }, abandoned]),
     )
     .latencies(
       'triptych_http_request_duration_seconds',
-      'From the headers of a request to the last byte of its answer, without event streams.',
+      'Time from the request headers to the last byte of the response, excluding event streams.',
       byStatus.filter(({ counted }) => counted.latencies.count > 0).map(({ labels, counted }) => [labels, counted.latencies]),
     );
 }
@@ -138,13 +138,13 @@ function answers(text: MetricsText, { byLevel }: GatewayFigures['levels']): void
   text
     .counter(
       'triptych_answers_total',
-      'Answers about a list by the consistency level achieved, the replicas that took part in time, and whether it was the fallback of the request.',
+      'List responses by achieved consistency level, number of replicas that replied in time, and use of the fallback level.',
       achieved,
     )
-    .counter('triptych_read_repairs_total', 'Answers for which replicas differed and were made equal first.', repaired)
+    .counter('triptych_read_repairs_total', 'Responses that required a read repair.', repaired)
     .counter(
       'triptych_read_hedges_total',
-      'Answers for which the coordinator asked one replica more, because another was late.',
+      'Responses for which the coordinator queried an extra replica because another one was slow.',
       hedged,
     );
 }
@@ -157,15 +157,15 @@ function refusals(text: MetricsText, admission: GatewayFigures['admission']): vo
     [{ priority, reason: 'late' }, refusedLate[priority as keyof typeof refusedLate]],
   ]);
   text
-    .gauge('triptych_admission_limit', 'Requests that may use the store at the same time.', limit)
+    .gauge('triptych_admission_limit', 'Maximum number of requests that may use the store concurrently.', limit)
     .gauge(
       'triptych_admission_waiting',
-      'Requests that wait for their turn.',
+      'Requests waiting in the admission queue.',
       priorities.map(([priority, { waiting }]) => [{ priority }, waiting]),
     )
-    .counter('triptych_admission_refused_total', 'Requests refused because of overload.', refused)
-    .gauge('triptych_event_streams_open', 'Devices that follow a list.', streams.open)
-    .counter('triptych_event_streams_refused_total', 'Event streams refused because too many were open.', streams.refused);
+    .counter('triptych_admission_refused_total', 'Requests rejected because of overload.', refused)
+    .gauge('triptych_event_streams_open', 'Open event streams.', streams.open)
+    .counter('triptych_event_streams_refused_total', 'Event streams rejected because too many were open.', streams.refused);
 }
 
 const STATES = ['closed', 'half-open', 'open'] as const;
@@ -179,7 +179,7 @@ function circuitMetrics(text: MetricsText, circuits: readonly CircuitStatistics[
   text
     .gauge(
       'triptych_circuit_state',
-      '1 for the state that the circuit breaker is in, 0 for the others.',
+      '1 for the current state of the circuit breaker, and 0 for the other states.',
       named.flatMap(({ labels, state }) => STATES.map((one): Sample => [{ ...labels, state: one }, Number(one === state)])),
     )
     .counter(

@@ -12,26 +12,22 @@ export function migrationMetrics(text: MetricsText, { plan, shadow }: MigrationF
     ['write', shadow.writes],
   ] as const;
   text
-    .gauge(
-      'triptych_migration_serving_new',
-      'Whether devices are served by the store that lists move to.',
-      Number(plan.serving === 'new'),
-    )
+    .gauge('triptych_migration_serving_new', 'Whether the migration target is serving clients.', Number(plan.serving === 'new'))
     .counter(
       'triptych_migration_shadow_calls_total',
-      'Calls that were repeated at the other store. `skipped`: too many were under way.',
+      'Shadow calls to the store that is not serving. Calls are `skipped` if too many are in flight.',
       kinds.flatMap(([kind, counts]) =>
         (['done', 'failed', 'skipped'] as const).map((outcome): Sample => [{ kind, outcome }, counts[outcome]]),
       ),
     )
     .counter(
       'triptych_migration_different_lists_total',
-      'Repeated reads after which both stores still had different lists some seconds later.',
+      'Shadow reads that found a difference between the stores that persisted for several seconds.',
       shadow.reads.different,
     )
     .latencies(
       'triptych_migration_shadow_duration_seconds',
-      'Duration of the repeated calls.',
+      'Duration of shadow calls.',
       kinds.filter(([, { latencies }]) => latencies.count > 0).map(([kind, { latencies }]) => [{ kind }, latencies]),
     );
 }

@@ -155,10 +155,7 @@ const LENIENT: SearchOptions = {
   fuzzy: (term) => (isNumber(term) || term.length < 4 ? 0 : Math.round(term.length / 3)),
 };
 
-/**
- * Also matches a short term with two adjacent letters swapped. A swap counts as two edits, which exceeds the limit for short
- * words.
- */
+/** Also matches a short term with two adjacent letters swapped. Fuzzy matching counts that as two edits, too many here. */
 function orSwapped(term: string): Query {
   if (isNumber(term) || term.length < 3 || term.length > 5) return term;
   const swapped = Array.from(term.slice(1), (letter, at) => term.slice(0, at) + letter + term[at] + term.slice(at + 2));

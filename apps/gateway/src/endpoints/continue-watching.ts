@@ -35,7 +35,7 @@ const StartedFilm = z
 const Degraded = z
   .boolean()
   .describe(
-    'True if the catalog was not available, so that films may be missing, out of date or already finished, or if the user has too many ' +
+    'True if the catalog was not available, in which case films may be missing, stale or already finished. Also true if the user has too many ' +
       'bookmarks to search all of them in time.',
   );
 

@@ -1,6 +1,4 @@
-/**
- * The `Deadline-Ms` header shortens a page's deadline. It is a duration because the client's clock may differ from the gateway's.
- */
+/** The `Deadline-Ms` header shortens a page's deadline. It is a duration, because the client's clock may be wrong. */
 import type { ParameterObject } from '@nestjs/swagger';
 import { TriptychError } from '@app/contracts';
 
@@ -8,7 +6,8 @@ export const DEADLINE_HEADER: ParameterObject = {
   name: 'Deadline-Ms',
   in: 'header',
   required: false,
-  description: 'Shortens the deadline of this request, ms. Parts that are not available by then are left out and listed.',
+  description:
+    'Shortens the deadline of this request to this many milliseconds. Parts that are not available by then are omitted and reported as degraded.',
   schema: { type: 'integer', minimum: 1 },
 };
 

@@ -54,10 +54,7 @@ function runningLast(clock: Clock): Clock {
   };
 }
 
-/**
- * Derives a method name for generated clients: `getHome` for v1/users/:userId/home, `getSimilarFilms` for
- * v1/films/:filmId/similar.
- */
+/** Derives a method name for generated clients, such as `getSimilarFilms` for v1/films/:filmId/similar. */
 function operationIdOf(method: Endpoint['method'], path: string): string {
   const words = path
     .split('/')

@@ -42,12 +42,12 @@ export function defineEndpoint<const I extends RouteInputs, O>(endpoint: Endpoin
     .filter((part) => part.startsWith(':'))
     .map((part) => part.slice(1));
   const taken = Object.keys(inputs.path?.shape ?? {});
-  assert(!path.startsWith('/'), `the path of an endpoint has no leading slash: ${path}`);
+  assert(!path.startsWith('/'), `the path of an endpoint must not start with a slash: ${path}`);
   assert(
     named.toSorted().join() === taken.toSorted().join(),
-    `${path} has the parameters ${named.join()}, and its schema ${taken.join()}`,
+    `${path} has the parameters ${named.join()}, but its schema has ${taken.join()}`,
   );
-  assert(method === 'POST' || inputs.body === undefined, `${method} ${path} takes no body`);
-  assert(deadlineMs > 0 && deadlineMs <= 60_000, `the deadline of ${path} is in (0, 60,000] ms, is ${deadlineMs}`);
+  assert(method === 'POST' || inputs.body === undefined, `${method} ${path} cannot have a body`);
+  assert(deadlineMs > 0 && deadlineMs <= 60_000, `the deadline of ${path} must be in (0, 60,000] ms, got ${deadlineMs}`);
   return endpoint;
 }

@@ -52,5 +52,5 @@ it('refuses a file that is missing, broken, or has no endpoint, and says which',
     /^TRIPTYCH_ENDPOINTS is ".*missing\.mjs": it cannot be loaded: Cannot find module/,
   );
   expect(() => endpointsIn(broken)).toThrow(/broken\.mjs": it cannot be loaded: /);
-  expect(() => endpointsIn(empty)).toThrow(/empty\.mjs": it exports nothing that defineEndpoint returned$/);
+  expect(() => endpointsIn(empty)).toThrow(/empty\.mjs": it exports no endpoint created with defineEndpoint$/);
 });

@@ -31,7 +31,7 @@ export function endpointsIn(from: string): readonly Endpoint[] {
     }
   }
   const endpoints = [...new Set(exported.flat())].filter(isEndpoint);
-  if (endpoints.length === 0) throw refused('it exports nothing that defineEndpoint returned');
+  if (endpoints.length === 0) throw refused('it exports no endpoint created with defineEndpoint');
   return endpoints;
 }
 

@@ -11,7 +11,7 @@ export const similarFilms = defineEndpoint({
   method: 'GET',
   path: 'v1/films/:filmId/similar',
   tag: 'films',
-  summary: 'Returns similar films: same genre, those of the same director first, then by year',
+  summary: 'Returns films of the same genre, ordered by same director and then by closest year',
   inputs: {
     path: z.strictObject({ filmId: Id }),
     query: z.strictObject({ limit: z.coerce.number().int().min(1).max(50).default(10) }),

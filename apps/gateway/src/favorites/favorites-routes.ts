@@ -34,7 +34,7 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       summary: 'Returns a page of the list, optionally filtered by device or genre',
       description:
         'With a filter, each page searches at most 2,000 films of the list. It may therefore hold fewer films than `limit`, or none, and ' +
-        'still have a `nextCursor`. A film has the genre that it had in the catalog when it was added.',
+        'still have a `nextCursor`. The filter uses the genre that a film had when it was added.',
       inputs: { path: ListPath, query: ListQuery },
       output: FavoritesPage,
       refusals: [400, 403, 503, 504],
@@ -54,7 +54,7 @@ export function favoritesRoutes(ports: GatewayPorts, layer: ServiceLayer): Route
       ...ofOne,
       method: 'PUT',
       operationId: 'addFavorite',
-      summary: 'Adds a film; a film already in the list keeps its place unless a position is given',
+      summary: 'Adds a film; a film already in the list keeps its position unless a position is given',
       inputs: { path: FavoritePath, body: AddBody },
       output: Favorite,
       refusals: [400, 403, 409, 413, 415, 503, 504],

@@ -49,7 +49,7 @@ export function marksRoutes<Mark, Body, View extends WithFilm>(
       method: 'GET',
       path: `v1/users/:userId/${kind.table}`,
       operationId: `list${capital(kind.table)}`,
-      summary: `Returns a page of the user's ${kind.table}, ${kind.latestLast ? 'the one set last at the end' : 'ordered by when each film was first marked'}`,
+      summary: `Returns a page of the user's ${kind.table}, ${kind.latestLast ? 'ordered by when each was last set' : 'ordered by when each film was first marked'}`,
       inputs: { path: UserPath, query: MarksQuery },
       output: page,
       refusals: [400, 403, 503, 504],

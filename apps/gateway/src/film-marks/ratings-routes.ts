@@ -8,7 +8,7 @@ import { Id } from '../http/schemas.js';
 import type { ServiceLayer } from '../services/service-layer.js';
 import { marksRoutes } from './marks-routes.js';
 
-const Stars = z.int().min(RATINGS.min).max(RATINGS.max).describe('More stars are better.');
+const Stars = z.int().min(RATINGS.min).max(RATINGS.max).describe('Number of stars; higher is better.');
 
 export const SetRating = z.strictObject({ stars: Stars }).meta({ id: 'SetRating' });
 export type SetRating = z.output<typeof SetRating>;

@@ -10,7 +10,9 @@ export const GenreFilter = z
   .min(1)
   .max(100)
   .optional()
-  .describe('Only films of this genre, as /v1/genres has it or as people write it: "Romantic Comedy", "romcom".');
+  .describe(
+    'Returns only films of this genre. Accepts an id from /v1/genres or a common name, such as "Romantic Comedy" or "romcom".',
+  );
 
 /** Accepts both `ids=a,b` and `ids=a&ids=b`, because some generated clients can send only the latter. */
 const splitIds = (ids: unknown): string[] =>
@@ -46,7 +48,7 @@ export const FilmsQuery = Page.extend({ genre: GenreFilter, ids: FilmIds, search
   )
   .refine(
     ({ search, cursor }) => search === undefined || cursor === undefined,
-    'a search has only one page, so it takes no cursor',
+    'search cannot be combined with cursor, because a search returns a single page',
   );
 export type FilmsQuery = z.output<typeof FilmsQuery>;
 
@@ -62,7 +64,7 @@ export const Film = z
     distributor: z.string().nullable(),
     imdbRating: z.number().nullable(),
     imdbVotes: z.number().nullable(),
-    rottenTomatoes: z.number().nullable().describe('Positive reviews, percent.'),
+    rottenTomatoes: z.number().nullable().describe('Percentage of positive reviews.'),
   })
   .meta({ id: 'Film' });
 export type Film = z.output<typeof Film>;
@@ -73,12 +75,14 @@ export type FilmsPage = z.output<typeof FilmsPage>;
 export const FavoritesCount = z
   .strictObject({
     filmId: Id,
-    count: z.int().describe('Number of lists that contain the film, in the ranges that answered.'),
+    count: z.int().describe('Number of lists that contain the film, in the ranges that responded.'),
     eventual: z.literal(true).describe('Always true. One replica counts each range, so recent writes may be missing.'),
-    coverage: z.number().describe('Share of all lists that were counted, 0 to 1. Below 1 the count is too low.'),
+    coverage: z
+      .number()
+      .describe('Fraction of all lists that were counted, from 0 to 1. If it is below 1, the count is a lower bound.'),
     missing: z
       .array(z.strictObject({ nodes: z.array(z.string()), slots: z.int() }))
-      .describe('Ranges that did not answer: their nodes, and their size in slots out of 4,096.'),
+      .describe('The ranges that did not respond, with their nodes and their size in slots (out of 4,096).'),
   })
   .meta({ id: 'FavoritesCount' });
 export type FavoritesCount = z.output<typeof FavoritesCount>;

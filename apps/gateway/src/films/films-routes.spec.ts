@@ -82,7 +82,7 @@ describe('the catalog', () => {
         [`ids=${Array.from({ length: 501 }, (_, at) => `f${at}`).join()}`, 'ids: must be at most 500 ids'],
         ['ids=a%20b', 'ids.0: must be 1 to 128 characters'],
         ['ids=a&genre=Action', 'ids cannot be combined with genre, search or cursor'],
-        ['search=a&cursor=b', 'a search has only one page, so it takes no cursor'],
+        ['search=a&cursor=b', 'search cannot be combined with cursor, because a search returns a single page'],
       ])
         expect([query, (await ask(`/v1/films?${query}`)).body]).toMatchObject([
           query,

@@ -16,7 +16,7 @@ export function genresRoute(ports: GatewayPorts, layer: ServiceLayer): Route {
     path: 'v1/genres',
     tag: 'films',
     operationId: 'listGenres',
-    summary: 'Returns the genres of the catalog, the one with most films first',
+    summary: 'Returns the genres of the catalog, largest first',
     inputs: {},
     headers: [SESSION_TOKEN_HEADER],
     output: Genres,

@@ -20,7 +20,7 @@ export const IncludedFilm = Film.nullable()
 export const FilmsDegraded = z
   .boolean()
   .optional()
-  .describe('Only with `include=film`. True if the catalog was not available, so that films may be missing or out of date.');
+  .describe('Only with `include=film`. True if the catalog was not available, in which case films may be missing or stale.');
 
 export interface WithFilm {
   readonly filmId: string;

@@ -21,6 +21,8 @@ export class FirstSettings {
     if (this.settings.version !== null) return null;
     const nowMs = this.clock.monotonicMs();
     this.#sinceMs ??= nowMs;
-    return nowMs - this.#sinceMs > PATIENCE_MS ? null : new TriptychError('GATEWAY_STARTING', 'this gateway reads its settings');
+    return nowMs - this.#sinceMs > PATIENCE_MS
+      ? null
+      : new TriptychError('GATEWAY_STARTING', 'this gateway is reading its settings');
   }
 }

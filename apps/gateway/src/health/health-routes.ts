@@ -12,10 +12,7 @@ const Health = z
   .meta({ id: 'Health' });
 type Health = z.output<typeof Health>;
 
-/**
- * Returns the reason why the gateway is not ready, or null. A shutdown makes it unready at once, so that load balancers stop
- * using it.
- */
+/** Returns why the gateway is not ready, or null. A shutdown fails readiness at once, so that load balancers move away. */
 export function readinessObstacle(
   { obstacle }: Pick<GatewayPorts, 'obstacle'>,
   drain: Pick<Drain, 'announced'>,

@@ -13,18 +13,23 @@ export const HomeCell = z
   .strictObject({
     filmId: Id,
     film: Film.nullable().describe(
-      'Null and listed in `degraded`: the film exists but its data was not available in time; show the cell without a title. Null and ' +
-        'not listed: the catalog has no such film; leave the cell out.',
+      'If null and listed in `degraded`, the film data did not arrive in time; show the cell without a title. If null and ' +
+        'not listed, the film is not in the catalog; omit the cell.',
     ),
     bookmark: z
       .strictObject({ secondsWatched: z.int(), at: z.string() })
       .nullable()
-      .describe('Null: none, unless listed in `degraded`.'),
-    rating: z.strictObject({ stars: z.int(), at: z.string() }).nullable().describe('Null: none, unless listed in `degraded`.'),
+      .describe('Null if there is none, or if this part is listed in `degraded`.'),
+    rating: z
+      .strictObject({ stars: z.int(), at: z.string() })
+      .nullable()
+      .describe('Null if there is none, or if this part is listed in `degraded`.'),
     isFavorite: z.boolean().nullable().describe('Null only if listed in `degraded`.'),
     degraded: z
       .array(z.enum(CELL_PARTS))
-      .describe('Parts of this cell that are missing, or for `film` possibly out of date. Empty if the cell is complete.'),
+      .describe(
+        'The parts of this cell that are missing or, in the case of `film`, possibly stale. Empty if the cell is complete.',
+      ),
   })
   .meta({ id: 'HomeCell' });
 export type HomeCell = z.output<typeof HomeCell>;
@@ -35,7 +40,7 @@ export const HomeRow = z
     title: z.string(),
     degraded: z
       .boolean()
-      .describe('True if the films of this row were not available: the row shows an earlier answer, or no films.'),
+      .describe('True if the films of this row were not available. The row then shows a cached result, or no films.'),
     cells: z.array(HomeCell),
   })
   .meta({ id: 'HomeRow' });
@@ -43,10 +48,14 @@ export type HomeRow = z.output<typeof HomeRow>;
 
 export const DegradedPart = z
   .strictObject({
-    part: z.enum(PARTS).describe('`rows`: the list of rows; `row`: the films of a row; otherwise a part of a cell.'),
+    part: z
+      .enum(PARTS)
+      .describe('`rows` is the list of rows, and `row` is the films of one row. The other values are parts of a cell.'),
     cause: z.string().nullable().describe('Error code of the failure, or null if unknown.'),
-    earlier: z.boolean().describe('True if an earlier answer is shown instead, false if the part is missing.'),
-    where: z.array(z.string()).describe('The affected rows by id and cells as `row/film`. Empty for the whole page.'),
+    earlier: z.boolean().describe('True if a cached result is shown instead, and false if the part is missing.'),
+    where: z
+      .array(z.string())
+      .describe('The affected rows (by id) and cells (as `row/film`). Empty if the whole page is affected.'),
   })
   .meta({ id: 'HomeDegradedPart' });
 export type DegradedPart = z.output<typeof DegradedPart>;

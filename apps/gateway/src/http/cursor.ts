@@ -12,9 +12,7 @@ import { ANONYMOUS } from '../access/caller.js';
 
 export type PageEnd = NonNullable<ListRequest['after']>;
 
-/**
- * Maximum length in characters. Positions grow when items are moved between neighbours, but the store keeps them well below this.
- */
+/** Maximum length in characters. Moving items makes positions grow, but the store keeps them well below this. */
 export const CURSOR_MAX_LENGTH = 4096;
 
 const VERSION = 1;

@@ -13,7 +13,7 @@ export const CONSISTENCY_HEADER: ParameterObject = {
   in: 'header',
   required: false,
   description:
-    'How many replicas the answer is based on, or `session` (everything this session has seen, from a single replica if possible), or ' +
+    'The number of replicas that must respond, or `session` (at least what this session has seen, from one replica if possible), or ' +
     '`linearizable`. A second level after a comma is the fallback if the first one is unavailable. Without this header, ' +
     'the configured default applies, usually `quorum`. `linearizable` is rejected if the request has a cursor ' +
     'or the store is Cassandra.',
@@ -26,7 +26,7 @@ export const SESSION_TOKEN_HEADER: ParameterObject = {
   in: 'header',
   required: false,
   description:
-    'The `Session-Token` of the last answer to this device, from any gateway. The device then sees its own writes and no older state.',
+    'The `Session-Token` from the last response to this client, from any gateway. The client then reads its own writes and never sees an older state.',
   schema: { type: 'string', maxLength: SESSION_TOKEN_MAX_LENGTH },
 };
 
@@ -34,8 +34,7 @@ export const RETRY_TOKEN_HEADER: ParameterObject = {
   name: 'Retry-Token',
   in: 'header',
   required: false,
-  description:
-    'The `Retry-Token` of the failed attempt. The repeated request, through any gateway, then counts as the same operation.',
+  description: 'The `Retry-Token` of the failed attempt. The retry then counts as the same operation, on any gateway.',
   schema: { type: 'string' },
 };
 
@@ -63,9 +62,9 @@ export const PAGE_HEADERS = { 'Session-Token': text('Send it with the next reque
 export const ANSWER_HEADERS = {
   ...PAGE_HEADERS,
   'Consistency-Achieved': text(
-    '<level>; replicas=<answered>/<copies>; zones=<answered>; versions=<different states found>; and yes or no for: repaired (the ' +
-      'replicas differed and were made equal), hedged (a replica was late, so another was asked), fallback (the second level was used), ' +
-      'token-ahead (no replica has what the session saw before), sloppy (a stand-in replica was counted)',
+    '<level>; replicas=<responded>/<total>; zones=<responded>; versions=<distinct versions found>; and yes or no for: repaired (the ' +
+      'replicas differed and were repaired), hedged (a replica was slow, so another was queried), fallback (the second level was used), ' +
+      'token-ahead (no replica has the state that the session has seen), sloppy (a substitute replica was counted)',
   ),
 };
 
@@ -75,7 +74,7 @@ export const PRIORITY_HEADER: ParameterObject = {
   in: 'header',
   required: false,
   description:
-    'RFC 9218. Urgency 5 to 7 (`u=5`) marks the request as a prefetch. A busy gateway serves prefetches last and refuses them first. ' +
+    'RFC 9218. Urgency 5 to 7 (`u=5`) marks the request as a prefetch. A busy gateway serves prefetches last and rejects them first. ' +
     'Other values have no effect.',
   schema: { type: 'string' },
 };

@@ -22,10 +22,7 @@ export const PROBLEM_SCHEMA: SchemaObject = {
 
 export const PROBLEM_REFERENCE = { $ref: '#/components/schemas/Problem' };
 
-/**
- * Statuses that differ from the usual status of their error code. Any request can get them, because they arise before or outside
- * its route.
- */
+/** Statuses that differ from their error code's usual one. They arise outside the routes, so any request can get them. */
 const OF_HTTP: Readonly<Record<number, string>> = {
   408: 'REQUEST_INVALID: the request did not arrive in time',
   417: 'REQUEST_INVALID: the only supported `Expect` is 100-continue',
@@ -64,7 +61,7 @@ function headersOf(status: number, { headers, isEndpoint }: Route): ResponseObje
     ...(status === 404 && !isWrite && !isEndpoint && ANSWER_HEADERS),
     ...(isWrite && { 'Retry-Token': text('Sent if the outcome of this write, or of the attempt that it retries, is unknown.') }),
     ...(isUncertain && { 'Session-Token': text('Sent if the outcome of the write is unknown.') }),
-    ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, and what is wrong with the token.') }),
+    ...(status === 401 && { 'WWW-Authenticate': text('`Bearer`, with the reason if a token was rejected.') }),
     ...(status === 429 && { 'Retry-After': seconds('Seconds to wait before the next request.') }),
     ...(status === 503 && {
       'Retry-After': seconds('Seconds to wait. Sent with GATEWAY_OVERLOADED, and sometimes with GATEWAY_STARTING.'),

@@ -89,8 +89,8 @@ describe('the OpenAPI description', () => {
     expect(Object.keys(resolve(page.degraded.items).properties)).toEqual(['part', 'cause', 'earlier', 'where']);
     const cell = resolve(resolve(page.rows.items).properties.cells.items).properties;
     expect(Object.keys(cell)).toEqual(['filmId', 'film', 'bookmark', 'rating', 'isFavorite', 'degraded']);
-    expect(JSON.stringify(cell.film)).toContain('Null and listed in `degraded`');
-    expect(JSON.stringify(cell.film)).toContain('Null and not listed: the catalog has no such film');
+    expect(JSON.stringify(cell.film)).toContain('If null and listed in `degraded`');
+    expect(JSON.stringify(cell.film)).toContain('If null and not listed, the film is not in the catalog');
   });
 
   it('describes every error as problem+json with its codes', () => {

@@ -1,6 +1,4 @@
-/**
- * The input types of a route. Custom endpoints use them too, so this file may import only dependencies of the published package.
- */
+/** The input types of a route. Custom endpoints use them, so this file may import only the package's dependencies. */
 import type { z } from 'zod';
 
 /** Strict zod schemas, which validate, type and document the inputs. All are optional. */

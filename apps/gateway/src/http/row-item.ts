@@ -9,10 +9,7 @@ import { requireAccess } from '../access/policy.js';
 import { setAnswerHeaders } from './answer-headers.js';
 import { type Call, consistencyFor } from './request-context.js';
 
-/**
- * Cold; unsubscribing cancels the read. Errors: ACCESS_DENIED, ITEM_NOT_FOUND with the message `missing`, and the service's
- * errors.
- */
+/** Cold; unsubscribing cancels the read. Errors: ACCESS_DENIED, ITEM_NOT_FOUND (message `missing`), and service errors. */
 export function readItem<T, V>(
   row: RowKey,
   filmId: string,

@@ -25,9 +25,7 @@ export function sessionOf(request: FastifyRequest, secrets: readonly SealSecret[
     : openFor(request, (owner) => SessionToken.open(String(token), owner, secrets, memory));
 }
 
-/**
- * Returns the session updated with a reply for the row. Hosted services that do not track sessions reply with an empty `seen`.
- */
+/** Returns the session updated with a reply. Hosted services that do not track sessions reply with an empty `seen`. */
 export function sessionAfter(session: SessionToken, row: RowKey, seen: Uint8Array): SessionToken {
   return seen.length === 0 ? session : session.after(row, seen);
 }

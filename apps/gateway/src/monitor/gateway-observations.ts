@@ -19,9 +19,7 @@ export function gatewayObservations(gateway: GatewaySnapshot): Observation[] {
   return [peers, membership, circuits, overload, rateLimits].flatMap((observe) => observe(gateway));
 }
 
-/**
- * Covers store nodes, seeds and hosted services. Cassandra nodes have no wire connection, so their state comes from the store.
- */
+/** Covers store nodes, seeds and hosted services. Cassandra nodes have no wire connection, so the store reports them. */
 function peers({ store, connections }: GatewaySnapshot): Observation[] {
   const others = store.nodes
     .filter(({ node }) => !connections.has(node))

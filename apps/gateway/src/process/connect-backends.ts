@@ -43,7 +43,7 @@ export function connectBackends({
   const settings = new LiveSettings(localSettings, (version) => settingsEvents.emit('change', version));
   const engine = configuredEngine(configuration, { ...link, ...named }, build, settings);
   settingsEvents.on('change', (version) => {
-    log.info({ settingsVersion: version }, 'following the settings');
+    log.info({ settingsVersion: version }, 'settings applied');
     engine.migration?.settingsChanged();
   });
 

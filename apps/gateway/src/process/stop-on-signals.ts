@@ -23,5 +23,5 @@ export function stopOnSignals(gateway: RunningGateway, drainNoticeMs: number, lo
     drain.onBegin(cancelNotice);
   });
   process.once('SIGINT', () => stop('SIGINT'));
-  process.once('disconnect', () => stop('the supervisor is gone'));
+  process.once('disconnect', () => stop('the supervisor disconnected'));
 }

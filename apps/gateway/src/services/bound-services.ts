@@ -339,10 +339,7 @@ class BoundUserServices implements UserServices {
   }
 }
 
-/**
- * Only the first page of a list can be linearizable. Later pages use a quorum, and the session keeps them at least as recent as
- * the first.
- */
+/** Only the first page can be linearizable. Later pages use a quorum, and the session keeps them at least as recent. */
 function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { after }: PageRequest): ConsistencyOptions {
   const orQuorum = (asked: ConsistencyOptions['level']): ConsistencyOptions['level'] =>
     after !== undefined && asked === 'LINEARIZABLE' ? 'QUORUM' : asked;
@@ -352,6 +349,6 @@ function consistencyOfPage({ level, fallback, seen }: ConsistencyOptions, { afte
 export const latestFirst = (a: Bookmark, b: Bookmark): number => (a.at > b.at ? -1 : a.at < b.at ? 1 : 0);
 
 const noId = (film: string): TriptychError =>
-  new TriptychError('REQUEST_INVALID', `${JSON.stringify(film)} is not the id of a film`);
+  new TriptychError('REQUEST_INVALID', `${JSON.stringify(film)} is not a valid film id`);
 
 const fresh = <T>(value: T): Served<T> => ({ value, degraded: false });

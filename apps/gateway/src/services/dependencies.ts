@@ -43,9 +43,7 @@ export const CIRCUIT_POLICIES: Readonly<Record<DependencyName, CircuitPolicy>> =
 /** Batches a page's lookups into one call per service, unless they are made at different times or exceed the batch size. */
 export const lookupCollapsing: CollapsePolicy = { ...pageLookups, keysMax: LOOKUP_MAX };
 
-/**
- * Returns the policies with their times scaled by the `pageTime` setting, so that the circuits still time out before the pages.
- */
+/** Scales the policies by the `pageTime` setting, so that the circuits still time out before the pages. */
 export function circuitPolicies(settings: {
   readonly current: Pick<Settings, 'pageTime'>;
 }): Readonly<Record<DependencyName, CircuitPolicy>> {

@@ -84,10 +84,7 @@ export interface UserServices {
 }
 
 export interface LatestBookmarks {
-  /**
-   * Most recent first. There may be fewer than `limit` if some were set by an older release, which stored them in a different
-   * order.
-   */
+  /** Most recent first. There may be fewer than `limit` if an older release, which used another order, set some. */
   readonly bookmarks: readonly Bookmark[];
   /** Whether the user has more bookmarks. */
   readonly hasEarlier: boolean;

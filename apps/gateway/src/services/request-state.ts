@@ -25,9 +25,7 @@ export class RequestState {
   readonly startMs: number;
   readonly #lookups = new Map<string, UserLookups>();
   readonly #allowed = new Set<string>();
-  /**
-   * The merged `seen` of all replies, by row. Merging is needed because the last reply to arrive may be older than the others.
-   */
+  /** The `seen` of all replies by row, merged because the last reply to arrive may be older than the others. */
   readonly #seen = new Map<string, Uint8Array>();
   #session: SessionToken;
 

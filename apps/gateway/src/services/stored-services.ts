@@ -1,7 +1,4 @@
-/**
- * The built-in services, which keep their data in the store. The rows service reads the catalog at ONE, because it rarely
- * changes.
- */
+/** The built-in services, backed by the store. The rows service reads the catalog at ONE, because it rarely changes. */
 import type { ZoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import {

@@ -19,7 +19,6 @@ export interface Reply {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly text: string;
-  /** The parsed body. */
   readonly body: any;
 }
 

@@ -2,7 +2,7 @@
 export async function until(condition: () => boolean, withinMs = 5000): Promise<void> {
   const deadlineMs = performance.now() + withinMs;
   while (!condition()) {
-    if (performance.now() > deadlineMs) throw new Error(`waited ${withinMs} ms in vain for ${condition.toString()}`);
+    if (performance.now() > deadlineMs) throw new Error(`timed out after ${withinMs} ms waiting for ${condition.toString()}`);
     await new Promise((resolve) => setTimeout(resolve, 5));
   }
 }

@@ -25,16 +25,11 @@ export type AdmissionPriority = (typeof ADMISSION_PRIORITIES)[number];
 export interface LinePolicy {
   /** Maximum number of waiting callers, >= 0. */
   readonly length: number;
-  /**
-   * Maximum length of a standing queue, at most `length`. Further callers would only time out, so it is cheaper to reject them at
-   * once.
-   */
+  /** Maximum length of a standing queue, at most `length`. Rejecting further callers is cheaper than timing them out. */
   readonly standingLength: number;
   /** Maximum wait in a new queue, in ms. A queue that has existed for longer than this is standing. */
   readonly burstWaitMs: number;
-  /**
-   * Maximum wait in a standing queue, in ms, at most `burstWaitMs`. A queue stops standing once it has been empty for this long.
-   */
+  /** Maximum wait in a standing queue, at most `burstWaitMs`. A queue stops standing after being empty for this long. */
   readonly standingWaitMs: number;
 }
 
@@ -85,7 +80,7 @@ export class AdmissionQueue {
   ) {
     assert(
       isCount(policy.lowerEvery) && policy.lowerEvery >= 2,
-      `lowerEvery must be an integer of at least 2, is ${policy.lowerEvery}`,
+      `lowerEvery must be an integer of at least 2, got ${policy.lowerEvery}`,
     );
     this.#limit = new ConcurrencyLimit(policy.limit, clock);
     const line = (priority: AdmissionPriority): Line => new Line(policy.lines[priority], clock);
@@ -93,9 +88,7 @@ export class AdmissionQueue {
     this.#lines = ADMISSION_PRIORITIES.map((priority) => this.#lineOf[priority]);
   }
 
-  /**
-   * Returns whether a new caller would be rejected immediately, so that the gateway can reject a request before doing any work.
-   */
+  /** Returns whether a new caller would be rejected, so that the gateway can reject a request before doing any work. */
   isFull(priority: AdmissionPriority): boolean {
     const line = this.#lineOf[priority];
     return !this.#isFreeFor(line) && line.isFull(this.clock.monotonicMs());
@@ -164,9 +157,7 @@ export class AdmissionQueue {
     visit.answer(null);
   }
 
-  /**
-   * Gives free permits to waiting callers. Their callbacks may re-enter this method, in which case the outer call does the work.
-   */
+  /** Gives free permits to waiting callers. If their callbacks re-enter this method, the outer call does the work. */
   #admitWaiting(): void {
     if (this.#isAdmitting || !this.#isAnybodyWaiting()) return;
     this.#isAdmitting = true;
@@ -260,7 +251,7 @@ class Line {
     private readonly clock: Clock,
   ) {
     const { length, standingLength, burstWaitMs, standingWaitMs } = policy;
-    assert(length === 0 || isCount(length), `length must be an integer of 0 or more, is ${length}`);
+    assert(length === 0 || isCount(length), `length must be an integer of 0 or more, got ${length}`);
     assert(
       standingLength <= length && (standingLength === 0 || isCount(standingLength)),
       'standingLength must be an integer from 0 to length',
@@ -280,10 +271,7 @@ class Line {
     return this.#visits.youngest as Visit | null;
   }
 
-  /**
-   * Returns whether the queue has outlasted a burst. Briefly emptying does not reset it, because one event loop turn can end many
-   * requests.
-   */
+  /** Whether the queue has outlasted a burst. Brief gaps are ignored, because one event loop turn can end many requests. */
   isStanding(nowMs: number): boolean {
     return this.waiting > 0 && nowMs - this.#formedMs > this.policy.burstWaitMs;
   }

@@ -58,9 +58,7 @@ export interface LimitSample {
   readonly isDropped: boolean;
 }
 
-/**
- * The limit is divided by this during a baseline measurement. Any window with such low concurrency also counts as a measurement.
- */
+/** Divides the limit during a baseline measurement. Any window with such low concurrency also measures the baseline. */
 const MEASURE_DIVISOR = 4;
 /** A measurement that takes longer is abandoned, because an idle period will give a better one. */
 const MEASURE_MAX_MS = 1_000;
@@ -81,14 +79,14 @@ export class ConcurrencyLimit {
   ) {
     const { initial, min, max } = policy;
     assertCounts({ min, max });
-    assert(min <= max, `min must be at most max, is ${min}`);
-    assert(1 <= initial && initial <= max, `initial must be from 1 to max, is ${initial}`);
+    assert(min <= max, `min must be at most max, got ${min}`);
+    assert(1 <= initial && initial <= max, `initial must be from 1 to max, got ${initial}`);
     assertDurations({ windowMs: policy.windowMs, measureEveryMs: policy.measureEveryMs });
     assertCounts({ windowSamples: policy.windowSamples });
     assertRates({ smoothing: policy.smoothing, dropShare: policy.dropShare });
-    assert(policy.tolerance >= 1, `tolerance must be at least 1, is ${policy.tolerance}`);
-    assert(policy.toleratedMs >= 0, `toleratedMs must be 0 or more, is ${policy.toleratedMs}`);
-    assert(policy.baselineMaxMs > 0, `baselineMaxMs must be > 0, is ${policy.baselineMaxMs}`);
+    assert(policy.tolerance >= 1, `tolerance must be at least 1, got ${policy.tolerance}`);
+    assert(policy.toleratedMs >= 0, `toleratedMs must be 0 or more, got ${policy.toleratedMs}`);
+    assert(policy.baselineMaxMs > 0, `baselineMaxMs must be > 0, got ${policy.baselineMaxMs}`);
     this.#limit = initial;
     this.#window = new Window(clock.monotonicMs());
     this.#nextMeasureWallMs = this.#momentAfter(clock.wallMs());

@@ -9,10 +9,7 @@ import { assertCounts, assertDurations, isCount } from '../circuit-policy.js';
 import { TimeoutQueue, type TimedCall } from '../timeout-queue.js';
 
 export interface BulkheadPolicy {
-  /**
-   * Maximum number of concurrent calls (slots), >= 1. Keep it within the capacity of the inner circuit, or the circuit rejects
-   * calls first.
-   */
+  /** Maximum concurrent calls (slots), >= 1. If it exceeds the inner circuit's capacity, the circuit rejects calls first. */
   readonly capacity: number;
   /** Maximum number of callers that wait for a slot, >= 0. */
   readonly queueLength: number;
@@ -45,7 +42,7 @@ export class Bulkhead {
   ) {
     const { capacity, queueLength, queueWaitMs } = policy;
     assertCounts({ capacity });
-    assert(queueLength === 0 || isCount(queueLength), `queueLength must be an integer of 0 or more, is ${queueLength}`);
+    assert(queueLength === 0 || isCount(queueLength), `queueLength must be an integer of 0 or more, got ${queueLength}`);
     assertDurations({ queueWaitMs });
     this.queue = new TimeoutQueue(clock);
   }
@@ -101,10 +98,7 @@ export class Bulkhead {
     call.begin();
   }
 
-  /**
-   * Fills free slots from the queue. A call that ends synchronously re-enters this method, in which case the outer call does the
-   * work.
-   */
+  /** Fills free slots from the queue. If a synchronous call re-enters this method, the outer call does the work. */
   #admitWaiting(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

@@ -58,7 +58,7 @@ export class Collapser<K extends string | number, V> {
     private readonly batchCall: BatchCall<K, V>,
     private readonly groupOf: (context: CallContext) => string = ({ principal }) => `${principal.kind}/${principal.name}`,
   ) {
-    assert(policy.windowMs === 0 || isDuration(policy.windowMs), `windowMs must be 0 or a duration, is ${policy.windowMs}`);
+    assert(policy.windowMs === 0 || isDuration(policy.windowMs), `windowMs must be 0 or a duration, got ${policy.windowMs}`);
     assertCounts({ keysMax: policy.keysMax });
   }
 
@@ -79,10 +79,7 @@ export class Collapser<K extends string | number, V> {
     });
   }
 
-  /**
-   * Looks up several keys, and emits one array of their values in order. Much cheaper than one `load` per key. Fails with the
-   * first error.
-   */
+  /** Emits the values of all keys in order, or fails with the first error. Much cheaper than one `load` per key. */
   loadAll(keys: readonly K[], context: CallContext): Observable<readonly V[]> {
     return new Observable<readonly V[]>((subscriber) => {
       const values = new Array<V>(keys.length);
@@ -220,10 +217,7 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     }
   }
 
-  /**
-   * Removes and returns the callers that are waiting for `key`. If they were the last, the call is torn down before they are
-   * notified.
-   */
+  /** Removes and returns the callers of `key`. If they were the last, the call is torn down before they are notified. */
   #take(key: K): Iterable<Caller<K, V>> {
     const callers = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);

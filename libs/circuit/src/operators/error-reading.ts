@@ -9,26 +9,18 @@ export function mayHaveApplied(error: unknown): boolean {
   return !(error instanceof TriptychError) || error.applied === 'unknown';
 }
 
-/**
- * Returns whether the dependency failed, so that a retry may help. Rejections, caller mistakes and invariant violations are not
- * retried.
- */
+/** Returns whether a retry may help. Rejections, caller mistakes and invariant violations are not retried. */
 export function isTransient(error: unknown): boolean {
   if (error instanceof InvariantViolation) return false;
   return !(error instanceof TriptychError) || error.breaker === 'counts';
 }
 
-/**
- * Returns whether the dependency failed or rejected the call, so that a fallback applies. Caller mistakes and invariant
- * violations are not hidden.
- */
+/** Returns whether the dependency failed or rejected the call. Fallbacks must not hide caller mistakes or bugs. */
 export function isUnavailable(error: unknown): boolean {
   return isTransient(error) || (error instanceof TriptychError && error.about !== 'request');
 }
 
-/**
- * Chooses which of two attempts' errors to report. The later error wins, unless only the earlier attempt may have taken effect.
- */
+/** Chooses which attempt's error to report: the later one, unless only the earlier attempt may have taken effect. */
 export function keepDoubt(earlier: unknown, later: unknown): unknown {
   return mayHaveApplied(earlier) && !mayHaveApplied(later) ? earlier : later;
 }

@@ -35,7 +35,7 @@ export class ExtraLoadBudget {
   /** @throws InvariantViolation on an invalid policy */
   constructor(readonly policy: ExtraLoadPolicy) {
     const { perCall, burst } = policy;
-    assert(perCall >= SMALLEST_SHARE && perCall <= 1, `perCall must be in [0.000001, 1], is ${perCall}`);
+    assert(perCall >= SMALLEST_SHARE && perCall <= 1, `perCall must be in [0.000001, 1], got ${perCall}`);
     assertCounts({ burst });
     this.#saved = new TokenBucket({ perRequest: perCall, burst });
   }

@@ -24,7 +24,7 @@ export class LastAnswers<K, T> {
     private readonly clock: Clock,
   ) {
     assertCounts({ entriesMax: policy.entriesMax });
-    assert(policy.ageMaxMs > 0, `ageMaxMs must be > 0, is ${policy.ageMaxMs}`);
+    assert(policy.ageMaxMs > 0, `ageMaxMs must be > 0, got ${policy.ageMaxMs}`);
   }
 
   get size(): number {

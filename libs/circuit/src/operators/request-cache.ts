@@ -59,10 +59,7 @@ export class RequestCache<K> {
     this.#forgotten.next();
   }
 
-  /**
-   * Clears the cache at the end of the request, and tears down calls without subscribers. Nothing else ends an endless call
-   * without a deadline.
-   */
+  /** Ends the request, and tears down calls without subscribers. Nothing else stops such a call if it is endless. */
   clear(): void {
     this.#answers.clear();
     this.#forgotten.next();
@@ -128,7 +125,7 @@ class CachedCall<T> extends Subscription implements Observer<T> {
   next(value: T): void {
     if (this.closed) return;
     if (++this.#values <= this.valuesMax) this.destination.next(value);
-    else this.error(new InvariantViolation(`a request cache got a stream of more than ${this.valuesMax} values`));
+    else this.error(new InvariantViolation(`a request cache received a stream of more than ${this.valuesMax} values`));
   }
 
   error(error: unknown): void {

@@ -12,10 +12,7 @@ export type Served<T> =
   /** A value from the fallback. `cause` is the error of the original call. */
   | { readonly value: T; readonly degraded: true; readonly cause: unknown };
 
-/**
- * For example, `() => of(value)`, another call, or `() => answers.recall(key)`. It must be fast, because the call's deadline does
- * not apply.
- */
+/** For example, `() => of(value)` or `() => answers.recall(key)`. It must be fast: the call's deadline does not apply. */
 export type Fallback<T> = (cause: unknown) => Observable<T>;
 
 /**

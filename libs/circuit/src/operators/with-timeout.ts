@@ -45,7 +45,7 @@ export function withDeadline<T>(clock: Clock, deadlineMs: number): MonoTypeOpera
 
 /** @param lateMs time since the deadline, ms */
 export function deadlineError(lateMs: number): TriptychError {
-  return new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before there was an answer', { lateMs });
+  return new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before a response arrived', { lateMs });
 }
 
 class CallWithTimeout<T> extends Subscription implements Observer<T> {

@@ -19,10 +19,7 @@ import { withDeadline } from '../operators/with-timeout.js';
 import { opossumCircuit } from '../opossum-circuit.js';
 import { ownCircuit } from '../own-circuit.js';
 
-/**
- * CPU time per call, in microseconds (user and system, all threads). Each value is the minimum of all rounds, to exclude
- * unrelated load.
- */
+/** CPU microseconds per call (user and system, all threads). The minimum of all rounds excludes unrelated load. */
 export interface CircuitBenchResult {
   /** An asynchronous response, as over a network, which sets and clears a timeout. */
   readonly later: { readonly bare: number; readonly own: number; readonly opossum: number };

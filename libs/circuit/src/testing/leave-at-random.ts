@@ -1,6 +1,4 @@
-/**
- * For leak tests. Callers unsubscribe at random before, during and after the response, while the dependency fails occasionally.
- */
+/** For leak tests: callers unsubscribe before, during and after the response, and the dependency sometimes fails. */
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { SeededRandom } from '@app/time';

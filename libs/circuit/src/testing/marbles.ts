@@ -1,7 +1,4 @@
-/**
- * Marble tests for operators that take a `Clock`, with any test runner. The RxJS TestScheduler drives the clock, at one
- * millisecond per character.
- */
+/** Marble tests for operators that take a `Clock`, with any test runner. Each character is one millisecond. */
 import { deepEqual } from 'node:assert/strict';
 import { TestScheduler, type RunHelpers } from 'rxjs/testing';
 import type { Clock } from '@app/time';

@@ -17,9 +17,7 @@ import type { WireClient } from '@app/wire';
 import { openEnvelope } from './reply-envelope.js';
 import type { ServiceDeclaration } from './service-declaration.js';
 
-/**
- * If the host lacks the method, for example because it runs an older release, that is a server error rather than a client error.
- */
+/** A host that lacks the method, such as an older release, is a server error rather than a client error. */
 function notHosted(error: unknown): never {
   if (!(error instanceof TriptychError) || error.code !== 'ROUTE_UNKNOWN') throw error;
   throw new TriptychError('WIRE_UNREACHABLE', error.message, error.details, { cause: error });

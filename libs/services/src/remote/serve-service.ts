@@ -36,7 +36,7 @@ export function serveService<S>({ name, methods }: ServiceDeclaration<S>, servic
     const isStream = methods[method] === 'stream';
     server.handle(`${name}.${method}`, (request, context, peer) => {
       if (peer.role === BACKUP_ROLE)
-        throw new TriptychError('ACCESS_DENIED', 'Processes that make backups may not send this message.', { role: peer.role });
+        throw new TriptychError('ACCESS_DENIED', 'Backup processes may not send this message.', { role: peer.role });
       return inEnvelopes(
         isStream ? call(request, context) : onlyReply(call(request, withTimeToReply(context, clock)), `${name}.${method}`),
       );
@@ -49,10 +49,7 @@ function withTimeToReply(context: CallContext, clock: Clock): CallContext {
   return { ...context, deadlineMs: context.deadlineMs - Math.max(0, Math.min(REPLY_TIME_MS, leftMs * REPLY_TIME_SHARE)) };
 }
 
-/**
- * Enforces exactly one reply, which callers rely on. A service might emit a cached and then a fresh value, emit nothing, or never
- * complete.
- */
+/** Callers rely on exactly one reply, but a service might emit several values, emit none, or never complete. */
 const onlyReply = (answer$: Observable<unknown>, method: string): Observable<unknown> =>
   answer$.pipe(
     take(1),

@@ -1,7 +1,4 @@
-/**
- * Describes a service for remote use: its name and the kind of each method. remote-service.ts and serve-service.ts derive client and server
- * from it.
- */
+/** Declares a service's name and methods. remote-service.ts and serve-service.ts derive the client and server from it. */
 import type { BookmarksService, RatingsService } from '../film-marks.js';
 import type { FavoritesService } from '../favorites-service.js';
 import type { FilmsService } from '../films-service.js';

@@ -13,9 +13,7 @@ import type { Clock } from '@app/time';
 import type { FilmsService } from '../films-service.js';
 import { readInPages } from '../read-in-pages.js';
 
-/**
- * Returns a slug such as `romantic-comedy`, or null if the genre is missing or unknown. Cached genres are returned synchronously.
- */
+/** Returns a slug such as `romantic-comedy`, or null if there is no known genre. Cached results are synchronous. */
 export type GenreOf = (film: string, context: CallContext) => string | null | Observable<string | null>;
 
 export interface GenreLookup {

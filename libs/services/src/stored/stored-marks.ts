@@ -68,10 +68,7 @@ export function storedMarks<Mark>(listStore: MarkStore, kind: MarkKind<Mark>): F
       context,
     );
   };
-  /**
-   * Truncates a `fromEnd` page at the first mark from an older release, because more recent marks may precede that one in the
-   * row.
-   */
+  /** Truncates a `fromEnd` page at the first mark from an older release, because newer marks may precede it in the row. */
   const listInOrder: MarkStore['list'] = (request, context) =>
     listStore.list(request, context).pipe(
       map((reply) => {

@@ -32,9 +32,7 @@ const FAVORITES_TIME_SHARE = 0.5;
 
 const TOP_RATED_ROW: FilmRow = { id: 'top-rated', title: 'Top rated' };
 const GENRE_ROWS: readonly FilmRow[] = GENRES.map(({ slug, title }) => ({ id: `genre.${slug}`, title }));
-/**
- * The id prefix of rows that depend on favorites. `missing` contains the bare prefix if the favorites themselves are unavailable.
- */
+/** The id prefix of rows that depend on favorites. `missing` has the bare prefix if the favorites are unavailable. */
 const BECAUSE = 'because';
 
 interface Because {
@@ -109,14 +107,14 @@ export function storedRows({ films, favorites, clock }: StoredRowsOptions): Rows
   return {
     rows: ({ user, limit }, context) =>
       defer(() => {
-        refuseLimit(limit, ROWS_MAX);
+        checkLimit(limit, ROWS_MAX);
         return becauseRows(user, context).pipe(
           map(({ rows, missing }) => ({ rows: [TOP_RATED_ROW, ...rows, ...GENRE_ROWS].slice(0, limit), missing })),
         );
       }).pipe(withDeadline(clock, context.deadlineMs)),
     films: ({ row, limit }, context) =>
       defer(() => {
-        refuseLimit(limit, FILMS_MAX);
+        checkLimit(limit, FILMS_MAX);
         return filmsOf(row, context).pipe(map((listed) => ({ films: listed.slice(0, limit).map(({ id }) => id) })));
       }).pipe(withDeadline(clock, context.deadlineMs)),
   };
@@ -138,7 +136,7 @@ const missingIfUnavailable = (missing: readonly string[]) =>
     return of({ rows: [], missing });
   });
 
-function refuseLimit(limit: number, max: number): void {
+function checkLimit(limit: number, max: number): void {
   if (Number.isInteger(limit) && limit >= 1 && limit <= max) return;
   throw new TriptychError('REQUEST_INVALID', `limit must be from 1 to ${max}, not ${limit}`, { max });
 }

@@ -1,6 +1,4 @@
-/**
- * The end of 9999, the last four-digit year. Timestamps are clamped to it, so that a wrong clock cannot make a list unreadable.
- */
+/** The end of 9999, the last four-digit year. Clamping to it keeps a wrong clock from making a list unreadable. */
 const LAST_MS = 253_402_300_799_999;
 const HOUR_MS = 3_600_000;
 
