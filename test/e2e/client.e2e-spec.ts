@@ -32,9 +32,9 @@ beforeAll(async () => {
   gateways = ['a', 'b', 'c'].map((zone) => cluster.gateway(zone));
 });
 
-it('the first example of docs/CLIENT.md adds a film and shows the list', async () => {
+it('the first example of docs/use/client.md adds a film and shows the list', async () => {
   const folder = mkdtempSync(path.join(tmpdir(), 'triptych-example-'));
-  const example = /```js\n([^]*?)```/.exec(readFileSync('docs/CLIENT.md', 'utf8'))![1]!;
+  const example = /```js\n([^]*?)```/.exec(readFileSync('docs/use/client.md', 'utf8'))![1]!;
   expect(example.trim().split('\n').length).toBeLessThanOrEqual(10);
   copyFileSync(BUNDLE, path.join(folder, 'client.js'));
   writeFileSync(path.join(folder, 'package.json'), '{"type":"module"}');

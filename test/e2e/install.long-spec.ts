@@ -14,9 +14,9 @@ const INSTALL_MS = 60_000;
 const START_MS = 90_000;
 const NAME = '@triptych-queue/triptych';
 
-/** The first example of a library in docs/LIBRARIES.md. */
+/** The first example of a library in docs/extend/libraries.md. */
 const exampleOf = (library: string): string =>
-  new RegExp(`^## ${library}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync('docs/LIBRARIES.md', 'utf8'))![1]!;
+  new RegExp(`^## ${library}\\n[^]*?\`\`\`ts\\n([^]*?)\`\`\``, 'm').exec(readFileSync('docs/extend/libraries.md', 'utf8'))![1]!;
 
 let installed: InstalledPackage;
 beforeAll(async () => void (installed = await installPackage()));
@@ -58,7 +58,7 @@ it.each([
   ['Store', 'milk: two litres\n'],
   ['Circuit', 'films: closed > open\n'],
 ])(
-  'has the library %s: its example in docs/LIBRARIES.md compiles and runs, and an older Node is told what it needs',
+  'has the library %s: its example in docs/extend/libraries.md compiles and runs, and an older Node is told what it needs',
   async (library, printed) => {
     installed.write(`${library}.ts`, exampleOf(library));
     await installed.compile(`${library}.ts`);
@@ -88,7 +88,7 @@ it('runs a cluster that a program uses through two zones, with a service and an 
   await installed.run('npx', 'triptych', 'new', 'endpoint', 'top-films');
   await installed.compile('endpoints/top-films.mts');
   expect(await installed.run('npx', 'triptych', 'node', '--test', 'endpoints/top-films.test.mts')).toMatch(/^. pass 1$/m);
-  installed.write('endpoints/next-film.ts', exampleOf('Gateway'));
+  installed.write('endpoints/next-film.ts', /```ts\n([^]*?)```/.exec(readFileSync('docs/extend/gateway.md', 'utf8'))![1]!);
   await installed.compile('endpoints/next-film.ts');
   const cluster = installed.start(
     { TRIPTYCH_SERVICES: `rows=127.0.0.1:${port}`, TRIPTYCH_ENDPOINTS: 'endpoints' },

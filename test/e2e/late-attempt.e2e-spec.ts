@@ -1,5 +1,5 @@
 /**
- * One operation, many attempts (docs/row-model.md), with real processes. A coordinator fails after writing an operation to its own disk,
+ * One operation, many attempts (docs/internals/row-model.md), with real processes. A coordinator fails after writing an operation to its own disk,
  * before the other replicas receive it. The device retries the same operation elsewhere and makes further changes. When the coordinator
  * returns with the old write, it must undo none of them.
  *

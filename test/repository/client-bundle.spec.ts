@@ -43,8 +43,8 @@ describe('the bundle of the device client', () => {
   });
 });
 
-it('the examples of docs/CLIENT.md run in Chromium 68 as they are', () => {
-  const examples = [...readSource('docs/CLIENT.md').text.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code!);
+it('the examples of docs/use/client.md run in Chromium 68 as they are', () => {
+  const examples = [...readSource('docs/use/client.md').text.matchAll(/```js\n([^]*?)```/g)].map(([, code]) => code!);
   expect(examples.length).toBeGreaterThanOrEqual(2);
   // A module may use `await` outside of functions since version 89.
   for (const code of examples) expect([code, isEs2018(code), /\bawait\b/.test(code)]).toEqual([code, true, false]);

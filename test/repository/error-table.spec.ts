@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { disagreements, readErrorTable, type ErrorRow } from './error-table.js';
 import { readSource } from './source-tree.js';
 
-const document = readSource('docs/ERRORS.md').text;
+const document = readSource('docs/use/errors.md').text;
 const code = Object.fromEntries(
   Object.entries(ERRORS).map(([name, facts]): [string, ErrorRow] => [
     name,
@@ -12,7 +12,7 @@ const code = Object.fromEntries(
   ]),
 );
 
-describe('docs/ERRORS.md', () => {
+describe('docs/use/errors.md', () => {
   it('has exactly one row for every error code, with the same facts as the source', () => {
     expect(readErrorTable(document).rows.size).toBe(Object.keys(ERRORS).length);
     expect(disagreements(document, code)).toEqual([]);

@@ -86,7 +86,7 @@ const ROW_ENDS = '<!-- end of run -->';
  * Replaces the results of the last recorded run in a page.
  * @throws Error if the page lacks the markers around them
  */
-export function recordRun(figures: RunFigures, page = 'docs/TESTING.md'): void {
+export function recordRun(figures: RunFigures, page = 'docs/internals/testing.md'): void {
   const text = readFileSync(page, 'utf8');
   const [begin, end] = [text.indexOf(ROW_BEGINS), text.indexOf(ROW_ENDS)];
   if (begin < 0 || end < begin) throw new Error(`${page} lacks the markers between which the figures of a run belong`);

@@ -11,7 +11,7 @@ describe('a policy', () => {
     expect(Object.isFrozen(preset) && Object.isFrozen(preset.window)).toBe(true);
   });
 
-  it('can be overridden field by field, as docs/CIRCUITS.md shows', () => {
+  it('can be overridden field by field, as docs/extend/circuits.md shows', () => {
     expect(() => assertPolicy({ ...serviceRead, timeoutMs: 500 })).not.toThrow();
   });
 

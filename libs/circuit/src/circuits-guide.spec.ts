@@ -1,4 +1,4 @@
-/** docs/CIRCUITS.md: its code is quoted from this file, and its tables match the presets. */
+/** docs/extend/circuits.md: its code is quoted from this file, and its tables match the presets. */
 import { readFileSync } from 'node:fs';
 import {
   briefRetry,
@@ -36,7 +36,8 @@ import { Diary } from './testing/fake-call.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
-const guide = textOf('docs/CIRCUITS.md');
+const guide =
+  textOf('docs/extend/circuits.md') + textOf('docs/internals/unpublished-modules.md').split('## Circuit breakers in Nest')[1]!;
 const DOWN = new TriptychError('WIRE_UNREACHABLE', 'the service is down');
 
 interface Film {
@@ -51,7 +52,7 @@ class FilmsService {
 @Module({ imports: [CircuitModule.forRoot({ policies: { films: serviceRead }, machine: 'opossum' })], providers: [FilmsService] })
 class FilmsModule {}
 
-describe('docs/CIRCUITS.md', () => {
+describe('docs/extend/circuits.md', () => {
   it('puts a circuit around a service, which opens when the service fails', () => {
     const log = (line: string): void => void lines.push(line);
     const lines: string[] = [];
@@ -170,7 +171,14 @@ describe('docs/CIRCUITS.md', () => {
   });
 
   it('lists the settings of the other presets', () => {
-    const presets: Record<string, object> = { shortLine, briefRetry, lateHedge, tenPercentMore, pageLookups, perRequest };
+    const presets: Record<string, object> = {
+      shortLine,
+      briefRetry,
+      lateHedge,
+      tenPercentMore,
+      pageLookups,
+      RequestCache: perRequest,
+    };
     const rows = [...guide.matchAll(/^\| `(\w+)` \| `(\w+: [^`]+)` \|$/gm)];
     expect(rows.map(([, name]) => name)).toEqual(Object.keys(presets));
     for (const [, name, settings] of rows)

@@ -190,7 +190,7 @@ export interface SimilarFilms {
   readonly degraded: boolean;
 }
 
-/** docs/ERRORS.md describes each of them. */
+/** docs/use/errors.md describes each of them. */
 export type ErrorCode =
   | 'REQUEST_INVALID'
   | 'LEVEL_UNKNOWN'

@@ -18,7 +18,7 @@ import type { Activity } from './status.js';
 import type { StatusBoard } from './status-board.js';
 import { turnsByPath } from './turns.js';
 
-/** docs/API.md#consistency describes them. */
+/** docs/use/consistency.md describes them. */
 export type ConsistencyLevel = 'one' | 'two' | 'quorum' | 'all' | 'session' | 'linearizable';
 
 /** Options of every call. */

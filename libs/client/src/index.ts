@@ -1,4 +1,4 @@
-/** The device client: docs/CLIENT.md. */
+/** The device client: docs/use/client.md. */
 import { type Client, clientOver, type ClientOptions } from './client.js';
 import { platformPorts } from './platform-ports.js';
 

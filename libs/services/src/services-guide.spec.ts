@@ -1,4 +1,4 @@
-/** docs/SERVICES.md: its code is quoted from this file and from examples/rows-service.ts, which an end-to-end test runs. */
+/** docs/extend/services.md: its code is quoted from this file and from examples/rows-service.ts, which an end-to-end test runs. */
 import { readFileSync } from 'node:fs';
 import {
   defineService,
@@ -23,7 +23,7 @@ import { identityOf, SimWire } from '../../wire/src/testing/sim-wire.js';
 
 const ROOT = new URL('../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
-const guide = textOf('docs/SERVICES.md');
+const guide = textOf('docs/extend/services.md') + textOf('docs/internals/unpublished-modules.md');
 
 const contextOf = (clock: SimClock): CallContext => {
   return {
@@ -49,7 +49,7 @@ const trailers: TrailersService = {
     }),
 };
 
-describe('docs/SERVICES.md', () => {
+describe('docs/extend/services.md', () => {
   it('creates the stored services', () => {
     const clock = new SimClock();
     const store = new MemoryListStore(clock);

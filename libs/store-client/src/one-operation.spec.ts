@@ -1,5 +1,5 @@
 /**
- * One operation, many attempts (docs/row-model.md), as the client sees it. Every call follows a random script, and callers leave at random.
+ * One operation, many attempts (docs/internals/row-model.md), as the client sees it. Every call follows a random script, and callers leave at random.
  * Then the test checks what was sent and what took effect.
  */
 import fc from 'fast-check';

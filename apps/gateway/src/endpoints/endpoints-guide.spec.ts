@@ -5,14 +5,14 @@ import { HomePage } from '../home/home-view.js';
 const ROOT = new URL('../../../../', import.meta.url);
 const textOf = (path: string): string => readFileSync(new URL(path, ROOT), 'utf8');
 
-const guide = textOf('docs/ENDPOINTS.md');
+const guide = textOf('docs/extend/endpoints.md');
 const blocks = [...guide.matchAll(/^```(\w*)\n(.*?)^```$/gms)].map(([, language, text]) => ({
   language: language!,
   text: text!,
 }));
 
 /** Every code block of the guide names a source file and is a literal part of it. */
-describe('docs/ENDPOINTS.md', () => {
+describe('docs/extend/endpoints.md', () => {
   const code = blocks.filter(({ language }) => language === 'ts');
 
   it('has only code blocks that are checked here', () => {

@@ -1,4 +1,4 @@
-/** The example of docs/ENDPOINTS.md. */
+/** The example of docs/extend/endpoints.md. */
 import { aFilm, FakeServices } from '@app/services/testing';
 import { map } from 'rxjs';
 import { expect, it } from 'vitest';

@@ -1,5 +1,5 @@
 /**
- * What an answer allows, as docs/ERRORS.md has it. The code decides. Without one, the answer is not a gateway's but that of a load
+ * What an answer allows, as docs/use/errors.md has it. The code decides. Without one, the answer is not a gateway's but that of a load
  * balancer, a proxy or a hotel's login page: then the status decides, and another gateway is worth a try.
  */
 import type { HttpResult } from './ports.js';

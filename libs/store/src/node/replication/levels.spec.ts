@@ -1,6 +1,6 @@
 /**
  * What each level promises beyond a quorum, over a simulated cluster: sessions that never go back, and linearizable reads and writes, with
- * the schedules that break them without one of the rules (docs/row-model.md). Replicas a1, b1, c1; W = R = 2.
+ * the schedules that break them without one of the rules (docs/internals/row-model.md). Replicas a1, b1, c1; W = R = 2.
  */
 import { describe, expect, it } from 'vitest';
 import {
