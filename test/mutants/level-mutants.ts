@@ -81,9 +81,8 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'linearizable-write-dated-by-the-clock',
     breaks: 'F16: an operation that follows another in real time has a later date',
     file: PREPARATION,
-    find: 'const date = readsItemFirst(terms)\n      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n      : asked;',
-    replace:
-      'const date =\n      pending === null ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER))) : asked;',
+    find: 'const date = readsItemFirst(terms)',
+    replace: 'const date = pending === null',
     foundBy: 'libs/store/src/node/replication/levels.spec.ts',
   },
   {
@@ -98,10 +97,17 @@ export const LEVEL_MUTANTS: readonly Mutant[] = [
     name: 'set-dated-by-the-clock',
     breaks: 'F20: a set value has a later date than the one it overwrites, or an older value could reappear',
     file: PREPARATION,
-    find: 'const date = readsItemFirst(terms)\n      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n      : asked;',
-    replace:
-      "const date =\n      terms.level === 'LINEARIZABLE'\n        ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))\n        : asked;",
+    find: 'const date = readsItemFirst(terms)',
+    replace: "const date = terms.level === 'LINEARIZABLE'",
     foundBy: 'test/simulation/scenarios.spec.ts',
+  },
+  {
+    name: 'set-dated-before-its-pending-write',
+    breaks: 'F20: a set value has a later date than a pending write that it supersedes, or an older value could reappear',
+    file: PREPARATION,
+    find: '...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])',
+    replace: '...[]',
+    foundBy: 'libs/store/src/node/replication/set-value.spec.ts',
   },
   {
     name: 'set-keeps-what-is-there',

@@ -75,4 +75,9 @@ export const PAST_SEEDS: readonly { readonly seed: number; readonly found: strin
     isErratic: true,
     found: 'after a restore, the simulator recorded an unfinished write as beginning at its retry',
   },
+  {
+    seed: 3009522,
+    isErratic: true,
+    found: 'a value was dated before the pending write that it superseded, so an older value returned',
+  },
 ];

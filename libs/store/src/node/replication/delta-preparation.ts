@@ -116,8 +116,11 @@ export class DeltaPreparation {
     const named = operation.kind === 'add' && request.writtenAtMs !== undefined ? readingAt(request.writtenAtMs) : reading;
     // A supplied timestamp may come from a machine whose clock is ahead.
     const asked = hlc.observe(named, clock.wallMs()) ? named : reading;
+    // A write must also be later than the pending writes that it supersedes. Otherwise, a value that lost to one of them would
+    // win again when this write arrives.
+    const superseded = [...versions.map((held) => held.hlc), ...(isPending ? [terms.seen.hlc, pending.delta?.hlc ?? 0] : [])];
     const date = readsItemFirst(terms)
-      ? Math.max(asked, ...versions.map((held) => Math.min(held.hlc + 1, Number.MAX_SAFE_INTEGER)))
+      ? Math.max(asked, ...superseded.map((earlier) => Math.min(earlier + 1, Number.MAX_SAFE_INTEGER)))
       : asked;
     const delta: Delta = { item, dot, hlc: date, supersedes: dots, version };
     return { delta, item: resultOf(delta, shown) };

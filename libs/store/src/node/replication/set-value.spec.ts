@@ -78,6 +78,19 @@ describe('[L10] a table whose adds set a value', () => {
     expect(valuesAt(cluster, 'ONE')).toEqual(['new', 'new', 'new']);
   });
 
+  it('[F20] a set is dated after a pending write that it supersedes, even if no replica has seen that write', () => {
+    const cluster = testCluster({ settings: LATEST });
+    cluster.skew('a1', HOUR_MS);
+    const pending = ended(cluster, cluster.prepare('ann', 'x', addOf({ value: 'pending' }), { via: 'a1' })).delta!;
+    const last = ended(cluster, cluster.prepare('ann', 'x', addOf({ value: 'last' }), { via: 'b1', pending })).delta!;
+    cluster.advance(1_000);
+    set(cluster, 'other', 'c1');
+    ended(cluster, cluster.commit('ann', pending, { via: 'a1' }));
+    expect(valuesAt(cluster, 'QUORUM')).toEqual(['pending', 'pending', 'pending']);
+    ended(cluster, cluster.commit('ann', last, { via: 'b1' }));
+    expect(valuesAt(cluster, 'QUORUM')).toEqual(['last', 'last', 'last']);
+  });
+
   it('[F20] a set is dated after what it overwrites, so an older value hidden by that does not reappear', () => {
     const cluster = testCluster({ settings: LATEST });
     cluster.skew('a1', HOUR_MS);
