@@ -4,6 +4,8 @@ import type { SourceFile } from './source-tree.js';
 
 type Check = (page: SourceFile) => string[];
 
+/** Names that belong to other products. */
+const FOREIGN = ['AbortIncompleteMultipartUpload', 'NoncurrentVersionExpiration', 'ExpiredObjectDeleteMarker'];
 const FENCED = /^ *```[^]*?^ *```/gm;
 const matches = (text: string, pattern: RegExp): string[] => [...text.matchAll(pattern)].map(([whole, group]) => group ?? whole);
 
@@ -29,7 +31,7 @@ export function unknownImports(
 export function unknownNames(sources: readonly SourceFile[], exported: readonly string[]): Check {
   const text = sources.map((file) => file.text).join('\n');
   const known = new Set(matches(text, /\w+/g));
-  const members = new Set(matches(text, /^ +(?:readonly |get |static )*(\w+)\??[:(<]/gm));
+  const members = new Set(matches(text, /^ +(?:readonly |get |static |'\w+\.)*(\w+)['?]?[:(<]/gm));
   const declared = new Set(matches(text, /^export (?:async )?(?:const|function|class|interface|type) (\w+)/gm));
   const isPrivate = (name: string): boolean => declared.has(name) && !exported.includes(name) && !members.has(name);
   return (page) => {
@@ -37,7 +39,7 @@ export function unknownNames(sources: readonly SourceFile[], exported: readonly 
     const inline = matches(page.text.replace(FENCED, ''), /`([^`\n]+)`/g);
     const names = inline.flatMap((code) => matches(code, /^([A-Za-z][a-z\d]+[A-Z]\w*|[a-z]+(?=\())(?:[(<.].*)?$/g));
     return [
-      ...names.filter((name) => isPrivate(name) || !(known.has(name) || inExamples.has(name))),
+      ...names.filter((name) => isPrivate(name) || !(known.has(name) || inExamples.has(name) || FOREIGN.includes(name))),
       ...matches(page.text, /\bTRIPTYCH_[A-Z\d_]*[A-Z\d]\b/g).filter((name) => !known.has(name)),
     ].map((name) => `${page.path}: ${name}`);
   };
@@ -52,7 +54,11 @@ export function unknownCommands(program: CommandUnknownOpts): Check {
     ).flatMap((line) => {
       const args = line.trim().split(/ +/);
       let command = program;
-      for (const arg of args) command = command.commands.find((one) => one.name() === arg) ?? command;
+      for (const arg of args) {
+        const next = command.commands.find((one) => one.name() === arg);
+        if (next === undefined) break;
+        command = next;
+      }
       if (command === program && /^[a-z]/.test(args[0]!) && args[0] !== 'help') return [`${page.path}: triptych ${args[0]}`];
       if (command.name() === 'node') return [];
       // A flag may belong to the parent, or to the default subcommand.

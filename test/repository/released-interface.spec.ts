@@ -6,13 +6,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { testGateway, type TestGateway } from '../../apps/gateway/src/testing/test-gateway.js';
-import { brokenRoutes, routeShapes, settingsAndCalls, type RouteShape } from './released-interface.js';
+import { brokenRoutes, flagsIn, routeShapes, settingsAndCalls, type RouteShape } from './released-interface.js';
 import { filesBelow, readSource, ROOT, typescriptFiles } from './source-tree.js';
 
 const sources = typescriptFiles('apps', 'libs', 'bench', 'test/simulation').filter(
   (file) => !/spec\.ts$|\/testing\//.test(file.path),
 );
-const today = settingsAndCalls(sources);
+const today = [...settingsAndCalls(sources), ...flagsIn(readSource('test/releases/8aafa1c/commands.txt').text)];
 const listed = (name: string): string[] => filesBelow('test/releases').filter((at) => at.endsWith(`/${name}`));
 
 let gateway: TestGateway;
@@ -51,10 +51,10 @@ describe('the comparison', () => {
     const text = `parseArgs({ args, options: { seeds: { type: 'string' }, 'per-zone': text } });
       const schema = z.object({ TRIPTYCH_PORT: port }); read(env['TRIPTYCH_DATA']);
       const route = { method: 'GET', path: 'rows/:row', handle: () => 1 }; const call = { method: 'GET', path: 'x' };`;
-    expect(settingsAndCalls([{ path: 'apps/drill/src/x.ts', text }])).toEqual([
+    expect(settingsAndCalls([{ path: 'bench/x.ts', text }])).toEqual([
       'admin GET /admin/rows/:row',
-      'flag npm run drill --per-zone',
-      'flag npm run drill --seeds',
+      'flag npm run bench --per-zone',
+      'flag npm run bench --seeds',
       'variable TRIPTYCH_DATA',
       'variable TRIPTYCH_PORT',
     ]);

@@ -7,13 +7,18 @@ import { parse } from './import-rules.js';
 import type { SourceFile } from './source-tree.js';
 
 /** Which command a file's flags belong to, by its folder. */
-const PROGRAMS: Readonly<Record<string, string>> = {
-  'libs/environment/': 'npm start',
-  'apps/cluster/': 'npm run cluster',
-  'apps/drill/': 'npm run drill',
-  'bench/': 'npm run bench',
-  'test/simulation/': 'npm run sim',
-};
+const PROGRAMS: Readonly<Record<string, string>> = { 'bench/': 'npm run bench', 'test/simulation/': 'npm run sim' };
+
+/**
+ * Lists the flags in command lines of `triptych`, in the form of `settingsAndCalls`.
+ * @param commandLines one per line; apps/cli/src/aliases.spec.ts checks that each still parses
+ */
+export function flagsIn(commandLines: string): string[] {
+  return commandLines.split('\n').flatMap((line) => {
+    const [command] = line.split(' ');
+    return (line.match(/--[a-z-]+/g) ?? []).map((flag) => `flag npm ${command === 'start' ? 'start' : `run ${command}`} ${flag}`);
+  });
+}
 
 /** One line for each environment variable, flag and admin call, sorted. @param files production sources */
 export function settingsAndCalls(files: readonly SourceFile[]): string[] {

@@ -35,7 +35,7 @@ export function withoutAliases([command, ...args]: readonly string[]): string[] 
 
 function clusterCommand(args: readonly string[]): string[] {
   const [name, rest] = splitSubcommand(args);
-  if (name === undefined) return [args.includes('--help') || args.includes('-h') ? '--help' : 'cluster'];
+  if (name === undefined) return [asksForHelp(args) ? '--help' : 'cluster'];
   const parent = Object.keys(PARENTS).find((key) => PARENTS[key]!.includes(name));
   // Every subcommand accepted --json and --gone, even if it ignored them.
   const hasJson = ['status', 'history', 'settings'].includes(name);
@@ -48,9 +48,11 @@ function clusterCommand(args: readonly string[]): string[] {
 
 function migrateCommand(args: readonly string[]): string[] {
   const [name, rest] = splitSubcommand(args);
-  if (name === undefined) return ['migrate', ...args];
+  if (name === undefined) return ['migrate', ...(asksForHelp(args) ? [] : ['status']), ...args];
   return name === 'from' ? ['import', ...rest] : ['migrate', name, ...rest];
 }
+
+const asksForHelp = (args: readonly string[]): boolean => args.includes('--help') || args.includes('-h');
 
 /** Returns the first argument that is neither a flag nor a flag's value, and all other arguments. */
 function splitSubcommand(args: readonly string[]): [name: string | undefined, rest: string[]] {
