@@ -3,7 +3,7 @@
  * write, so it also changes the date of a film that is there already; to leave it would take a read before each add. The arguments are
  * contact points (`127.0.0.1:9042`). Creates its keyspace, prints its port, and exits when its input closes.
  */
-import { DATACENTER } from '@app/cassandra-store/local';
+import { DATACENTER } from '../libs/local-cluster/src/cassandra/node-settings.js';
 import { Client, types } from 'cassandra-driver';
 import fastify from 'fastify';
 

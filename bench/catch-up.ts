@@ -1,6 +1,6 @@
 /** Measures how a replica catches up after an outage: the time until no hint is left for it, and the latency of adds meanwhile. */
 import type { HeldRow } from '@app/contracts';
-import type { ClusterHandle } from '../libs/local-cluster/src/supervisor/supervisor.js';
+import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import type { Bench } from './bench.js';
 import { askStores, untilNone } from './cluster-state.js';
 import { failuresText, runLoad } from './load.js';

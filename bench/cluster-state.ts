@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
-import type { ClusterHandle } from '../libs/local-cluster/src/supervisor/supervisor.js';
+import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 
 /** Reading a process's state blocks it: shorter intervals would affect the figures. */
 const LOOK_EVERY_MS = 500;

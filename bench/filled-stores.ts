@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { ringMembersOf } from '../libs/cluster-admin/src/cluster-plan.js';
+import { ringMembersOf } from '../libs/local-cluster/src/plan/cluster-plan.js';
 import type { Bench } from './bench.js';
 import { endWithBench } from './end-with-bench.js';
 import type { StoreFilled, StoreFilling } from './fill-store.js';

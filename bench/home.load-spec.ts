@@ -8,6 +8,7 @@ import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { plainOutput } from '@app/terminal';
 import { fillCatalog } from '../libs/cluster-admin/src/catalog-loader.js';
 import { concurrently, eventually, localCluster, type LocalCluster } from '../test/support/local-cluster.js';
 import { runOpenLoop } from './open-loop.js';
@@ -25,7 +26,12 @@ beforeAll(async () => {
   const seeds = cluster.plan.processes.filter(({ role }) => role === 'store');
   const connection = connectListStore({ seeds, clusterId: cluster.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
   await eventually(() => connection.ready(), 30_000, 'the ring is known');
-  await fillCatalog(connection.store, readFilms().slice(0, 800), () => {}, new AbortController().signal);
+  await fillCatalog(
+    connection.store,
+    readFilms().slice(0, 800),
+    plainOutput(() => {}),
+    new AbortController().signal,
+  );
   connection.close();
   const { body } = await cluster.at('a').get('/v1/films?genre=Drama&limit=25').expect(200);
   const films = (body.items as { id: string }[]).map(({ id }) => id);

@@ -8,7 +8,7 @@ import type { Agent } from 'node:http';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TlsMode } from '@app/environment';
-import { startCluster, type ClusterHandle } from '../libs/local-cluster/src/supervisor/supervisor.js';
+import { startCluster, type ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import { entriesIn } from '../libs/local-cluster/src/supervisor/entries.js';
 import { freePortBlock } from '../libs/local-cluster/src/plan/free-ports.js';
 import type { RunningCassandra } from '../test/support/cassandra.js';

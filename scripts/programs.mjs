@@ -17,7 +17,7 @@ export const PROGRAMS = {
     'favorites-service/main': 'apps/favorites-service/src/main.ts',
     'cluster/round-robin': 'apps/round-robin/src/main.ts',
     'tracing/tracing': 'libs/tracing/src/opentelemetry/start-tracing.ts',
-    'cassandra/main': 'apps/cassandra/src/main.ts',
+    'cassandra/main': 'libs/local-cluster/src/cassandra/main.ts',
     'cassandra/driver': 'libs/cassandra-driver/src/index.ts',
     console: BROWSER,
     tv: BROWSER,

@@ -2,7 +2,7 @@
  * One node of a real Cassandra: a cluster of gateways that uses it, and the whole contract of a ListStore. The contract runs in virtual time, which stands
  * still while the server works.
  */
-import { DATACENTER } from '@app/cassandra-store/local';
+import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { contractOverCells, CqlCells, createSchema, RowsApart } from '@app/cassandra-store/testing';
 import { FILM_TABLES } from '@app/contracts';
 import { defer, firstValueFrom, of } from 'rxjs';

@@ -12,7 +12,7 @@ import path from 'node:path';
 import { createClient, type Client } from '@app/client';
 import { chromium, type Browser, type Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { ZoneFaults } from '../../libs/local-cluster/src/console/zone-faults.js';
+import { ZoneFaults } from '../../libs/console-server/src/zone-faults.js';
 import { lacks } from '../support/capability.js';
 import { eventually, type LocalCluster } from '../support/local-cluster.js';
 import { sharedCluster } from '../support/shared-cluster.js';
@@ -179,11 +179,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('a page in a browser', () => {
   });
 
   let faults: ZoneFaults | undefined;
-  const wire = () =>
-    (faults ??= new ZoneFaults({
-      processes: cluster.processes,
-      adminTokenFile: path.join(cluster.dataDirectory, 'admin.token'),
-    }));
+  const wire = () => (faults ??= new ZoneFaults(cluster.connection, cluster));
 
   it('has its session back after a reload', async () => {
     const requests: (string | undefined)[] = [];

@@ -2,8 +2,8 @@
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { adminToken } from '@app/admin-api';
-import { ZoneFaults } from '../../libs/local-cluster/src/console/zone-faults.js';
-import { obstacleAmong } from '../../libs/cluster-admin/src/process-health.js';
+import { ZoneFaults } from '../../libs/console-server/src/zone-faults.js';
+import { notServingReason } from '../../libs/cluster-admin/src/process-health.js';
 import { EventListener } from '../../apps/gateway/src/testing/event-listener.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
@@ -80,11 +80,7 @@ async function startAgain(node: string): Promise<void> {
   await cluster.start(node);
   const { adminPort } = stores().find(({ name }) => name === node)!;
   await eventually(async () => (await stateAt(adminPort!)).witness.standing !== 'unknown', 10_000, `${node} votes`);
-  await eventually(
-    async () => (await obstacleAmong(stores(), path.join(cluster.dataDirectory, 'admin.token'))) === null,
-    10_000,
-    `all reach ${node}`,
-  );
+  await eventually(async () => (await notServingReason(cluster.connection, stores())) === null, 10_000, `all reach ${node}`);
 }
 
 /** The number of subscriptions that each store node serves. */
@@ -235,10 +231,7 @@ describe('the events of a list', () => {
     const user = 'fay';
     const first = listen(user, 'c');
     await began([first]);
-    const wire = new ZoneFaults({
-      processes: cluster.processes,
-      adminTokenFile: path.join(cluster.dataDirectory, 'admin.token'),
-    });
+    const wire = new ZoneFaults(cluster.connection, cluster);
     await wire.inject('zone-c', 'cut');
     const cutMs = performance.now();
     await eventually(() => first.ending !== null, 15_000, 'the end of the stream');

@@ -6,18 +6,23 @@ import { ITEMS_AT_ONCE_MAX, zoneId, type CallContext, type Item } from '@app/con
 import { systemClock } from '@app/time';
 import { lastValueFrom } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { fillCatalog, loadCatalog, type CatalogTarget } from '../../libs/cluster-admin/src/catalog-loader.js';
+import { plainOutput } from '@app/terminal';
+import { fillCatalog, loadCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
 const FILMS: readonly Film[] = readFilms();
 const idsOf = (films: readonly Film[]): string[] => films.map(({ id }) => id).toSorted();
 
 let cluster: LocalCluster;
-let target: CatalogTarget;
+const load = (): Promise<number> =>
+  loadCatalog(
+    cluster.connection,
+    'dist',
+    plainOutput(() => {}),
+    new AbortController().signal,
+  );
 beforeAll(async () => {
   cluster = await localCluster();
-  const seeds = cluster.plan.processes.filter(({ role }) => role === 'store');
-  target = { clusterId: cluster.clusterId, zone: zoneId('zone-a'), seeds, say: () => {} };
 });
 afterAll(() => cluster.end());
 
@@ -40,7 +45,12 @@ async function paged(query: string, limit: number): Promise<Film[]> {
 }
 
 async function connected<T>(ask: (store: ListStore) => Promise<T>): Promise<T> {
-  const connection = connectListStore({ seeds: target.seeds, clusterId: target.clusterId, nodeName: 'test', zone: target.zone });
+  const connection = connectListStore({
+    seeds: cluster.processes.filter(({ role }) => role === 'store'),
+    clusterId: cluster.clusterId,
+    nodeName: 'test',
+    zone: zoneId('zone-a'),
+  });
   try {
     await eventually(() => connection.ready(), 10_000, 'the ring is known');
     return await ask(connection.store);
@@ -72,7 +82,12 @@ describe('the catalog', () => {
         cut.abort();
         return addAll(request, context);
       };
-      return fillCatalog(store, FILMS, () => {}, cut.signal);
+      return fillCatalog(
+        store,
+        FILMS,
+        plainOutput(() => {}),
+        cut.signal,
+      );
     });
     expect(loaded).toBe(0);
     before = await stored();
@@ -80,13 +95,13 @@ describe('the catalog', () => {
   });
 
   it('is completed by the next start, which does not change the films that were there', async () => {
-    expect(await loadCatalog(target, new AbortController().signal)).toBe(FILMS.length);
+    expect(await load()).toBe(FILMS.length);
     const after = new Map((await stored()).map((item) => [item.item, item]));
     for (const { item, writtenAtMs, position } of before) expect(after.get(item)).toMatchObject({ writtenAtMs, position });
   });
 
   it('is not loaded again once it is complete', async () => {
-    expect(await loadCatalog(target, new AbortController().signal)).toBe(0);
+    expect(await load()).toBe(0);
   });
 
   it('shows each of the 3,202 films exactly once over its pages, whichever zone serves them', async () => {
@@ -120,8 +135,7 @@ describe('the catalog', () => {
     const { dataDirectory } = cluster;
     await cluster.end({ keepData: true });
     cluster = await localCluster({ dataDirectory });
-    const seeds = cluster.plan.processes.filter(({ role }) => role === 'store');
-    expect(await loadCatalog({ ...target, clusterId: cluster.clusterId, seeds }, new AbortController().signal)).toBe(0);
+    expect(await load()).toBe(0);
     expect(idsOf(await paged('', 500))).toEqual(idsOf(FILMS));
   });
 });

@@ -8,6 +8,7 @@ import { zoneId } from '@app/contracts';
 import { connectListStore } from '@app/store-client';
 import { readFilms } from '@app/films';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { plainOutput } from '@app/terminal';
 import { fillCatalog } from '../../libs/cluster-admin/src/catalog-loader.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
@@ -21,7 +22,14 @@ beforeAll(async () => {
   const seeds = cluster.plan.processes.filter(({ role }) => role === 'store');
   const connection = connectListStore({ seeds, clusterId: cluster.clusterId, nodeName: 'test', zone: zoneId('zone-a') });
   await eventually(() => connection.ready(), 30_000, 'the ring is known');
-  expect(await fillCatalog(connection.store, FILMS, () => {}, new AbortController().signal)).toBe(FILMS.length);
+  expect(
+    await fillCatalog(
+      connection.store,
+      FILMS,
+      plainOutput(() => {}),
+      new AbortController().signal,
+    ),
+  ).toBe(FILMS.length);
   connection.close();
 });
 afterAll(() => cluster.end());

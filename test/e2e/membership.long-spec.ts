@@ -1,6 +1,7 @@
 /** Changes the members of a real cluster with `npm run cluster` while devices use it. No request may fail. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { readMembers } from '@app/cluster-admin';
 import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 
@@ -155,7 +156,7 @@ it('[M22] a changed cluster restarts with its present members and history, on ot
     'c3',
   ]);
   expect(await cluster.films('b', user)).toEqual(films);
-  const { epoch, history } = await cluster.members();
+  const { epoch, history } = await readMembers(cluster.connection);
   expect([epoch, history.length]).toEqual([9, 5]);
 });
 
@@ -167,7 +168,7 @@ it('[M22] a change that cannot finish can be cancelled while its command waits, 
     () => 'done',
     (error: Error) => error.message,
   );
-  await eventually(async () => (await cluster.members()).phase === 'joint', 30_000, 'the change is under way');
+  await eventually(async () => (await readMembers(cluster.connection)).phase === 'joint', 30_000, 'the change is under way');
   expect(await command('members', 'cancel')).toBe(0);
   expect(await added).toMatch(/the change was cancelled/);
   expect(cluster.processes.map(({ name }) => name)).not.toContain('b4');

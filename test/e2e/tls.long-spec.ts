@@ -98,7 +98,7 @@ it.runIf(isSelected('test/e2e/tls.long-spec.ts'))(
     expect(await tlsStates()).toEqual(Array(6).fill(expect.objectContaining({ mode: 'required', unprotectedConnections: 0 })));
     await devices.answered(20);
     await expect(ringOver(tcpNetwork())).rejects.toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', details: { reason: 'tls' } });
-    expect(await ringOver(cluster.network())).toMatchObject({ members: expect.any(Array) });
+    expect(await ringOver(cluster.connection.network())).toMatchObject({ members: expect.any(Array) });
     expect(await strangerAt(cluster.processes.find(({ name }) => name === 'b1')!.port)).toBeLessThan(5_000);
 
     expect(await turnTls('off')).toBe('done: TLS between processes is off');

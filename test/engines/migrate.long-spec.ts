@@ -6,7 +6,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import path from 'node:path';
-import { DATACENTER } from '@app/cassandra-store/local';
+import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { createSchema } from '@app/cassandra-store/testing';
 import { type CallContext, FILM_TABLES, type Operation, zoneId } from '@app/contracts';
 import { checkHistory } from '@app/history';

@@ -1,4 +1,4 @@
-import { DATACENTER } from '@app/cassandra-store/local';
+import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { openCqlSession } from '../../libs/cassandra-driver/src/driver.js';
 import { isSelected } from '../support/rotation.js';

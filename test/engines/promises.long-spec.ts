@@ -3,7 +3,7 @@
  * with the settings that new clusters have.
  */
 import { connectCassandraStore } from '@app/cassandra-store';
-import { DATACENTER } from '@app/cassandra-store/local';
+import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
 import type { CallContext, Operation } from '@app/contracts';
 import { zoneId } from '@app/contracts';
 import type { ListStore } from '@app/list-store';

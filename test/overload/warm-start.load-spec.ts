@@ -6,7 +6,8 @@ import { execFile } from 'node:child_process';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { filmLoading } from '../../libs/local-cluster/src/film-loading.js';
+import { plainOutput } from '@app/terminal';
+import { catalogLoading } from '../../libs/local-cluster/src/startup/catalog-loading.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
 import type { Orders, PhaseReport } from './generator.js';
 
@@ -14,7 +15,13 @@ const SECONDS = 6;
 
 let cluster: LocalCluster;
 beforeEach(async () => {
-  cluster = await localCluster({ environment: process.env, ...filmLoading(path.resolve('dist'), null, () => {}) });
+  cluster = await localCluster({
+    environment: process.env,
+    ...catalogLoading(
+      path.resolve('dist'),
+      plainOutput(() => {}),
+    ),
+  });
 });
 afterEach(() => cluster.end());
 

@@ -1,7 +1,7 @@
 /** Both users of the cache directory, for a uid without a passwd entry and without HOME. */
 import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
-import { jarsDirectory } from '@app/cassandra-store/local';
+import { jarsDirectory } from '../../libs/local-cluster/src/cassandra/jars.js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { cacheDirectory } from '../../scripts/pinned-node.mjs';
 

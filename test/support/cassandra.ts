@@ -5,7 +5,11 @@ import { connect, createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { Client, policies, types } from 'cassandra-driver';
-import { addressOf, DATACENTER, fetchedJars, findJava, type LocalNode, prepareNode } from '@app/cassandra-store/local';
+import { plainOutput } from '@app/terminal';
+import { fetchJars } from '../../libs/local-cluster/src/cassandra/jars.js';
+import { findJava } from '../../libs/local-cluster/src/cassandra/java.js';
+import { addressOf, DATACENTER, type LocalNode } from '../../libs/local-cluster/src/cassandra/node-settings.js';
+import { prepareNode } from '../../libs/local-cluster/src/cassandra/prepare-node.js';
 import { OrphanGuard } from '../../libs/local-cluster/src/supervisor/orphan-guard.js';
 import { eventually } from './local-cluster.js';
 
@@ -15,7 +19,7 @@ let jars = '';
 export const NO_CASSANDRA: string | null =
   found.java === null
     ? found.why
-    : await fetchedJars(process.env, console.log).then(
+    : await fetchJars(process.env, plainOutput(console.log)).then(
         (directory) => {
           jars = directory;
           return null;

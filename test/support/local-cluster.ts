@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import supertest from 'supertest';
 import { entriesIn } from '../../libs/local-cluster/src/supervisor/entries.js';
-import type { ClusterOptions } from '../../libs/local-cluster/src/supervisor/cluster-options.js';
-import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/supervisor/supervisor.js';
+import type { ClusterOptions } from '../../libs/local-cluster/src/cluster-options.js';
+import { startCluster, type ClusterHandle } from '../../libs/local-cluster/src/local-cluster.js';
 
 export { concurrently } from '../../apps/drill/src/concurrently.js';
 

@@ -1,17 +1,19 @@
-/** Calls the admin port of a process of the cluster, with the admin token. */
 import { readFileSync } from 'node:fs';
 import { CommandError } from '@app/terminal';
 import type { ProcessRecord } from './cluster-file.js';
 
 export interface AdminCall {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Below /admin/. */
+  /** Relative to `/admin/`. */
   readonly path: string;
   readonly body?: object;
   readonly timeoutMs: number;
 }
 
-/** @throws CommandError if the process refuses; another Error if it fails, cannot be reached or is too slow */
+/**
+ * Calls the admin port of a process on this machine.
+ * @throws CommandError if the process rejects the call; another Error if it fails, is unreachable or times out
+ */
 export async function adminCall<T>(
   tokenFile: string,
   { adminPort, name }: ProcessRecord,
@@ -24,8 +26,8 @@ export async function adminCall<T>(
     ...(body !== undefined && { body: JSON.stringify(body) }),
     signal: AbortSignal.timeout(timeoutMs),
   });
-  const answer = (await response.json()) as T & { readonly detail?: string };
-  if (response.ok) return answer;
-  if (response.status < 500) throw new CommandError(answer.detail ?? `${name} answered ${response.status}`);
-  throw new Error(`${name} answered ${response.status}`);
+  const result = (await response.json()) as T & { readonly detail?: string };
+  if (response.ok) return result;
+  if (response.status < 500) throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`);
+  throw new Error(`${name} responded with status ${response.status}`);
 }

@@ -4,6 +4,7 @@ import { type CallContext, ITEMS_AT_ONCE_MAX, type RowKey, TriptychError } from 
 import { MemoryListStore } from '@app/list-store/testing';
 import { ALL_FILMS, CATALOG_LOADED, type Film, genreRow, readFilms, TOP_RATED, topRated } from '@app/films';
 import { systemClock } from '@app/time';
+import { plainOutput } from '@app/terminal';
 import { fillCatalog } from './catalog-loader.js';
 
 /** A part of the films, to keep the specs fast. */
@@ -34,7 +35,13 @@ beforeEach(() => {
   };
 });
 
-const fill = (films = FILMS): Promise<number> => fillCatalog(store, films, () => {}, cut.signal);
+const fill = (films = FILMS): Promise<number> =>
+  fillCatalog(
+    store,
+    films,
+    plainOutput(() => {}),
+    cut.signal,
+  );
 const itemsOf = async (row: RowKey): Promise<string[]> =>
   (await lastValueFrom(store.list({ ...row, limit: 500 }, context))).items.map(({ item }) => item);
 

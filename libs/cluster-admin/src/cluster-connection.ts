@@ -4,10 +4,12 @@ import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
 import { adminCall, type AdminCall } from './admin-call.js';
-import { readStatus } from './admin-socket.js';
 import { environmentOfCluster } from './client-variables.js';
 import type { ClusterRecord, ProcessRecord } from './cluster-file.js';
-import { adminSocketIn, secretFilesIn } from './directory-layout.js';
+import { adminSocketIn, certificatesIn, secretFilesIn } from './directory-layout.js';
+import { networkFor } from './operator-network.js';
+import { supervisorClient } from './supervisor-client.js';
+import type { SupervisorApi } from './supervisor-protocol.js';
 
 export interface ClusterConnection {
   /** The data directory of a local cluster; null for a production deployment. */
@@ -34,22 +36,29 @@ export function connectCluster(data: string | undefined, environment: Environmen
   const isLocal = data !== undefined || !environment['TRIPTYCH_SEEDS'];
   const dataDirectory = isLocal ? dataDirectoryOf(data, environment) : null;
   const variables = (): Environment => (dataDirectory === null ? environment : environmentOfCluster(dataDirectory, environment));
-  const localDirectory = (): string => {
-    if (dataDirectory !== null) return dataDirectory;
-    throw new CommandError(
-      'this command needs a local cluster, but TRIPTYCH_SEEDS names a production deployment: add --data DIR',
-    );
-  };
   return {
     dataDirectory,
     variables,
     network: () => {
-      const { tls } = backupConfiguration(variables());
+      const { clusterId, tls } = backupConfiguration(variables());
+      if (dataDirectory !== null) return networkFor(tls?.mode ?? 'off', { directory: certificatesIn(dataDirectory), clusterId });
       return tls === undefined ? tcpNetwork() : tlsNetwork({ ...tls, clock: systemClock });
     },
-    status: async () => readStatus(adminSocketIn(localDirectory())),
-    admin: async (process, call) => adminCall(secretFilesIn(localDirectory()).adminTokenFile, process, call),
+    status: async () => supervisorClient(adminSocketIn(requireLocal(dataDirectory))).status(),
+    admin: async (process, call) => adminCall(secretFilesIn(requireLocal(dataDirectory)).adminTokenFile, process, call),
   };
+}
+
+/**
+ * Returns a client for the operations that start or stop processes, and for access tokens.
+ * @throws CommandError for a production deployment, which has no supervisor
+ */
+export const supervisorOf = ({ dataDirectory }: ClusterConnection): SupervisorApi =>
+  supervisorClient(adminSocketIn(requireLocal(dataDirectory)));
+
+function requireLocal(dataDirectory: string | null): string {
+  if (dataDirectory !== null) return dataDirectory;
+  throw new CommandError('this command needs a local cluster, but TRIPTYCH_SEEDS names a production deployment: add --data DIR');
 }
 
 /** Returns the absolute path of a local cluster's data directory. */

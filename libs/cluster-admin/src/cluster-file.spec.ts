@@ -126,7 +126,7 @@ describe('cluster.json', () => {
     'is refused if it contains %j',
     (text) => {
       writeFileSync(file(), text);
-      expect(() => readClusterFile(directory)).toThrow("is not a cluster's");
+      expect(() => readClusterFile(directory)).toThrow('does not describe a Triptych cluster');
     },
   );
 });

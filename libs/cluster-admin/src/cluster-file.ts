@@ -1,43 +1,72 @@
 /**
- * cluster.json records what runs where, and marks the data directory of a cluster. Every change replaces the whole file. Its pids are for
- * display only: by now they may belong to other processes.
+ * cluster.json marks the data directory of a local cluster, and records its processes. Every change replaces the whole file.
+ * The pids are for display only, because the system may have reused them. Files of older releases lack some optional fields.
  */
-import { closeSync, existsSync, fsyncSync, openSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import path from 'node:path';
-import type { TlsMode } from '@app/environment';
+import type { ZoneId } from '@app/contracts';
+import type { Address, Engine, TlsMode } from '@app/environment';
+import { replaceFile } from '@app/files';
 import type { Survival } from '@app/store';
 import { CommandError } from '@app/terminal';
-import type { LayoutChanges, PlannedProcess } from './cluster-plan.js';
-import type { MigrationOptions } from './migrating-cluster.js';
 
 export const CLUSTER_FORMAT = 1;
 export const CLUSTER_FILE = 'cluster.json';
 
-/** `waiting`: not started yet. `exited`: stays so until somebody starts it again. */
+export type ProcessRole = 'gateway' | 'store' | 'cassandra' | 'round-robin';
+/** A process is `waiting` before its first start, and remains `exited` until a command starts it again. */
 export type ProcessState = 'waiting' | 'starting' | 'running' | 'paused' | 'stopping' | 'exited';
 
+export interface PlannedProcess {
+  readonly name: string;
+  readonly role: ProcessRole;
+  /** Null for the round-robin proxy, which takes the place of a load balancer in front of all zones. */
+  readonly zone: ZoneId | null;
+  readonly region: string;
+  readonly host: string;
+  /** The port for HTTP, for the wire protocol (store nodes), or for CQL (Cassandra nodes). */
+  readonly port: number;
+  /** A loopback port; null if the process has no admin API. */
+  readonly adminPort: number | null;
+  /** The read-only port for metrics and health checks. */
+  readonly metricsPort: number;
+  /** An absolute path; null if the process stores nothing. */
+  readonly dataDirectory: string | null;
+}
+
 export interface ProcessRecord extends Omit<PlannedProcess, 'metricsPort'> {
-  /** Absent in files of older versions. */
   readonly metricsPort?: number;
   readonly pid: number | null;
   readonly state: ProcessState;
-  /** When it entered this state, ISO 8601. */
+  /** When the process entered this state, in ISO 8601. */
   readonly since: string;
-  /** How it last ended: one of the two is null. Null while it runs and before its first start. */
+  /** The exit code or the signal that ended the process. Null while it runs, and before its first start. */
   readonly exit: { readonly code: number | null; readonly signal: string | null } | null;
-  /** The build that it runs, or will run when it is started again; absent if it is run in place. */
+  /** The release that the process runs, or will run at its next start. Absent if the cluster keeps no copies of builds. */
   readonly release?: string;
 }
 
-/** For `upgrade`: where the cluster is, and what it can return to. */
+/** The store nodes that have joined since the cluster was created, in order, and the names of the nodes that have left. */
+export interface LayoutChanges {
+  readonly added: readonly { readonly name: string; readonly zone: ZoneId }[];
+  readonly removed: readonly string[];
+}
+
+export interface MigrationOptions {
+  /** The engine that has the lists at the start of the migration. */
+  readonly from: Engine;
+  /** Nodes of the Cassandra cluster. */
+  readonly contactPoints: readonly Address[];
+}
+
 export interface BuildsRecord {
-  /** What gateways and store nodes run, or are being taken to. */
+  /** The release that gateways and store nodes run, or are being upgraded to. */
   readonly release: string;
-  /** The last release that all of them ran before. `features`: those in use when the upgrade began. */
+  /** The rollback target: the last release that all of them ran, and the features that were active when the upgrade began. */
   readonly before: { readonly release: string; readonly features: readonly string[] } | null;
-  /** The zone that was being upgraded when an upgrade failed or was interrupted. */
+  /** The zone that is being upgraded, or at which an upgrade failed or was interrupted. */
   readonly unfinished: string | null;
-  /** The cluster has never been ready with `release`, which may be a broken one. Absent otherwise, and in files of older versions. */
+  /** Set until the cluster has been ready once with `release`, which may be broken. */
   readonly untried?: true;
 }
 
@@ -47,11 +76,13 @@ export interface ClusterRecord {
   readonly zones: number;
   readonly nodesPerZone: number;
   readonly replicationFactor: number;
-  /** The loss that the cluster must survive, fixed at its founding; absent in files of older versions. */
+  /** The failure that the cluster must survive. It is fixed when the cluster is created. */
   readonly survive?: Survival;
-  /** Absent until store nodes join or leave. */
   readonly changes?: LayoutChanges;
-  /** Null after an orderly stop, but not after a SIGKILL: only the socket shows whether it runs. `console` and `tv` are URLs. `auth`: requests need a token. */
+  /**
+   * Null after a graceful stop, but not after a SIGKILL, so only the socket shows whether the supervisor is running.
+   * `console` and `tv` are URLs. `auth` is set if the cluster issues access tokens.
+   */
   readonly supervisor: {
     readonly pid: number;
     readonly adminSocket: string;
@@ -61,73 +92,51 @@ export interface ClusterRecord {
     readonly auth?: true;
     readonly release?: string;
   } | null;
-  /** Absent if the programs are run in place, and in files of older versions. */
   readonly builds?: BuildsRecord;
-  /** Between processes; absent if it is off. */
+  /** Absent if TLS between processes is off. */
   readonly tls?: TlsMode;
-  /** Absent if store nodes keep the lists. */
+  /** Absent for the built-in engine. */
   readonly engine?: 'cassandra';
-  /** Lists were moved between the engines here, and engines.json says which one has them; absent otherwise. */
+  /** Set once a migration has begun. engines.json then says which engine has the current lists. */
   readonly hadBothEngines?: true;
-  /** For `migrate`: lists are moving. Absent otherwise. */
+  /** Present while the gateways use both engines. */
   readonly migration?: MigrationOptions;
   readonly processes: readonly ProcessRecord[];
 }
 
-/** Null if there is no such file. @throws CommandError if it has a newer format or is not a cluster's */
+/**
+ * Returns null if the directory has no cluster.json.
+ * @throws CommandError if the file is invalid or has a newer format
+ */
 export function readClusterFile(directory: string): ClusterRecord | null {
   const file = path.join(directory, CLUSTER_FILE);
-  let text: string;
+  let record: Partial<ClusterRecord> | null = null;
   try {
-    text = readFileSync(file, 'utf8');
+    record = JSON.parse(readFileSync(file, 'utf8')) as Partial<ClusterRecord> | null;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null;
-    throw error;
+    if (!(error instanceof SyntaxError)) throw error;
   }
-  const record = parse(text);
+  const otherDirectory = 'or choose another directory with --data';
   if (typeof record?.format !== 'number' || typeof record.clusterId !== 'string' || !Array.isArray(record.processes)) {
-    throw new CommandError(`${file} is not a cluster's: remove it yourself, or choose another directory with --data`);
+    throw new CommandError(`${file} does not describe a Triptych cluster: remove the file, ${otherDirectory}`);
   }
-  if (record.format > CLUSTER_FORMAT) {
-    throw new CommandError(
-      `${directory} was created by a newer version of Triptych (format ${record.format}; this one reads ${CLUSTER_FORMAT}): ` +
-        'use that version, or choose another directory with --data',
-    );
-  }
-  return record as ClusterRecord;
-}
-
-function parse(text: string): Partial<ClusterRecord> | null {
-  try {
-    return JSON.parse(text) as Partial<ClusterRecord> | null;
-  } catch {
-    return null;
-  }
+  if (record.format <= CLUSTER_FORMAT) return record as ClusterRecord;
+  const formats = `format ${record.format}; this one reads ${CLUSTER_FORMAT}`;
+  throw new CommandError(
+    `${directory} was created by a newer version of Triptych (${formats}): use that version, ${otherDirectory}`,
+  );
 }
 
 export function writeClusterFile(directory: string, record: ClusterRecord): void {
-  const file = path.join(directory, CLUSTER_FILE);
-  const first = !existsSync(file);
-  writeFileSync(`${file}.next`, `${JSON.stringify(record, null, 2)}\n`, { mode: 0o600, flush: true });
-  renameSync(`${file}.next`, file);
-  // A power loss may undo later changes, but not the first one, which marks the directory as ours.
-  if (first) syncDirectory(directory);
+  replaceFile(path.join(directory, CLUSTER_FILE), `${JSON.stringify(record, null, 2)}\n`);
 }
 
-function syncDirectory(directory: string): void {
-  const descriptor = openSync(directory, 'r');
-  try {
-    fsyncSync(descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** The cells that every table of processes begins with. */
+/** Returns the first columns of a table of processes: name, role, zone, pid and port. */
 export const cellsOf = ({ name, role, zone, pid, port }: ProcessRecord): string[] => [
   name,
   role,
   zone ?? '-',
-  String(pid ?? '-'),
-  String(port),
+  `${pid ?? '-'}`,
+  `${port}`,
 ];

@@ -1,34 +1,32 @@
 /** The network over which commands call the store nodes of a local cluster. */
 import { certificateDirectory, makeCertificates } from '@app/certificates';
 import type { TlsMode } from '@app/environment';
+import { CommandError } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { tcpNetwork, tlsNetwork, type WireNetwork } from '@app/wire';
-import { CommandError } from '@app/terminal';
-import type { PlannedProcess } from './cluster-plan.js';
 
-export type Named = Pick<PlannedProcess, 'role' | 'name'>;
-
-/** As whom the supervisor and its commands call store nodes. Its certificate has this name. */
+/** The identity under which commands and the supervisor call store nodes. */
 export const OWN_CALLS = { role: 'gateway', name: 'catalog-loader' } as const;
 
-interface CertifiedCluster {
-  /** The directory of the cluster's certificates. */
+interface CertificateStore {
   readonly directory: string;
   readonly clusterId: string;
 }
 
-/** For calls to the store nodes of a cluster under the name of OWN_CALLS. @throws CommandError if there are no certificates */
-export function networkFor(mode: TlsMode, cluster: CertifiedCluster): WireNetwork {
+/** @throws CommandError if the certificate for `OWN_CALLS` cannot be issued */
+export function networkFor(mode: TlsMode, store: CertificateStore): WireNetwork {
   if (mode === 'off') return tcpNetwork();
-  certify(cluster, [OWN_CALLS]);
-  return tlsNetwork({ mode, directory: certificateDirectory(cluster.directory, OWN_CALLS), clock: systemClock });
+  issueCertificates(store, [OWN_CALLS]);
+  return tlsNetwork({ mode, directory: certificateDirectory(store.directory, OWN_CALLS), clock: systemClock });
 }
 
-/** Also renews those that are due. */
-export function certify({ directory, clusterId }: CertifiedCluster, processes: readonly Named[]): void {
+/** Issues certificates for processes that have none, and renews all that are about to expire. */
+export function issueCertificates(store: CertificateStore, processes: readonly { role: string; name: string }[]): void {
   try {
-    makeCertificates({ directory, clusterId, processes, nowMs: systemClock.wallMs() });
+    makeCertificates({ ...store, processes, nowMs: systemClock.wallMs() });
   } catch (error) {
-    throw new CommandError(`there are no certificates for TLS between processes: ${(error as Error).message}`, { cause: error });
+    throw new CommandError(`cannot issue the certificates for TLS between processes: ${(error as Error).message}`, {
+      cause: error,
+    });
   }
 }

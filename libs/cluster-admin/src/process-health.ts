@@ -1,26 +1,24 @@
-/** Whether gateways and store nodes serve in full, so that others may stop. Asks their admin ports; docs/OPERATIONS.md describes the same for people. */
+/** Checks whether gateways and store nodes are fully serving, so that others may be stopped. See docs/operate/upgrade.md. */
 import { commandTo } from '@app/terminal';
-import { adminCall } from './admin-call.js';
+import type { AdminConnection } from './cluster-connection.js';
 import type { ProcessRecord } from './cluster-file.js';
-import type { StoreNodes } from './member-admin.js';
+import { POLL_TIMEOUT_MS, pollProcesses, runningProcesses } from './poll-processes.js';
 
-/** Features are what a newer release adds and an older one would misunderstand. */
+/** A feature is a capability of a newer release that older releases would misinterpret. */
 export interface Features {
   readonly active: readonly string[];
-  /** Not in use yet, because some members do not know them. */
+  /** Inactive features, each with the members that do not support it yet. */
   readonly waiting: readonly { readonly feature: string; readonly for: readonly string[] }[];
 }
 
-/** The part of a store node's GET /admin/state that is used here. */
+/** Part of a store node's response to `GET /admin/state`. Older releases omit the optional fields. */
 interface StoreState {
-  /** Absent in older releases. */
   readonly notReadyReason?: string | null;
   readonly storage: { readonly state: string };
   readonly store: {
     readonly damagedRows: number;
     readonly slotSync: { readonly waitingSlots: number; readonly syncedSlots?: number; readonly rowsCompared?: number };
     readonly hints: { readonly targets: Readonly<Record<string, { readonly waitingCount: number }>> };
-    /** Older releases have no features. */
     readonly membership: {
       readonly epoch: number;
       readonly phase: string;
@@ -31,101 +29,86 @@ interface StoreState {
   readonly peers: Readonly<Record<string, { readonly state: string }>>;
 }
 
-const ANSWER_TIMEOUT_MS = 2_000;
-
 /**
- * Why some of the processes do not serve in full yet, for example `a1 still has to fetch 12 slots of the ring`; null if all do.
- * Store nodes are only asked about each other.
+ * Returns why one of the processes is not fully serving, such as `a1 still has to fetch 12 slots of the ring`, or null if all are.
+ * Connections and hints are checked only among the given store nodes.
  */
-export async function obstacleAmong(processes: readonly ProcessRecord[], adminTokenFile: string): Promise<string | null> {
-  const idle = processes.find(({ state }) => state !== 'running');
-  if (idle !== undefined) return `${idle.name} is not running`;
-  const states = await statesOf({ stores: processes.filter(({ role }) => role === 'store'), adminTokenFile });
+export async function notServingReason(cluster: AdminConnection, processes: readonly ProcessRecord[]): Promise<string | null> {
+  const down = processes.find(({ state }) => state !== 'running');
+  if (down !== undefined) return `${down.name} is not running`;
+  const stores = processes.filter(({ role }) => role === 'store');
+  const states = new Map((await pollProcesses<StoreState>(cluster, stores, 'state')).map((state, i) => [stores[i]!.name, state]));
   for (const process of processes) {
-    const obstacle = process.role === 'store' ? storeObstacle(process.name, states) : await gatewayObstacle(process);
-    if (obstacle !== null) return obstacle;
+    const reason = process.role === 'store' ? storeProblem(process.name, states) : await gatewayProblem(process);
+    if (reason !== null) return reason;
   }
   return null;
 }
 
-function storeObstacle(name: string, states: ReadonlyMap<string, StoreState | null>): string | null {
+function storeProblem(name: string, states: ReadonlyMap<string, StoreState | null>): string | null {
   const own = states.get(name);
-  if (!own) return `${name} does not answer`;
+  if (!own) return `${name} does not respond`;
   const { storage, store } = own;
   if (storage.state !== 'open') return `the storage of ${name} is ${storage.state}`;
   if (store.slotSync.waitingSlots > 0) return `${name} still has to fetch ${store.slotSync.waitingSlots} slots of the ring`;
   if (store.damagedRows > 0) return `${name} has ${store.damagedRows} damaged rows`;
   for (const [peer, state] of states) {
     if (peer === name) continue;
-    if (state === null) return `${peer} does not answer`;
-    if (state.peers[name]?.state !== 'up') return `${peer} does not reach ${name} yet`;
+    if (state === null) return `${peer} does not respond`;
+    if (state.peers[name]?.state !== 'up') return `${peer} cannot reach ${name} yet`;
     const hints = state.store.hints.targets[name]?.waitingCount ?? 0;
     if (hints > 0) return `${peer} still has ${hints} hints for ${name}`;
   }
   return own.notReadyReason ? `${name} is not ready: ${own.notReadyReason}` : null;
 }
 
-async function gatewayObstacle(gateway: ProcessRecord): Promise<string | null> {
-  const obstacle = await readinessObstacle(gateway, AbortSignal.timeout(ANSWER_TIMEOUT_MS));
-  return obstacle === null ? null : `${gateway.name} is not ready${obstacle && `: ${obstacle}`}`;
+async function gatewayProblem(gateway: ProcessRecord): Promise<string | null> {
+  const reason = await gatewayNotReadyReason(gateway, AbortSignal.timeout(POLL_TIMEOUT_MS));
+  return reason === null ? null : `${gateway.name} is not ready${reason && `: ${reason}`}`;
 }
 
-/** Why a gateway is not ready, in its own words, or '' if it does not say; null if it is ready. */
-export async function readinessObstacle(
-  { host, port }: Pick<ProcessRecord, 'host' | 'port'>,
-  signal: AbortSignal,
-): Promise<string | null> {
+/** Returns null if the gateway is ready. Otherwise returns the reason that it gives, or '' if it gives none. */
+export async function gatewayNotReadyReason({ host, port }: ProcessRecord, signal: AbortSignal): Promise<string | null> {
   try {
-    const answer = await fetch(`http://${host}:${port}/health/ready`, { signal });
-    const text = await answer.text();
-    return answer.ok ? null : ((JSON.parse(text) as { detail?: string }).detail ?? '');
+    const response = await fetch(`http://${host}:${port}/health/ready`, { signal });
+    const text = await response.text();
+    return response.ok ? null : ((JSON.parse(text) as { detail?: string }).detail ?? '');
   } catch {
     return '';
   }
 }
 
-/** How far the store nodes have compared their rows, which they do after a start from copies or lost disks; null if none has to. */
-export async function comparisonAmong(nodes: StoreNodes): Promise<string | null> {
-  const told = [...(await statesOf(nodes)).values()].flatMap((state) => (state === null ? [] : [state.store.slotSync]));
-  const sum = (countOf: (sync: StoreState['store']['slotSync']) => number | undefined): number =>
-    told.reduce((total, sync) => total + (countOf(sync) ?? 0), 0);
-  const waiting = sum(({ waitingSlots }) => waitingSlots);
-  if (waiting === 0) return null;
-  const synced = sum(({ syncedSlots }) => syncedSlots);
-  return `store nodes compare their rows: ${Math.floor((100 * synced) / (synced + waiting))}%, ${sum(({ rowsCompared }) => rowsCompared)} rows one by one`;
+/** Describes the progress of the row comparison that follows a restore or a lost disk. Returns null if none is running. */
+export async function syncProgress(cluster: AdminConnection): Promise<string | null> {
+  const stores = await readStores(cluster);
+  const sum = (key: keyof StoreState['store']['slotSync']): number =>
+    stores.reduce((total, { slotSync }) => total + (slotSync[key] ?? 0), 0);
+  if (sum('waitingSlots') === 0) return null;
+  const percent = Math.floor((100 * sum('syncedSlots')) / (sum('syncedSlots') + sum('waitingSlots')));
+  return `store nodes are comparing their rows: ${percent}%, ${sum('rowsCompared')} rows compared individually`;
 }
 
-/** As the store nodes that answer know them; null if none does. */
-export async function readFeatures(nodes: StoreNodes): Promise<Features | null> {
-  const told = [...(await statesOf(nodes)).values()].flatMap((state) =>
-    state === null ? [] : [state.store.membership.features],
-  );
-  if (told.length === 0) return null;
-  // A node that was away may not know yet that a feature is active.
-  const active = new Set(told.flatMap((features) => features?.active ?? []));
-  const waiting = new Map(told.flatMap((features) => features?.waiting ?? []).map((one) => [one.feature, one]));
+/** Returns null if no store node responds. */
+export async function readFeatures(cluster: AdminConnection): Promise<Features | null> {
+  const reports = (await readStores(cluster)).map(({ membership }) => membership.features);
+  if (reports.length === 0) return null;
+  // A node that was down may not know yet that a feature is active.
+  const active = new Set(reports.flatMap((features) => features?.active ?? []));
+  const waiting = new Map(reports.flatMap((features) => features?.waiting ?? []).map((one) => [one.feature, one]));
   return { active: [...active].sort(), waiting: [...waiting.values()].filter(({ feature }) => !active.has(feature)) };
 }
 
-/** Why the members do not allow that zones restart, and how to go on; null if they do. */
-export async function membershipObstacle(nodes: StoreNodes): Promise<string | null> {
-  const told = [...(await statesOf(nodes)).values()].flatMap((state) => (state === null ? [] : [state.store.membership]));
-  if (told.some(({ phase }) => phase === 'joint')) return 'a membership change is in progress: wait until it ends, or cancel it';
-  const members = told.toSorted((one, other) => other.epoch - one.epoch)[0]?.members ?? [];
-  // Left by an `add` or a `remove` that was cut off. The members do not connect to it, so it would never count as serving.
-  const outsider = members.length === 0 ? undefined : nodes.stores.find(({ name }) => !members.some(({ node }) => node === name));
-  return outsider === undefined
-    ? null
-    : `${outsider.name} is not a member: run ${commandTo('members', `remove ${outsider.name}`)}`;
+/** Returns why the membership does not allow a rolling restart, with the remedy, or null if it does. */
+export async function membershipProblem(cluster: AdminConnection): Promise<string | null> {
+  const views = (await readStores(cluster)).map(({ membership }) => membership);
+  if (views.some(({ phase }) => phase === 'joint')) return 'a membership change is in progress: wait until it ends, or cancel it';
+  const members = views.toSorted((a, b) => b.epoch - a.epoch)[0]?.members.map(({ node }) => node) ?? [];
+  // An interrupted `add` or `remove` can leave such a node. Members do not connect to it, so it would never count as serving.
+  const stray = (await cluster.status()).processes.find(({ role, name }) => role === 'store' && !members.includes(name));
+  return members.length > 0 && stray ? `${stray.name} is not a member: run ${commandTo('members', 'remove', stray.name)}` : null;
 }
 
-/** By name; null for a node that does not answer. */
-async function statesOf({ stores, adminTokenFile }: StoreNodes): Promise<ReadonlyMap<string, StoreState | null>> {
-  const ask = (store: ProcessRecord): Promise<StoreState | null> =>
-    store.state === 'running'
-      ? adminCall<StoreState>(adminTokenFile, store, { method: 'GET', path: 'state', timeoutMs: ANSWER_TIMEOUT_MS }).catch(
-          () => null,
-        )
-      : Promise.resolve(null);
-  return new Map(await Promise.all(stores.map(async (store) => [store.name, await ask(store)] as const)));
+async function readStores(cluster: AdminConnection): Promise<StoreState['store'][]> {
+  const states = await pollProcesses<StoreState>(cluster, await runningProcesses(cluster, 'store'), 'state');
+  return states.flatMap((state) => state?.store ?? []);
 }

@@ -1,5 +1,5 @@
 /**
- * Allows one supervisor for each data directory. The lock is atomic, and the system releases it even if its holder is killed.
+ * An exclusive lock on a file. The lock is atomic, and the system releases it even if its holder is killed.
  *
  * A pid file would outlive a SIGKILL. A socket would not be atomic: two starters may both find it dead, and the later one removes the
  * other's. Node has no flock, but its SQLite uses the system's record locks, so an exclusive transaction that writes nothing is a lock.

@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import path from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, it, vi } from 'vitest';
-import { sendAction } from '@app/cluster-admin';
+import { connectCluster, supervisorOf } from '@app/cluster-admin';
 import { triptych } from '../testing/triptych.js';
 import { ALL, pidOf, states, stubClusters } from '../../../../libs/local-cluster/src/testing/stub-clusters.js';
 
@@ -85,7 +85,7 @@ describe('the command line', () => {
   });
 
   it('prints a token for a user, which names the role and this cluster', async () => {
-    const { clusterId } = await cluster({}, { auth: true });
+    const { clusterId } = await stubs.open({}, { zones: 1, auth: true });
     const claimsOf = async (...words: string[]): Promise<unknown> =>
       decodeJwt((await command('token', ...words)).lines.join('\n'));
     expect(await claimsOf('ann')).toMatchObject({ sub: 'ann', aud: clusterId, exp: expect.any(Number) });
@@ -96,36 +96,36 @@ describe('the command line', () => {
   });
 
   it('still has tokens after a start without --auth, which keeps a locked cluster locked', async () => {
-    await (await cluster({}, { auth: true })).stop();
-    await (await cluster()).stop();
-    const one = await cluster();
+    await (await stubs.open({}, { zones: 1, auth: true })).stop();
+    await (await stubs.open({}, { zones: 1 })).stop();
+    const one = await stubs.open({}, { zones: 1 });
     expect([one.hasAuth, (await command('token', 'ann')).code]).toEqual([true, 0]);
     await one.stop();
-    expect((await cluster({}, { auth: false })).hasAuth).toBe(false);
+    expect((await stubs.open({}, { zones: 1, auth: false })).hasAuth).toBe(false);
   });
 
   it('has no tokens for a cluster that is open to everybody', async () => {
-    await cluster();
+    await stubs.open();
     expect((await command('token', 'ann')).code).toBe(
-      'this cluster needs no tokens: npx triptych start --auth makes one that does',
+      'this cluster does not require tokens. To have the cluster issue tokens, use npx triptych start --auth',
     );
   });
 
   it('has no tokens if the gateways accept those of an identity provider, and says so at the start', async () => {
     const said: string[] = [];
     const keys = { TRIPTYCH_AUTH_KEYS: 'keys.json' };
-    const one = await cluster(keys, { say: (line) => said.push(line) });
+    const one = await stubs.open(keys, { zones: 1, say: (line) => said.push(line) });
     expect([one.hasAuth, one.hasIdentityProvider]).toEqual([false, true]);
     expect(said).toContainEqual(
       expect.stringMatching(
-        /^warning: gateways accept only tokens of the identity provider in TRIPTYCH_AUTH_KEYS: there is no TV, .* use npx triptych start --auth$/,
+        /^warning: gateways accept only tokens from the identity provider in TRIPTYCH_AUTH_KEYS: there is no TV, .* use npx triptych start --auth$/,
       ),
     );
     expect((await command('token', 'ann')).code).toBe(
-      'this cluster accepts tokens of the identity provider in TRIPTYCH_AUTH_KEYS, and issues none',
+      'this cluster accepts tokens from the identity provider in TRIPTYCH_AUTH_KEYS, and issues none',
     );
     await one.stop();
-    const locked = await cluster(keys, { auth: true, say: (line) => said.push(line) });
+    const locked = await stubs.open(keys, { zones: 1, auth: true, say: (line) => said.push(line) });
     expect([locked.hasAuth, locked.hasIdentityProvider]).toEqual([true, false]);
     expect(said).toContainEqual(expect.stringMatching(/^warning: ignoring TRIPTYCH_AUTH_KEYS, .* set TRIPTYCH_AUTH=off$/));
   });
@@ -142,10 +142,12 @@ describe('the command line', () => {
     await cluster();
     const socket = path.join(stubs.directory, 'admin.sock');
     expect(statSync(socket).mode & 0o777).toBe(0o600);
-    await expect(sendAction(socket, 'explode' as never, 'a1')).rejects.toThrow(
+    await expect(supervisorOf(connectCluster(stubs.directory, {})).act('explode' as never, 'a1')).rejects.toThrow(
       'this cluster was started by an older release: stop it and run npx triptych start',
     );
-    await expect(sendAction(socket, 'kill', 'x'.repeat(5_000))).rejects.toThrow('the request is too long');
+    await expect(supervisorOf(connectCluster(stubs.directory, {})).act('kill', 'x'.repeat(5_000))).rejects.toThrow(
+      'the request is too long',
+    );
   });
 
   it('works in a directory whose path is too long for a socket, when run from near it', async () => {

@@ -1,12 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import {
-  adminSocketIn,
-  dataDirectoryOf,
-  historyLines,
-  type MemberCommand,
-  readClusterMembers,
-  sendMemberCommand,
-} from '@app/cluster-admin';
+import { connectCluster, historyLines, type MemberCommand, readMembers, supervisorOf } from '@app/cluster-admin';
 import { UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { dataOption, jsonOption, report } from '../options.js';
@@ -24,10 +17,9 @@ export function members(context: Context): Command {
       .option('--gone <nodes>', 'other members that are permanently lost, separated by commas; the change does not wait for them')
       .addOption(dataOption());
   const send = (command: MemberCommand, { gone, data }: { readonly gone?: string; readonly data?: string }): Promise<void> =>
-    sendMemberCommand(
-      adminSocketIn(dataDirectoryOf(data, context.environment)),
+    supervisorOf(connectCluster(data, context.environment)).changeMembers(
       { ...command, ...(gone !== undefined && { gone: gone.split(',') }) },
-      context.output.print,
+      context.output,
     );
 
   change('add', 'start a new store node and add it to the cluster')
@@ -53,7 +45,7 @@ export function members(context: Context): Command {
     .addOption(dataOption())
     .addOption(jsonOption())
     .action(async ({ data, json }) => {
-      const { history } = await readClusterMembers(adminSocketIn(dataDirectoryOf(data, context.environment)));
+      const { history } = await readMembers(connectCluster(data, context.environment));
       report(context, json, history, historyLines(history));
     });
   return group;

@@ -1,5 +1,5 @@
 import { Argument, Command } from '@commander-js/extra-typings';
-import { adminSocketIn, dataDirectoryOf, sendTls } from '@app/cluster-admin';
+import { connectCluster, supervisorOf } from '@app/cluster-admin';
 import { TLS_MODES } from '@app/environment';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
@@ -12,6 +12,4 @@ export const tls = (context: Context) =>
     )
     .addArgument(new Argument('<mode>', 'the new mode').choices(TLS_MODES))
     .addOption(dataOption())
-    .action((mode, { data }) =>
-      sendTls(adminSocketIn(dataDirectoryOf(data, context.environment)), { mode }, context.output.print),
-    );
+    .action((mode, { data }) => supervisorOf(connectCluster(data, context.environment)).changeTls({ mode }, context.output));

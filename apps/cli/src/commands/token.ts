@@ -1,5 +1,5 @@
 import { Command, Option } from '@commander-js/extra-typings';
-import { adminSocketIn, dataDirectoryOf, readToken, TOKEN_ROLES } from '@app/cluster-admin';
+import { connectCluster, supervisorOf, TOKEN_ROLES } from '@app/cluster-admin';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 
@@ -15,5 +15,5 @@ export const token = (context: Context) =>
     )
     .addOption(dataOption())
     .action(async (user, { role, data }) => {
-      context.output.print(await readToken(adminSocketIn(dataDirectoryOf(data, context.environment)), { user, role }));
+      context.output.print(await supervisorOf(connectCluster(data, context.environment)).tokenFor({ user, role }));
     });

@@ -1,5 +1,5 @@
 import { Command } from '@commander-js/extra-typings';
-import { adminSocketIn, dataDirectoryOf, sendUpgrade } from '@app/cluster-admin';
+import { connectCluster, supervisorOf } from '@app/cluster-admin';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 
@@ -14,5 +14,5 @@ export const upgrade = (context: Context) =>
     .addOption(dataOption())
     .action((zone, { rollback, data }) => {
       const command = { build: rollback ? null : context.build, ...(zone !== undefined && { zone }) };
-      return sendUpgrade(adminSocketIn(dataDirectoryOf(data, context.environment)), command, context.output.print);
+      return supervisorOf(connectCluster(data, context.environment)).upgrade(command, context.output);
     });

@@ -1,5 +1,5 @@
 /** Describes how to undo a fault as data, so that either the drill or its guard can do it. Every undo is idempotent. */
-import { type Action, adminSocketIn, connectCluster, type ProcessRecord, sendAction } from '@app/cluster-admin';
+import { type Action, connectCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { ADMIN_TIMEOUT_MS, isUnreachable } from '../target/cluster-processes.js';
 
@@ -11,7 +11,7 @@ export type Undo = { readonly directory: string } & (
 
 /** Asks the supervisor to act on the processes of `target`. Throws a CommandError unless all of them reach the requested state. */
 export async function act(directory: string, action: Action, target: string): Promise<void> {
-  const failed = (await sendAction(adminSocketIn(directory), action, target)).filter(({ done }) => !done);
+  const failed = (await supervisorOf(connectCluster(directory, {})).act(action, target)).filter(({ done }) => !done);
   if (failed.length === 0) return;
   throw new CommandError(`${action} ${target}: ${failed.map(({ name, text }) => `${name} ${text}`).join(', ')}`);
 }

@@ -1,5 +1,5 @@
 /** The cluster under test: a temporary cluster, a running local cluster, or only the URLs of some gateways. */
-import { adminSocketIn, type ClusterConnection, connectCluster, type ProcessRecord, readToken } from '@app/cluster-admin';
+import { type ClusterConnection, connectCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
 import { unlessAborted } from '@app/runtime';
 import { counted } from '@app/terminal';
 import type { DrillOptions } from '../drill-options.js';
@@ -67,7 +67,9 @@ export async function connect(options: DrillOptions, ports: DrillPorts): Promise
     targets: { zone: gateway.zone!, gateway: gateway.name, node: node.name },
     isCassandra: engine === 'cassandra',
     about: data === undefined ? `${size}, started by the drill` : `${size} in ${directory}`,
-    token: token ?? (supervisor?.auth && (await readToken(adminSocketIn(directory), { user: 'drill', role: 'service' }))),
+    token:
+      token ??
+      (supervisor?.auth && (await supervisorOf(connectCluster(directory, {})).tokenFor({ user: 'drill', role: 'service' }))),
     end,
   };
 }

@@ -1,49 +1,42 @@
-/** Decides whose tokens the gateways of a local cluster accept: the cluster's own, those of an identity provider, or none at all. */
-import { CommandError, commandTo } from '@app/terminal';
-import { LocalIssuer } from './local-issuer.js';
+/** Decides which access tokens the gateways of a local cluster require: the cluster's own, an identity provider's, or none. */
 import type { TokenRequest } from '@app/cluster-admin';
+import type { Environment } from '@app/environment';
+import { CommandError, commandTo } from '@app/terminal';
+import { hasIssuerKey, openIssuer } from './local-issuer.js';
 
-/** Names the keys of an identity provider, if the gateways are to accept its tokens. */
-const KEYS_SETTING = 'TRIPTYCH_AUTH_KEYS';
+export interface ClusterAuth {
+  /** Whether the gateways require tokens that this cluster issues. */
+  readonly hasAuth: boolean;
+  /** Whether they require tokens from an external identity provider instead. */
+  readonly hasIdentityProvider: boolean;
+  /** The variables that the processes inherit, including those that make gateways accept this cluster's tokens. */
+  readonly environment: Environment;
+  /** @throws CommandError if the cluster issues no tokens, or the user id is invalid */
+  readonly tokenFor: (request: TokenRequest) => Promise<string>;
+}
 
-export class ClusterAuth {
-  #issuer: LocalIssuer | null = null;
+const KEYS_VARIABLE = 'TRIPTYCH_AUTH_KEYS';
 
-  /** @param given the environment that the cluster was started with */
-  constructor(private readonly given: NodeJS.ProcessEnv) {}
-
-  /** @param isWanted whether the cluster is to issue tokens; undefined: if it did in its last run */
-  async open(dataDirectory: string, clusterId: string, isWanted: boolean | undefined): Promise<void> {
-    if (isWanted ?? LocalIssuer.isIn(dataDirectory)) this.#issuer = await LocalIssuer.open(dataDirectory, clusterId);
+/** @param isWanted whether to issue tokens. By default, a cluster that has ever issued them continues to do so, so that forgetting `--auth` does not open it. */
+export async function openAuth(
+  { path, clusterId }: { readonly path: string; readonly clusterId: string },
+  environment: Environment,
+  isWanted: boolean | undefined,
+  warn: (line: string) => void,
+): Promise<ClusterAuth> {
+  const hasKeys = Boolean(environment[KEYS_VARIABLE]);
+  if (isWanted ?? hasIssuerKey(path)) {
+    const { variables, tokenFor } = await openIssuer(path, clusterId);
+    const remedy = 'To use your identity provider, set TRIPTYCH_AUTH=off';
+    if (hasKeys) warn(`warning: ignoring ${KEYS_VARIABLE}, because this cluster issues its own tokens. ${remedy}`);
+    return { hasAuth: true, hasIdentityProvider: false, environment: { ...environment, ...variables }, tokenFor };
   }
-
-  get issuesTokens(): boolean {
-    return this.#issuer !== null;
-  }
-
-  get hasIdentityProvider(): boolean {
-    return !this.issuesTokens && Boolean(this.given[KEYS_SETTING]);
-  }
-
-  /** The given environment, with the settings that make gateways accept the cluster's own tokens. */
-  get environment(): NodeJS.ProcessEnv {
-    return { ...this.given, ...this.#issuer?.settings };
-  }
-
-  /** Null unless the environment names an identity provider. */
-  get warning(): string | null {
-    if (!this.given[KEYS_SETTING]) return null;
-    return this.issuesTokens
-      ? `ignoring ${KEYS_SETTING}, because this cluster issues its own tokens. To use your identity provider, set TRIPTYCH_AUTH=off`
-      : `gateways accept only tokens of the identity provider in ${KEYS_SETTING}: there is no TV, and the console cannot change lists. For tokens of this cluster, use ${commandTo('start', '--auth')}`;
-  }
-
-  /** @throws CommandError if the cluster issues no tokens, or the user's name is no id */
-  async tokenFor(request: TokenRequest): Promise<string> {
-    if (this.hasIdentityProvider)
-      throw new CommandError(`this cluster accepts tokens of the identity provider in ${KEYS_SETTING}, and issues none`);
-    if (this.#issuer === null)
-      throw new CommandError(`this cluster needs no tokens: ${commandTo('start', '--auth')} makes one that does`);
-    return this.#issuer.tokenFor(request);
-  }
+  const provider = `the identity provider in ${KEYS_VARIABLE}`;
+  const remedy = `To have the cluster issue tokens, use ${commandTo('start', '--auth')}`;
+  if (hasKeys)
+    warn(`warning: gateways accept only tokens from ${provider}: there is no TV, and the console cannot change lists. ${remedy}`);
+  const reason = hasKeys
+    ? `this cluster accepts tokens from ${provider}, and issues none`
+    : `this cluster does not require tokens. ${remedy}`;
+  return { hasAuth: false, hasIdentityProvider: hasKeys, environment, tokenFor: () => Promise.reject(new CommandError(reason)) };
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { planCluster } from '@app/cluster-admin';
+import { planCluster } from '../plan/cluster-plan.js';
 import { cassandraEnvironmentFor, withCassandra } from './local-cassandra.js';
 
 const base = planCluster({ zones: 3, nodesPerZone: 1 }, 3000, '/data');
@@ -86,4 +86,14 @@ describe('a cluster over Cassandra', () => {
       TRIPTYCH_REPLICATION_FACTOR: '5',
     });
   });
+});
+
+it('gateways expect three copies, unless the environment says otherwise for an existing Cassandra cluster', () => {
+  const copiesIn = (contactPoints: { host: string; port: number }[] | null, environment = {}) => {
+    const options = { contactPoints, jars: '/jars' };
+    const planned = withCassandra(planCluster({ zones: 3, nodesPerZone: 1 }, 3000, '/data'), options);
+    return cassandraEnvironmentFor(planned.processes[1]!, planned, environment, options).TRIPTYCH_REPLICATION_FACTOR;
+  };
+  const existing = [{ host: '127.0.0.1', port: 9042 }];
+  expect([copiesIn(null), copiesIn(existing), copiesIn(existing, { TRIPTYCH_REPLICATION_FACTOR: '1' })]).toEqual(['3', '3', '1']);
 });

@@ -1,85 +1,106 @@
 /**
- * A cluster whose lists are in Cassandra. It has no store nodes: gateways are told to use a Cassandra that runs already, or three nodes that the
- * cluster runs itself, each in the rack of its zone, on 127.0.0.1 to 127.0.0.3. They use two of the ports that are planned for store nodes.
+ * Local clusters that use Cassandra. The gateways connect to an existing Cassandra cluster, or to local nodes on 127.0.0.1 and up.
+ * There is one local node for each zone, in a rack named after the zone. The nodes use two of the ports planned for store nodes.
  */
 import path from 'node:path';
-import { addressOf, DATACENTER, type LocalNode } from '@app/cassandra-store/local';
-import { type Address, textOfAddresses } from '@app/environment';
+import type { MigrationOptions, PlannedProcess } from '@app/cluster-admin';
 import { assert } from '@app/contracts';
-import type { ClusterPlan, PlannedProcess } from '@app/cluster-admin';
+import { type Address, type Environment, textOfAddresses } from '@app/environment';
+import { CommandError, type Output } from '@app/terminal';
+import type { ClusterPlan } from '../plan/cluster-plan.js';
+import { fetchJars } from './jars.js';
+import { findJava } from './java.js';
+import { addressOf, DATACENTER, type LocalNode } from './node-settings.js';
 
 export interface CassandraOptions {
-  /** Of a Cassandra that runs already; null: the cluster runs its own. */
+  /** Nodes of an existing Cassandra cluster, or null to run local nodes. */
   readonly contactPoints: readonly Address[] | null;
-  /** The directory of Cassandra's jars, if the cluster runs its own. */
+  /** The directory of Cassandra's jars, which local nodes need. */
   readonly jars: string | null;
-  /** For tests: slow nodes that start quickly. Default false. */
+  /** For tests: nodes start quickly and use little memory, but are slow. */
   readonly isLean?: boolean;
 }
 
 const COPIES_WANTED = 3;
 const HEAP_MB = { usual: 512, lean: 256 };
 
-/** The plan with one Cassandra node for each zone in place of the store nodes, or without any. */
-export function withCassandra(plan: ClusterPlan, { contactPoints }: CassandraOptions): ClusterPlan {
-  const stores = plan.processes.filter(({ role }) => role === 'store');
-  const firsts = stores.filter(({ zone }, at) => stores.findIndex((one) => one.zone === zone) === at);
-  const own = firsts.map((store, index): PlannedProcess => {
-    const name = `cassandra-${store.name.slice(0, 1)}`;
-    // Nodes of a Cassandra have different addresses and equal ports.
-    const common = { host: addressOf(index), port: firsts[0]!.port, adminPort: null };
-    return {
-      ...store,
-      ...common,
-      name,
-      role: 'cassandra',
-      dataDirectory: path.join(path.dirname(path.dirname(store.dataDirectory!)), name, 'data'),
-    };
-  });
-  const others = plan.processes.filter(({ role }) => role !== 'store');
-  return { ...plan, processes: contactPoints === null ? [...others, ...own] : others };
+/**
+ * Downloads Cassandra if local nodes are needed, that is, without `contactPoints`.
+ * @throws CommandError if this machine cannot run them
+ */
+export async function prepareCassandra(
+  contactPoints: readonly Address[] | undefined,
+  environment: Environment,
+  output: Output,
+): Promise<CassandraOptions> {
+  if (contactPoints !== undefined) return { contactPoints, jars: null };
+  const found = findJava(environment);
+  if (found.java === null) throw new CommandError(`${found.why}. To use an existing Cassandra cluster, add --contact-points`);
+  return { contactPoints: null, jars: await fetchJars(environment, output) };
 }
 
-/** Variables that a process of the plan needs besides its usual ones. @param given the environment of the supervisor */
+/** Removes the store nodes from the plan, and adds local Cassandra nodes if they are needed. */
+export function withCassandra(plan: ClusterPlan, { contactPoints }: CassandraOptions): ClusterPlan {
+  const stores = plan.processes.filter(({ role }) => role === 'store');
+  const firstInZone = stores.filter(({ zone }, at) => stores.findIndex((one) => one.zone === zone) === at);
+  const nodes = firstInZone.map((store, index): PlannedProcess => {
+    const name = `cassandra-${store.name.slice(0, 1)}`;
+    const dataDirectory = path.join(store.dataDirectory!, '../..', name, 'data');
+    // All nodes of a Cassandra cluster use the same ports, on different addresses.
+    return { ...store, name, role: 'cassandra', host: addressOf(index), port: stores[0]!.port, adminPort: null, dataDirectory };
+  });
+  const others = plan.processes.filter(({ role }) => role !== 'store');
+  return { ...plan, processes: contactPoints === null ? [...others, ...nodes] : others };
+}
+
+/** Returns the additional variables of a process in a cluster that stores its lists in Cassandra. */
 export function cassandraEnvironmentFor(
   child: PlannedProcess,
-  { processes }: ClusterPlan,
-  given: NodeJS.ProcessEnv,
+  plan: ClusterPlan,
+  inherited: Environment,
   { contactPoints, jars, isLean = false }: CassandraOptions,
-): NodeJS.ProcessEnv {
-  const nodes = processes.filter(({ role }) => role === 'cassandra');
+): Environment {
+  const nodes = plan.processes.filter(({ role }) => role === 'cassandra');
   if (child.role === 'cassandra') {
-    assert(
-      child.dataDirectory !== null && child.zone !== null && jars !== null,
-      'a node of Cassandra has data, a rack and its program',
-    );
-    const index = nodes.findIndex(({ name }) => name === child.name);
-    const heapMb = isLean ? HEAP_MB.lean : HEAP_MB.usual;
+    const { dataDirectory: directory, zone: rack, port } = child;
+    assert(directory !== null && rack !== null && jars !== null, 'a Cassandra node has a data directory, a rack and jars');
+    const place = { index: nodes.findIndex(({ name }) => name === child.name), nodeCount: nodes.length, rack, directory };
     const node: LocalNode = {
-      index,
-      nodeCount: nodes.length,
-      rack: child.zone,
-      directory: child.dataDirectory,
-      cqlPort: child.port,
-      storagePort: child.port + 1,
-      heapMb,
+      ...place,
+      cqlPort: port,
+      storagePort: port + 1,
+      heapMb: HEAP_MB[isLean ? 'lean' : 'usual'],
       isLean,
     };
     return { TRIPTYCH_CASSANDRA_NODE: JSON.stringify({ node, jars }) };
   }
   if (child.role !== 'gateway') return {};
-  const isOwn = contactPoints === null;
-  // Only one process may create tables: two that do it at once make two tables of one name.
-  const isFirst = processes.find(({ role }) => role === 'gateway')?.name === child.name;
+  const isLocal = contactPoints === null;
+  const copies = isLocal ? Math.min(COPIES_WANTED, nodes.length) : (inherited.TRIPTYCH_REPLICATION_FACTOR ?? COPIES_WANTED);
   return {
     TRIPTYCH_ENGINE: 'cassandra',
     TRIPTYCH_SEEDS: textOfAddresses(contactPoints ?? nodes),
     TRIPTYCH_MEMBERS: '',
-    TRIPTYCH_REPLICATION_FACTOR: isOwn
-      ? String(Math.min(COPIES_WANTED, nodes.length))
-      : (given.TRIPTYCH_REPLICATION_FACTOR ?? String(COPIES_WANTED)),
-    ...(isOwn && { TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER }),
-    ...(isOwn && isFirst && { TRIPTYCH_CASSANDRA_SCHEMA: 'create' }),
-    ...(!isFirst && { TRIPTYCH_CASSANDRA_SCHEMA: 'check' }),
+    TRIPTYCH_REPLICATION_FACTOR: String(copies),
+    ...(isLocal && { TRIPTYCH_CASSANDRA_DATACENTER: DATACENTER, TRIPTYCH_CASSANDRA_SCHEMA: 'create' }),
+    ...schemaLimitFor(child, plan),
   };
 }
+
+/** Returns the additional variables of a process while lists migrate between the store nodes and Cassandra. */
+export function migrationEnvironmentFor(
+  child: PlannedProcess,
+  plan: ClusterPlan,
+  { from, contactPoints }: MigrationOptions,
+): Environment {
+  if (child.role !== 'gateway') return {};
+  const stores = plan.processes.filter(({ role }) => role === 'store');
+  const seeds = { triptych: textOfAddresses(stores), cassandra: textOfAddresses(contactPoints) };
+  const to = from === 'cassandra' ? 'triptych' : 'cassandra';
+  const engines = { TRIPTYCH_ENGINE: from, TRIPTYCH_MIGRATE_TO: to };
+  return { ...engines, TRIPTYCH_SEEDS: seeds[from], TRIPTYCH_MIGRATE_SEEDS: seeds[to], ...schemaLimitFor(child, plan) };
+}
+
+/** Only the first gateway may create the schema: concurrent attempts would create two tables with the same name. */
+const schemaLimitFor = (gateway: PlannedProcess, { processes }: ClusterPlan): Environment =>
+  processes.find(({ role }) => role === 'gateway')?.name === gateway.name ? {} : { TRIPTYCH_CASSANDRA_SCHEMA: 'check' };

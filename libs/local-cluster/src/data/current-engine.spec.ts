@@ -3,7 +3,7 @@ import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Engine, EnginesRecord } from '@app/environment';
 import { describe, expect, it, vi } from 'vitest';
-import type { ClusterOptions } from '../supervisor/cluster-options.js';
+import type { ClusterOptions } from '../cluster-options.js';
 import { stubClusters } from '../testing/stub-clusters.js';
 
 vi.setConfig({ testTimeout: 60_000 });
@@ -17,14 +17,14 @@ const file = (): string => path.join(stubs.directory, 'engines.json');
 /** Starts a cluster and stops it. @returns its warnings about engines */
 async function run(options: Partial<ClusterOptions>): Promise<string[]> {
   const said: string[] = [];
-  const cluster = await stubs.cluster({}, { ...options, say: (line) => said.push(line) });
+  const cluster = await stubs.cluster({}, { zones: 1, ...options, say: (line) => said.push(line) });
   await cluster.stop();
   return said.filter((line) => line.includes('lists'));
 }
-const refusal = (options: Partial<ClusterOptions>): Promise<string> => stubs.refusal({}, options);
+const refusal = (options: Partial<ClusterOptions>): Promise<string> => stubs.refusal({}, { zones: 1, ...options });
 /** Leaves the directory as `migrate` does after `serve new`. */
 async function migrated(from: Engine, { writesBoth }: Pick<EnginesRecord, 'writesBoth'>): Promise<void> {
-  const cluster = await stubs.cluster({}, both(from));
+  const cluster = await stubs.open({}, { zones: 1, ...both(from) });
   const record: EnginesRecord = { clusterId: cluster.clusterId, serving: from === 'triptych' ? 'cassandra' : 'triptych', isChosen: true, writesBoth, contactPoints };
   writeFileSync(file(), JSON.stringify(record));
   await cluster.stop();
@@ -35,7 +35,7 @@ describe('after a migration', () => {
     await migrated('triptych', { writesBoth: false });
     const line =
       `${stubs.directory} contains a cluster whose current lists are in cassandra. Since a migration, triptych does not get all writes and would serve outdated lists: ` +
-      `start it with npm start -- --engine cassandra --contact-points 127.0.0.1:9042 --data ${stubs.directory}`;
+      `start it with npx triptych start --engine cassandra --contact-points 127.0.0.1:9042 --data ${stubs.directory}`;
     expect(await refusal(TRIPTYCH)).toBe(line);
     expect(await run(both('triptych'))).toEqual([]);
     expect(await refusal(TRIPTYCH)).toBe(line);
@@ -50,7 +50,7 @@ describe('after a migration', () => {
 
   it('to the store nodes, refuses Cassandra', async () => {
     await migrated('cassandra', { writesBoth: false });
-    expect(await refusal(CASSANDRA)).toContain(`start it with npm start -- --engine triptych --data ${stubs.directory}`);
+    expect(await refusal(CASSANDRA)).toContain(`start it with npx triptych start --engine triptych --data ${stubs.directory}`);
     expect(await run(TRIPTYCH)).toEqual([]);
   });
 
@@ -63,7 +63,7 @@ describe('after a migration', () => {
   it('of an older version, opens the directory with either engine, and warns when the engine changes', async () => {
     await run(both('triptych'));
     rmSync(file(), { force: true });
-    const warning = [expect.stringContaining('it is not recorded which one has the current lists')];
+    const warning = [expect.stringContaining('it is not recorded which engine has the current lists')];
     expect(await run(both('triptych'))).toEqual([]);
     expect(await run(TRIPTYCH)).toEqual(warning);
     expect(await run(CASSANDRA)).toEqual(warning);

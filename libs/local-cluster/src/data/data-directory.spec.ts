@@ -4,7 +4,8 @@ import path from 'node:path';
 import { clusterConfiguration } from '@app/config';
 import { zoneId } from '@app/contracts';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { writeClusterFile, type ClusterRecord, planCluster } from '@app/cluster-admin';
+import { writeClusterFile, type ClusterRecord } from '@app/cluster-admin';
+import { planCluster } from '../plan/cluster-plan.js';
 import { layoutFor, openDataDirectory, type DataDirectory } from './data-directory.js';
 
 const LAYOUT = { zones: 3, nodesPerZone: 2 };
@@ -109,7 +110,7 @@ describe('a data directory', () => {
     await usedBy({ zones: 5, nodesPerZone: 1 });
     expect(await refusal(open)).toBe(
       `${directory} contains a cluster with --zones 5 --nodes-per-zone 1, not 3 and 2: ` +
-        'start it with those, choose another directory with --data, or delete its data with --fresh',
+        'start it with that layout, choose another directory with --data, or delete its data with --fresh',
     );
     // A refusal releases the lock.
     expect(await refusal(() => open({ zones: 5, nodesPerZone: 1 }))).toBe('accepted');

@@ -19,18 +19,19 @@
  * Emptying removes what is in this list and nothing else.
  */
 import { randomBytes, randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import path from 'node:path';
 import { type ClusterConfiguration, ENGINES_FILE, type EnginesRecord, readEnginesFile } from '@app/environment';
 import { ID_PATTERN, isSystemFile } from '@app/contracts';
 import { BACKUPS_FILE, RESTORING } from '@app/backup';
-import { CLUSTER_FILE, readClusterFile, type ClusterRecord, NO_CHANGES, type ClusterLayout, ADMIN_SOCKET, ADMIN_TOKEN_FILE, adminSocketIn, CERTIFICATES, certificatesIn, PRIVATE_KEY_FILE, SECRET_FILE, secretFilesIn } from '@app/cluster-admin';
+import { CLUSTER_FILE, readClusterFile, type ClusterRecord, ADMIN_SOCKET, ADMIN_TOKEN_FILE, adminSocketIn, CERTIFICATES, certificatesIn, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
+import { NO_CHANGES, type ClusterLayout } from '../plan/cluster-plan.js';
 import { CommandError } from '@app/terminal';
-import { type AskedEngines, engineProblem } from './current-engine.js';
-import { tryLock } from '@app/files';
+import { type RequestedEngines, engineProblem } from './current-engine.js';
+import { replaceFile, tryLock } from '@app/files';
 import { PUBLIC_KEYS_FILE } from '../access/local-issuer.js';
-import { endLeftovers } from './leftover-processes.js';
-import { METRICS_TARGETS } from '../supervisor/metrics-targets.js';
+import { killLeftovers } from './leftover-processes.js';
+import { METRICS_TARGETS } from '../monitoring/metrics-targets.js';
 
 export const LOCK_FILE = 'lock';
 const BUILDS = 'builds';
@@ -55,37 +56,37 @@ export interface DataDirectory {
   release(): void;
 }
 
-export interface DataDirectoryRequest extends AskedEngines {
+export interface DataDirectoryRequest extends RequestedEngines {
   readonly path: string;
   readonly layout: ClusterLayout;
   readonly fresh: boolean;
 }
 
 /** The layout of the cluster in the directory, where nothing else was asked for. @throws CommandError if its cluster.json cannot be read */
-export function layoutFor({ dataDirectory, fresh, zones, nodesPerZone, isGiven }: AskedLayout): ClusterLayout {
-  const held = fresh ? null : orRefuse(dataDirectory, () => readClusterFile(dataDirectory));
+export function layoutFor({ dataDirectory, fresh, zones, nodesPerZone, isGiven }: RequestedLayout): ClusterLayout {
+  const existing = fresh ? null : orFail(dataDirectory, () => readClusterFile(dataDirectory));
   return {
-    zones: isGiven.zones || held === null ? zones : held.zones,
-    nodesPerZone: isGiven.nodesPerZone || held === null ? nodesPerZone : held.nodesPerZone,
+    zones: isGiven.zones || existing === null ? zones : existing.zones,
+    nodesPerZone: isGiven.nodesPerZone || existing === null ? nodesPerZone : existing.nodesPerZone,
   };
 }
 
-type AskedLayout = Pick<ClusterConfiguration, 'dataDirectory' | 'fresh' | 'zones' | 'nodesPerZone' | 'isGiven'>;
+type RequestedLayout = Pick<ClusterConfiguration, 'dataDirectory' | 'fresh' | 'zones' | 'nodesPerZone' | 'isGiven'>;
 
 /** @throws CommandError if the directory is in use, of another layout or engine, of a newer version, not a cluster's, or not writable */
 export async function openDataDirectory(request: DataDirectoryRequest): Promise<DataDirectory> {
-  const { path: asked, layout, fresh, cassandra, migration } = request;
-  const directory = path.resolve(asked);
-  const lock = orRefuse(directory, () => {
+  const { path: requested, layout, fresh, cassandra, migration } = request;
+  const directory = path.resolve(requested);
+  const lock = orFail(directory, () => {
     makeDirectory(directory);
     // First, so that no lock file is left in somebody else's directory.
-    requireOurs(directory);
+    requireClusterDirectory(directory);
     return tryLock(path.join(directory, LOCK_FILE));
   });
   if (lock === null) throw inUse(directory);
   try {
-    const found = orRefuse(directory, () => readClusterFile(directory));
-    const engines = found === null || fresh ? null : orRefuse(directory, () => readEnginesFile(directory, found.clusterId));
+    const found = orFail(directory, () => readClusterFile(directory));
+    const engines = found === null || fresh ? null : orFail(directory, () => readEnginesFile(directory, found.clusterId));
     if (found !== null && !fresh) {
       if (migration === undefined && found.hadBothEngines !== true) requireEngine(directory, found, cassandra && 'cassandra');
       const problem = engineProblem(directory, engines, request);
@@ -93,8 +94,8 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
       requireLayout(directory, found, layout);
     }
     // Before emptying the directory, which removes the record of them.
-    const ended = found === null ? [] : await endLeftovers(found);
-    return orRefuse(directory, () => {
+    const ended = found === null ? [] : await killLeftovers(found);
+    return orFail(directory, () => {
       if (fresh) empty(directory, found);
       const previous = fresh ? null : found;
       return {
@@ -125,13 +126,13 @@ function makeDirectory(directory: string): void {
 }
 
 /** Accepts a directory with a cluster.json, and one that holds only system files and the traces of an interrupted first start. */
-function requireOurs(directory: string): void {
+function requireClusterDirectory(directory: string): void {
   if (readClusterFile(directory) !== null) return;
   if (existsSync(path.join(directory, RESTORING))) {
     throw new CommandError(`the restore into ${directory} was interrupted: repeat it, or choose another directory with --data`);
   }
-  const leftByUs = [LOCK_FILE, ...OWN_FILES];
-  const foreign = readdirSync(directory).find((name) => !isSystemFile(name) && !leftByUs.includes(name.replace(/\.next$/, '')));
+  const ownFiles = [LOCK_FILE, ...OWN_FILES];
+  const foreign = readdirSync(directory).find((name) => !isSystemFile(name) && !ownFiles.includes(name.replace(/\.next$/, '')));
   if (foreign === undefined) return;
   throw new CommandError(
     `${directory} is not a cluster's data directory (it contains ${foreign} but no ${CLUSTER_FILE}): choose another one with --data`,
@@ -142,16 +143,16 @@ function requireEngine(directory: string, previous: ClusterRecord, engine: 'cass
   if (previous.engine === engine) return;
   throw new CommandError(
     `${directory} contains a cluster with --engine ${previous.engine ?? 'triptych'}, not ${engine ?? 'triptych'}: ` +
-      'start it with that, choose another directory with --data, or delete its data with --fresh',
+      'start it with that engine, choose another directory with --data, or delete its data with --fresh',
   );
 }
 
-function requireLayout(directory: string, previous: ClusterRecord, asked: ClusterLayout): void {
-  if (previous.zones === asked.zones && previous.nodesPerZone === asked.nodesPerZone) return;
+function requireLayout(directory: string, previous: ClusterRecord, requested: ClusterLayout): void {
+  if (previous.zones === requested.zones && previous.nodesPerZone === requested.nodesPerZone) return;
   throw new CommandError(
     `${directory} contains a cluster with --zones ${previous.zones} --nodes-per-zone ${previous.nodesPerZone}, ` +
-      `not ${asked.zones} and ${asked.nodesPerZone}: ` +
-      'start it with those, choose another directory with --data, or delete its data with --fresh',
+      `not ${requested.zones} and ${requested.nodesPerZone}: ` +
+      'start it with that layout, choose another directory with --data, or delete its data with --fresh',
   );
 }
 
@@ -175,13 +176,11 @@ function empty(directory: string, found: ClusterRecord | null): void {
 /** Created once, atomically, readable by its owner only. */
 function secretIn(directory: string, name: string): string {
   const file = path.join(directory, name);
-  if (existsSync(file)) return file;
-  writeFileSync(`${file}.next`, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600, flush: true });
-  renameSync(`${file}.next`, file);
+  if (!existsSync(file)) replaceFile(file, `${randomBytes(32).toString('hex')}\n`);
   return file;
 }
 
-function orRefuse<T>(directory: string, action: () => T): T {
+function orFail<T>(directory: string, action: () => T): T {
   try {
     return action();
   } catch (error) {

@@ -10,17 +10,17 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { ClusterRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
-const GONE_WITHIN_MS = 10_000;
+const EXIT_TIMEOUT_MS = 10_000;
 
-export async function endLeftovers(previous: ClusterRecord): Promise<string[]> {
+export async function killLeftovers(previous: ClusterRecord): Promise<string[]> {
   const leftovers = previous.processes.flatMap(({ name, pid }) =>
     pid !== null && isOurs(pid, previous.clusterId, name) ? [{ name, pid }] : [],
   );
   for (const { pid } of leftovers) process.kill(pid, 'SIGKILL');
-  const endMs = performance.now() + GONE_WITHIN_MS;
+  const deadlineMs = performance.now() + EXIT_TIMEOUT_MS;
   for (const { name, pid } of leftovers) {
     while (isOurs(pid, previous.clusterId, name)) {
-      if (performance.now() > endMs) throw new CommandError(`${name} from an earlier run (pid ${pid}) cannot be killed`);
+      if (performance.now() > deadlineMs) throw new CommandError(`${name} from an earlier run (pid ${pid}) cannot be killed`);
       await delay(10);
     }
   }

@@ -8,11 +8,12 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { openBackup, orFail, readSecret, restoreInto, RESTORING, type BackupSource } from '@app/backup';
-import { CLUSTER_FILE, CLUSTER_FORMAT, readClusterFile, writeClusterFile, planCluster, ringMembersOf, type ClusterLayout, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
+import { CLUSTER_FILE, CLUSTER_FORMAT, readClusterFile, writeClusterFile, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
 import { isSystemFile } from '@app/contracts';
 import { tryLock } from '@app/files';
 import { restoreNodes } from '@app/store/adapters';
 import { CommandError, type Output } from '@app/terminal';
+import { type ClusterLayout, planCluster, ringMembersOf } from '../plan/cluster-plan.js';
 import { LOCK_FILE } from './data-directory.js';
 
 export interface ClusterRestoreRequest extends BackupSource {

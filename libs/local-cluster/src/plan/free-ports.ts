@@ -23,8 +23,8 @@ export async function firstUnusablePort(
   host: string,
   ports: readonly number[],
 ): Promise<{ port: number; reason: string } | null> {
-  const neverFetched = ports.find((port) => BLOCKED_BY_FETCH.includes(port));
-  if (neverFetched !== undefined) return { port: neverFetched, reason: 'cannot be used: browsers and fetch block it' };
+  const blocked = ports.find((port) => BLOCKED_BY_FETCH.includes(port));
+  if (blocked !== undefined) return { port: blocked, reason: 'cannot be used: browsers and fetch block it' };
   const servers: Server[] = [];
   try {
     for (const port of ports) {

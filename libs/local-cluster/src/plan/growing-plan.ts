@@ -1,5 +1,6 @@
 /** The plan of a running cluster, while store nodes join and leave. Nobody else's name or ports change. */
-import { HOST, nextNameIn, planCluster, type ClusterPlan, type LayoutChanges, type PlannedProcess } from '@app/cluster-admin';
+import { HOST, nextNameIn, planCluster, type ClusterPlan } from './cluster-plan.js';
+import type { LayoutChanges, PlannedProcess } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { firstUnusablePort } from './free-ports.js';
 
@@ -14,13 +15,13 @@ export class GrowingPlan {
   /** Adds a store node to a zone. @throws CommandError if there is no such zone, or the next ports are in use */
   async addStore(zone: string): Promise<PlannedProcess> {
     const gateway = this.plan.processes.find((one) => one.role === 'gateway' && one.zone === zone);
-    if (gateway?.zone === undefined || gateway.zone === null) throw new CommandError(`there is no zone ${JSON.stringify(zone)}`);
+    if (!gateway?.zone) throw new CommandError(`there is no zone ${JSON.stringify(zone)}`);
     const name = nextNameIn(gateway.zone, this.plan.layout, this.changes);
     const changes = { ...this.changes, added: [...this.changes.added, { name, zone: gateway.zone }] };
     const plan = this.#planWith(changes);
     const planned = plan.processes.find((one) => one.name === name)!;
-    const unfit = await firstUnusablePort(HOST, [planned.port, planned.adminPort!]);
-    if (unfit !== null) throw new CommandError(`port ${unfit.port} (for ${name}) ${unfit.reason}`);
+    const unusable = await firstUnusablePort(HOST, [planned.port, planned.adminPort!]);
+    if (unusable !== null) throw new CommandError(`port ${unusable.port} (for ${name}) ${unusable.reason}`);
     this.changes = changes;
     this.plan = plan;
     return planned;

@@ -8,11 +8,11 @@ import {
   type ClusterLayout,
   type ClusterPlan,
   type PlanDetails,
-} from '@app/cluster-admin';
+} from './cluster-plan.js';
 import { CommandError } from '@app/terminal';
 import { firstUnusablePort, freePortBlock } from './free-ports.js';
 
-export interface PortsWanted {
+export interface PortOptions {
   readonly port: number;
   readonly dataDirectory: string;
   readonly hasConsole: boolean;
@@ -21,7 +21,7 @@ export interface PortsWanted {
 /** @throws CommandError if a port cannot be used, or the layout cannot survive what it must */
 export async function planOnPorts(
   layout: ClusterLayout,
-  { port, dataDirectory, hasConsole }: PortsWanted,
+  { port, dataDirectory, hasConsole }: PortOptions,
   details: PlanDetails,
 ): Promise<ClusterPlan> {
   const count = portCountOf(layout, details.changes);
@@ -39,13 +39,13 @@ export async function planOnPorts(
     users.set(own, name);
     if (adminPort !== null) users.set(adminPort, `admin calls of ${name}`);
   }
-  const unfit = await firstUnusablePort(
+  const unusable = await firstUnusablePort(
     HOST,
     [...users.keys()].sort((a, b) => a - b),
   );
-  if (unfit === null) return plan;
+  if (unusable === null) return plan;
   throw new CommandError(
-    `port ${unfit.port} (for ${users.get(unfit.port)}) ${unfit.reason}; ` +
+    `port ${unusable.port} (for ${users.get(unusable.port)}) ${unusable.reason}; ` +
       `the cluster needs ${count} ports from ${port} upwards: choose another --port, or 0 for any`,
   );
 }

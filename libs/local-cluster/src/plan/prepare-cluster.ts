@@ -1,43 +1,46 @@
-/** The steps of a start that come before any process: opening the data directory, and planning the processes and their ports. */
+/** The steps of a start that precede the first process: opening the data directory, and planning the processes and their ports. */
 import { CommandError } from '@app/terminal';
-import type { ClusterOptions } from '../supervisor/cluster-options.js';
-import { NO_CHANGES, strongestSurvival, zoneLossProblem } from '@app/cluster-admin';
-import { openDataDirectory, type DataDirectory } from '../data/data-directory.js';
-import { GrowingPlan } from './growing-plan.js';
 import { withCassandra } from '../cassandra/local-cassandra.js';
+import type { ClusterOptions } from '../cluster-options.js';
+import { engineWarning } from '../data/current-engine.js';
+import { openDataDirectory, type DataDirectory } from '../data/data-directory.js';
+import { NO_CHANGES, strongestSurvival, zoneLossProblem } from './cluster-plan.js';
+import { GrowingPlan } from './growing-plan.js';
 import { planOnPorts } from './plan-on-ports.js';
 
-type Say = (line: string) => void;
-
-/** Locks the directory; the caller releases it. @throws CommandError if the layout cannot survive what it must, or the directory cannot be used */
-export async function openClusterDirectory(options: ClusterOptions, say: Say): Promise<DataDirectory> {
-  const { zones, nodesPerZone, survive, fresh = false, cassandra, migration } = options;
-  const layout = { zones, nodesPerZone };
-  const weakness = cassandra?.contactPoints ? null : zoneLossProblem(layout);
+/**
+ * Opens and locks the directory. The caller must release it.
+ * @throws CommandError if the layout cannot survive the required failure, or the directory cannot be used
+ */
+export async function openClusterDirectory(options: ClusterOptions, print: (line: string) => void): Promise<DataDirectory> {
+  const { dataDirectory: path, survive, fresh = false, cassandra, migration } = options;
+  const weakness = cassandra?.contactPoints ? null : zoneLossProblem(options);
   if (weakness !== null && survive === 'zone') throw new CommandError(weakness);
-  if (weakness !== null) say(`warning: ${weakness}`);
-  return openDataDirectory({
-    path: options.dataDirectory,
-    layout,
-    fresh,
-    ...(cassandra && { cassandra }),
-    ...(migration && { migration }),
-  });
+  if (weakness !== null) print(`warning: ${weakness}`);
+  const directory = await openDataDirectory({ path, layout: options, fresh, cassandra, migration });
+  const warning = engineWarning(directory, options);
+  if (warning !== null) print(`warning: ${warning}`);
+  for (const name of directory.ended) print(`killed ${name}, which an earlier run had left behind`);
+  return directory;
 }
 
-/** A cluster that has run before keeps its store nodes and the loss that it must survive. @throws CommandError if a port cannot be used */
-export async function planStart(options: ClusterOptions, { path, previous }: DataDirectory, say: Say): Promise<GrowingPlan> {
-  const { zones, nodesPerZone, survive, port, cassandra } = options;
-  const layout = { zones, nodesPerZone };
+/**
+ * Plans the processes. An existing cluster keeps its store nodes and its `--survive`.
+ * @throws CommandError if a port cannot be used
+ */
+export async function planStart(
+  options: ClusterOptions,
+  { path, previous }: DataDirectory,
+  print: (line: string) => void,
+): Promise<GrowingPlan> {
+  const { zones, nodesPerZone, port, cassandra } = options;
   const changes = previous?.changes ?? NO_CHANGES;
-  const aim = previous?.survive ?? survive ?? strongestSurvival(layout);
-  if (survive !== undefined && survive !== aim) {
-    say(`warning: ignoring --survive ${survive}: this cluster was created with --survive ${aim}, which only --fresh can change`);
+  const survive = previous?.survive ?? options.survive ?? strongestSurvival(options);
+  if (options.survive !== undefined && options.survive !== survive) {
+    const reason = `this cluster was created with --survive ${survive}, which only --fresh can change`;
+    print(`warning: ignoring --survive ${options.survive}: ${reason}`);
   }
-  const plan = await planOnPorts(
-    layout,
-    { port, dataDirectory: path, hasConsole: options.console !== undefined },
-    { changes, survive: aim },
-  );
+  const ports = { port, dataDirectory: path, hasConsole: options.console !== undefined };
+  const plan = await planOnPorts({ zones, nodesPerZone }, ports, { changes, survive });
   return new GrowingPlan(cassandra === undefined ? plan : withCassandra(plan, cassandra), changes, path);
 }

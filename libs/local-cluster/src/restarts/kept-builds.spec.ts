@@ -6,10 +6,11 @@ import { pathToFileURL } from 'node:url';
 import { expect, it, vi } from 'vitest';
 import { runOn } from '../../../../apps/cli/src/testing/cluster-commands.js';
 import { readClusterFile } from '@app/cluster-admin';
+import { plainOutput } from '@app/terminal';
 import { entriesIn } from '../supervisor/entries.js';
 import { KeptBuilds } from './kept-builds.js';
-import type { ClusterOptions } from '../supervisor/cluster-options.js';
-import type { Supervisor } from '../supervisor/supervisor.js';
+import type { ClusterOptions } from '../cluster-options.js';
+import type { ClusterHandle } from '../local-cluster.js';
 import { eventually } from '../testing/condition.js';
 import { pidOf, states, STUB, stubClusters } from '../testing/stub-clusters.js';
 
@@ -28,7 +29,11 @@ function build(release: string): void {
   writeFileSync(path.join(dist(), 'build.json'), JSON.stringify({ release }));
 }
 
-function cluster(release: string, stubSettings: NodeJS.ProcessEnv = {}, more: Partial<ClusterOptions> = {}): Promise<Supervisor> {
+function cluster(
+  release: string,
+  stubSettings: NodeJS.ProcessEnv = {},
+  more: Partial<ClusterOptions> = {},
+): Promise<ClusterHandle> {
   build(release);
   return stubs.cluster(stubSettings, { zones: 1, build: dist(), ...more });
 }
@@ -38,7 +43,7 @@ async function command(...words: string[]) {
   await runOn(stubs.directory, words, (line) => said.push(line), dist()).catch((error: Error) => said.push(error.message));
   return said;
 }
-const releases = (one: Supervisor) => one.processes.map(({ name, release }) => `${name} ${release}`);
+const releases = (one: ClusterHandle) => one.processes.map(({ name, release }) => `${name} ${release}`);
 const kept = () => readdirSync(path.join(stubs.directory, 'builds')).sort();
 const lastEvents = (count: number) => readFileSync(stubs.events, 'utf8').trim().split('\n').slice(-count);
 
@@ -55,7 +60,7 @@ it('a process that is started again keeps its release until it is upgraded; supe
   expect([releases(one), pidOf(one, 'round-robin')]).toEqual([['round-robin v1', 'gateway-a v2', 'a1 v2'], robin]);
   const status = await command('status');
   expect(status.slice(1, 5).map((line) => line.split(/ {2,}/).at(-1))).toEqual(['release', 'v1', 'v2', 'v2']);
-  expect(status).toContain('the supervisor is of release v1: it changes at the next npx triptych start');
+  expect(status).toContain('the supervisor runs release v1 until the next npx triptych start');
   expect(readClusterFile(stubs.directory)).toEqual(one.status());
 
   await one.stop();
@@ -111,19 +116,23 @@ it('an upgrade runs alone, and ends with its caller', async () => {
     STUB_BEHIND: 'a1',
     STUB_MEMBERSHIP: '{ "features": { "active": [], "waiting": [{ "feature": "table ratings", "for": ["a1"] }] } }',
   });
-  expect(await command('status')).toContain('table ratings is not in use yet: it waits for a1');
+  expect(await command('status')).toContain('table ratings is not active yet: waiting for a1');
   build('v2');
   const left = new AbortController();
-  const running = one.upgrade({ build: dist() }, () => {}, left.signal);
-  expect(await command('upgrade')).toEqual([expect.stringContaining('another upgrade is in progress')]);
-  expect(await command('members', 'add', 'zone-a')).toEqual(['an upgrade is in progress']);
+  const running = one.upgrade(
+    { build: dist() },
+    plainOutput(() => {}),
+    left.signal,
+  );
+  expect(await command('upgrade')).toEqual([expect.stringContaining('an upgrade is in progress')]);
+  expect(await command('members', 'add', 'zone-a')).toEqual([expect.stringContaining('an upgrade is in progress')]);
   await eventually('a1 runs v2', () => releases(one).includes('a1 v2') && states(one)['gateway-a'] === 'running');
   expect(await command('status')).toContain(
-    'zone-a is being upgraded to v2: if that was interrupted, repeat it, or return with upgrade --rollback',
+    'zone-a is being upgraded to v2: if the upgrade was interrupted, repeat it or use --rollback',
   );
   left.abort();
   await expect(running).rejects.toThrow(
-    'the upgrade was interrupted. Now zone-a runs v2. Repeat the command to go on, or return to v1 with: ',
+    'the upgrade was interrupted. Now zone-a runs v2. Repeat the command to continue, or return to v1 with: ',
   );
 });
 

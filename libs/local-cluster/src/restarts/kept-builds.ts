@@ -9,40 +9,25 @@
  *
  * They are copies, not hard links: `nest build` writes into the files of dist/.
  */
-import {
-  appendFileSync,
-  constants,
-  cpSync,
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
+import fs from 'node:fs';
 import path from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { releaseIn } from '@app/runtime';
 import { isSystemFile } from '@app/contracts';
-import { type BuildsRecord, type ClusterRecord, type ProcessRole, buildsAtStart } from '@app/cluster-admin';
+import type { BuildsRecord, ClusterRecord, ProcessRole } from '@app/cluster-admin';
+import { buildsAtStart } from './upgrade.js';
 import { CommandError } from '@app/terminal';
 import { entriesIn } from '../supervisor/entries.js';
 
 const { cassandra: CASSANDRA, ...OWN_PROGRAMS } = entriesIn('apps');
 const PROGRAMS = Object.values(OWN_PROGRAMS);
-/** The pages of the API documentation, which the gateway finds beside itself. Builds of earlier releases have none. */
-const DOCS = 'apps/gateway/docs';
-/** What a process loads if it is traced. Builds of earlier releases have none. */
-const TRACING = 'apps/tracing';
-/** What only clusters over Cassandra run. As above. */
-const CASSANDRA_PROGRAMS = path.dirname(CASSANDRA);
+/** The API documentation pages, the tracing bundle and the Cassandra programs. Builds of earlier releases may lack them. */
+const OPTIONAL_FOLDERS = ['apps/gateway/docs', 'apps/tracing', path.dirname(CASSANDRA)];
 
 export class KeptBuilds {
   record: BuildsRecord;
   /** What was at hand when the cluster started: the release of the supervisor. */
-  readonly first: string;
+  readonly ownRelease: string;
 
   /**
    * @param directory for the copies   @param build the directory that scripts/build.mjs makes
@@ -54,31 +39,37 @@ export class KeptBuilds {
     previous: ClusterRecord | null,
   ) {
     // Copied again even if it is there: a power loss may have cut off the last copy.
-    this.first = this.add(build, new Set());
-    const record = buildsAtStart(this.first, previous);
-    const canReturn = record.before !== null && existsSync(this.#pathOf(record.before.release));
+    this.ownRelease = this.add(build, new Set());
+    const record = buildsAtStart(this.ownRelease, previous);
+    const canReturn = record.before !== null && fs.existsSync(this.#pathOf(record.before.release));
     this.record = canReturn ? record : { ...record, before: null };
     this.removeUnused(new Set());
   }
 
-  programOf(role: ProcessRole, release: string): string {
-    return entriesIn(path.join(this.#pathOf(release), 'apps'))[role];
+  programOf(role: ProcessRole, release: string = this.ownRelease): { entry: string; release: string } {
+    return { entry: entriesIn(path.join(this.#pathOf(release), 'apps'))[role], release };
+  }
+
+  /** Records that the cluster has been ready with its release, which makes the release a valid rollback target. */
+  markServing(): void {
+    const { untried: _, ...record } = this.record;
+    this.record = record;
   }
 
   /**
    * Copies a build, unless processes already run from it. Returns its release.
    * @throws CommandError if it has no build.json, or cannot be copied
    */
-  add(build: string, inUse: ReadonlySet<string>): string {
+  add(build: string, inUse: ReadonlySet<string | undefined>): string {
     const release = releaseIn(build);
     if (release === null) throw new CommandError(`${build} has no build.json: run npm run build`);
     if (inUse.has(release)) return release;
     try {
       const copy = path.join(this.directory, '.new');
-      rmSync(copy, { recursive: true, force: true });
+      fs.rmSync(copy, { recursive: true, force: true });
       copyBuild(build, copy);
-      rmSync(this.#pathOf(release), { recursive: true, force: true });
-      renameSync(copy, this.#pathOf(release));
+      fs.rmSync(this.#pathOf(release), { recursive: true, force: true });
+      fs.renameSync(copy, this.#pathOf(release));
     } catch (error) {
       throw new CommandError(`the build cannot be copied into ${this.directory}: ${(error as Error).message}`, { cause: error });
     }
@@ -86,11 +77,11 @@ export class KeptBuilds {
   }
 
   /** Keeps the present build, the one before, and those that processes run. */
-  removeUnused(inUse: ReadonlySet<string>): void {
+  removeUnused(inUse: ReadonlySet<string | undefined>): void {
     const { release, before } = this.record;
-    for (const name of readdirSync(this.directory)) {
+    for (const name of fs.readdirSync(this.directory)) {
       if (name === release || name === before?.release || inUse.has(name) || isSystemFile(name)) continue;
-      rmSync(path.join(this.directory, name), { recursive: true, force: true });
+      fs.rmSync(path.join(this.directory, name), { recursive: true, force: true });
     }
   }
 
@@ -100,23 +91,24 @@ export class KeptBuilds {
 }
 
 function copyBuild(build: string, copy: string): void {
-  mkdirSync(copy, { recursive: true });
+  fs.mkdirSync(copy, { recursive: true });
   for (const name of ['build.json', ...PROGRAMS]) {
     const [from, to] = [path.join(build, name), path.join(copy, name)];
-    cpSync(from, to, { mode: constants.COPYFILE_FICLONE });
-    if (existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
+    fs.cpSync(from, to, { mode: fs.constants.COPYFILE_FICLONE });
+    if (fs.existsSync(`${from}.map`)) copyMap(`${from}.map`, `${to}.map`);
   }
-  writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
-  for (const folder of [DOCS, TRACING, CASSANDRA_PROGRAMS])
-    if (existsSync(path.join(build, folder))) cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
+  fs.writeFileSync(path.join(copy, 'package.json'), '{ "type": "module" }\n');
+  for (const folder of OPTIONAL_FOLDERS)
+    if (fs.existsSync(path.join(build, folder)))
+      fs.cpSync(path.join(build, folder), path.join(copy, folder), { recursive: true });
   linkPackages(build, copy);
 }
 
 /** Adds a `sourceRoot`, so that the copy still finds its sources. Works on bytes, since decoding a large map would slow every start. */
 function copyMap(from: string, to: string): void {
-  const map = readFileSync(from);
-  writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
-  appendFileSync(to, map.subarray(map.indexOf('{') + 1));
+  const map = fs.readFileSync(from);
+  fs.writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
+  fs.appendFileSync(to, map.subarray(map.indexOf('{') + 1));
 }
 
 /**
@@ -126,8 +118,8 @@ function copyMap(from: string, to: string): void {
 function linkPackages(build: string, copy: string): void {
   const [nearest, next] = packageFoldersAbove(build);
   if (nearest === undefined) return;
-  if (next !== undefined) symlinkSync(nearest, path.join(copy, 'apps/node_modules'));
-  symlinkSync(next ?? nearest, path.join(copy, 'node_modules'));
+  if (next !== undefined) fs.symlinkSync(nearest, path.join(copy, 'apps/node_modules'));
+  fs.symlinkSync(next ?? nearest, path.join(copy, 'node_modules'));
 }
 
 /** Where Node looks for the packages of a program in `directory`, nearest first. */
@@ -135,5 +127,5 @@ function packageFoldersAbove(directory: string): string[] {
   const parent = path.dirname(directory);
   const above = parent === directory ? [] : packageFoldersAbove(parent);
   const packages = path.join(directory, 'node_modules');
-  return existsSync(packages) ? [packages, ...above] : above;
+  return fs.existsSync(packages) ? [packages, ...above] : above;
 }

@@ -22,10 +22,6 @@ export class OrphanGuard {
     this.#spawn();
   }
 
-  get pid(): number | undefined {
-    return this.#shell?.pid;
-  }
-
   /** Replaces the list of children that must not outlive this process. */
   watch(pids: readonly number[]): void {
     this.#pids = pids;

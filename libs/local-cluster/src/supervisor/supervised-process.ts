@@ -71,7 +71,7 @@ export class SupervisedProcess {
   /** Settles once the process reports that it listens; waits for a start in progress. @throws CommandError if it exits first or takes too long */
   async start(timeoutMs: number): Promise<void> {
     if (this.#state === 'starting') return this.#started;
-    assert(this.#child === null, 'a process is started when there is none');
+    assert(this.#child === null, 'the process is not running before it is started');
     const log = openLog(this.launch.logFile);
     // Not at a lower priority: peers and clients connect early, and would wait for a process that gets no CPU time.
     const child = spawn(process.execPath, [this.launch.entry], {
@@ -104,21 +104,21 @@ export class SupervisedProcess {
 
   #listening(child: ChildProcess, timeoutMs: number): Promise<void> {
     return new Promise((resolve, reject) => {
-      const refuse = (what: string) => reject(new CommandError(`${this.plan.name} ${what}; see ${this.launch.logFile}`));
-      const late = setTimeout(() => refuse(`did not start within ${timeoutMs / 1000} s`), timeoutMs);
-      const listens = (): void => {
+      const fail = (what: string) => reject(new CommandError(`${this.plan.name} ${what}; see ${this.launch.logFile}`));
+      const timer = setTimeout(() => fail(`did not start within ${timeoutMs / 1000} s`), timeoutMs);
+      const onListening = (): void => {
         if (this.#child !== child || this.#state !== 'starting') return;
-        clearTimeout(late);
+        clearTimeout(timer);
         this.#setState('running');
         resolve();
       };
       child.on('message', (message) => {
-        if ((message as { type?: unknown } | null)?.type === 'listening') listens();
+        if ((message as { type?: unknown } | null)?.type === 'listening') onListening();
       });
-      if (this.launch.isSilent === true) void this.#accepts(child).then((accepts) => accepts && listens());
+      if (this.launch.isSilent === true) void this.#accepts(child).then((accepts) => accepts && onListening());
       void this.#exited.then(() => {
-        clearTimeout(late);
-        refuse(`${this.exitReason} before it was listening`);
+        clearTimeout(timer);
+        fail(`${this.exitReason} before it was listening`);
       });
     });
   }
@@ -152,24 +152,24 @@ export class SupervisedProcess {
     child.kill('SIGCONT');
     child.kill('SIGTERM');
     let outcome: 'stopped' | 'killed' = 'stopped';
-    const noticeMs = this.plan.role === 'gateway' ? Number(this.launch.environment.TRIPTYCH_DRAIN_MS ?? 0) : 0;
-    const late = setTimeout(() => {
+    const drainMs = this.plan.role === 'gateway' ? Number(this.launch.environment.TRIPTYCH_DRAIN_MS ?? 0) : 0;
+    const timer = setTimeout(() => {
       outcome = 'killed';
       child.kill('SIGKILL');
-    }, noticeMs + graceMs);
+    }, drainMs + graceMs);
     await this.#exited;
-    clearTimeout(late);
+    clearTimeout(timer);
     return outcome;
   }
 
   pause(): void {
-    assert(this.#state === 'running', 'what is paused runs');
+    assert(this.#state === 'running', 'only a running process is paused');
     this.#child?.kill('SIGSTOP');
     this.#setState('paused');
   }
 
   resume(): void {
-    assert(this.#state === 'paused', 'what is resumed was paused');
+    assert(this.#state === 'paused', 'only a paused process is resumed');
     this.#child?.kill('SIGCONT');
     this.#setState('running');
   }

@@ -1,6 +1,6 @@
 import path from 'node:path';
 import { expect, it } from 'vitest';
-import { planCluster } from '@app/cluster-admin';
+import { planCluster } from '../plan/cluster-plan.js';
 import { processesOf } from './target.js';
 
 const { processes } = planCluster({ zones: 2, nodesPerZone: 2 }, 3000, path.resolve('data'));

@@ -6,9 +6,6 @@ import { CommandError } from '@app/terminal';
 export function processesOf<T extends Pick<PlannedProcess, 'name' | 'role' | 'zone'>>(target: string, all: readonly T[]): T[] {
   const found = all.filter(({ name, role, zone }) => target === name || target === role || target === zone);
   if (found.length > 0) return found;
-  const targets = new Set<string>();
-  for (const { zone } of all) if (zone !== null) targets.add(zone);
-  for (const { role } of all) targets.add(role);
-  for (const { name } of all) targets.add(name);
+  const targets = new Set((['zone', 'role', 'name'] as const).flatMap((key) => all.flatMap((process) => process[key] ?? [])));
   throw new CommandError(`there is no ${JSON.stringify(target)}: choose one of ${[...targets].join(', ')}`);
 }

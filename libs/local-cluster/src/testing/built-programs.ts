@@ -54,7 +54,7 @@ export function runProgram(
 ): RunningProgram {
   const child = spawn(process.execPath, [path.join(directory, 'apps/cli/main.js'), ...words], {
     cwd: directory,
-    env: { PATH: process.env.PATH, ...settings },
+    env: { PATH: process.env.PATH, NODE_COMPILE_CACHE: path.join(directory, 'compiled'), ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
     // In a process group of its own, so that a test can signal the whole group, as a terminal does.
     detached: true,

@@ -5,15 +5,14 @@
  * STUB_EVENTS       a file to which it appends `name started` and `name stopped`
  * STUB_FAILS        names that exit with code 3 instead of listening
  * STUB_SILENT       names that never report that they listen
- * STUB_UNREADY      names whose /health/ready answers 503
- * STUB_COMPARING    names whose /health/ready answers 503 for six seconds, and tells the progress
  * STUB_STUBBORN     names that ignore SIGTERM and the end of their supervisor
  * STUB_BEHIND       store nodes that never have all their rows
  * STUB_MEMBERSHIP   more of the `membership` in the admin state of store nodes, as JSON
  * STUB_TROUBLED     store nodes that are not ready, because of a wrong certificate
  */
-import { appendFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+// Importing node:http would load all of undici, which doubles the start-up time.
+const { appendFileSync } = process.getBuiltinModule('node:fs');
+const { createServer } = process.getBuiltinModule('node:http');
 
 const { TRIPTYCH_NODE_ID: name, TRIPTYCH_HOST: host, STUB_EVENTS: events } = process.env;
 const asked = (what) => (process.env[`STUB_${what}`] ?? '').split(',').includes(name);
@@ -24,16 +23,7 @@ if (asked('FAILS')) {
   process.exit(3);
 }
 
-const COMPARING_MS = 6_000;
-const beganMs = performance.now();
-
-const server = createServer((request, response) => {
-  const percent = Math.floor((100 * (performance.now() - beganMs)) / COMPARING_MS);
-  if (request.url === '/health/ready' && asked('COMPARING') && percent < 100) {
-    response.statusCode = 503;
-    return response.end(JSON.stringify({ detail: `${percent}% of all lists can be read` }));
-  }
-  if (request.url === '/health/ready') response.statusCode = asked('UNREADY') ? 503 : 200;
+const server = createServer((_, response) => {
   response.setHeader('Served-By', name);
   response.end(JSON.stringify(process.env));
 });

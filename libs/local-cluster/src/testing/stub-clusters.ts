@@ -5,8 +5,12 @@ import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect } from 'vitest';
 import type { ProcessRecord } from '@app/cluster-admin';
-import type { ClusterOptions } from '../supervisor/cluster-options.js';
-import { Supervisor } from '../supervisor/supervisor.js';
+import { plainOutput } from '@app/terminal';
+import type { ClusterOptions } from '../cluster-options.js';
+import { type ClusterHandle, openCluster } from '../local-cluster.js';
+
+/** `say` receives every line of output. */
+export type StubOptions = Partial<ClusterOptions> & { readonly say?: (line: string) => void };
 
 export const STUB = fileURLToPath(new URL('stub-child.mjs', import.meta.url));
 /** Two zones of one node: the smallest cluster with a start order and a zone to lose. */
@@ -16,35 +20,34 @@ export const WARNING =
 
 /** Call it once in a file. `stubs` sets how the stubs misbehave: see stub-child.mjs. */
 export function stubClusters() {
-  const made: Supervisor[] = [];
+  const made: ClusterHandle[] = [];
   const place = {
     directory: '',
     /** The file to which the stubs write their events. */
     events: '',
-    options: (stubs: NodeJS.ProcessEnv = {}, more: Partial<ClusterOptions> = {}): ClusterOptions => ({
+    options: (stubs: NodeJS.ProcessEnv = {}, more: StubOptions = {}): ClusterOptions => ({
       zones: 2,
       nodesPerZone: 1,
       port: 0,
       dataDirectory: place.directory,
       entries: { gateway: STUB, store: STUB, cassandra: STUB, 'round-robin': STUB },
       environment: { PATH: process.env.PATH, STUB_EVENTS: place.events, ...stubs },
-      // No progress lines, except in the test that is about them.
-      progressIntervalMs: 600_000,
+      output: plainOutput(more.say ?? (() => {})),
       ...more,
     }),
     /** Not started yet. */
-    supervisor: (stubs?: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Supervisor => {
-      const one = new Supervisor(place.options(stubs, more));
+    open: async (stubs?: NodeJS.ProcessEnv, more?: StubOptions): Promise<ClusterHandle> => {
+      const one = await openCluster(place.options(stubs, more));
       made.push(one);
       return one;
     },
-    cluster: async (stubs?: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Promise<Supervisor> => {
-      const one = place.supervisor(stubs, more);
+    cluster: async (stubs?: NodeJS.ProcessEnv, more?: StubOptions): Promise<ClusterHandle> => {
+      const one = await place.open(stubs, more);
       await one.launch();
       return one;
     },
     /** The line with which a start is refused, or 'accepted'. */
-    refusal: async (stubs: NodeJS.ProcessEnv, more?: Partial<ClusterOptions>): Promise<string> => {
+    refusal: async (stubs: NodeJS.ProcessEnv, more?: StubOptions): Promise<string> => {
       const line = await place.cluster(stubs, more).then(
         () => 'accepted',
         (error: Error) => error.message,
@@ -65,11 +68,11 @@ export function stubClusters() {
   return place;
 }
 
-export function record(one: Supervisor, name: string): ProcessRecord {
+export function record(one: ClusterHandle, name: string): ProcessRecord {
   const found = one.processes.find((candidate) => candidate.name === name);
   if (found === undefined) throw new Error(`no ${name}`);
   return found;
 }
-export const pidOf = (one: Supervisor, name: string) => record(one, name).pid ?? 0;
-export const pids = (one: Supervisor) => one.processes.flatMap(({ pid }) => pid ?? []);
-export const states = (one: Supervisor) => Object.fromEntries(one.processes.map(({ name, state }) => [name, state]));
+export const pidOf = (one: ClusterHandle, name: string) => record(one, name).pid ?? 0;
+export const pids = (one: ClusterHandle) => one.processes.flatMap(({ pid }) => pid ?? []);
+export const states = (one: ClusterHandle) => Object.fromEntries(one.processes.map(({ name, state }) => [name, state]));

@@ -9,7 +9,7 @@
 import fs from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, Settled } from '../ports/disk.js';
-import { DirectoryLock, LOCK_FILE } from './directory-lock.js';
+import { lockDirectory, LOCK_FILE } from './directory-lock.js';
 import { freeBytesIn } from './disk-space.js';
 
 const IDLE_FILES = 4;
@@ -37,7 +37,7 @@ interface OpenFile {
 
 export class NodeDisk implements Disk {
   readonly #hasDurableWrites: boolean;
-  readonly #lock: DirectoryLock;
+  readonly #lock: { release(): void };
   readonly #files = new Map<string, OpenFile>();
   #busyFiles = 0;
   #isClosed = false;
@@ -50,7 +50,7 @@ export class NodeDisk implements Disk {
   ) {
     this.#hasDurableWrites = platform !== 'darwin';
     const made = fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
-    this.#lock = new DirectoryLock(directory);
+    this.#lock = lockDirectory(directory);
     // Sync the parent of each new directory, or a power loss could drop its entry.
     if (made !== undefined)
       for (let path = directory; path.length >= made.length; path = join(path, '..')) syncPath(join(path, '..'));

@@ -17,7 +17,7 @@ import { isSystemFile, TriptychError } from '@app/contracts';
 import { IDENTITY_FILE } from '../node/storage/data-directory.js';
 import type { OpenedEngine } from '../node/storage/log-engine.js';
 import { isUnreadable } from '../ports/disk.js';
-import { DirectoryLock, LOCK_FILE } from './directory-lock.js';
+import { lockDirectory, LOCK_FILE } from './directory-lock.js';
 import { openLmdbEngine, type LmdbEngineOptions } from './lmdb-engine.js';
 import { syncPath } from './node-disk.js';
 
@@ -76,7 +76,7 @@ function moveAside(directory: string): string {
  * interruption, the next start sets aside a log without an identity file, but would accept an identity file without its log.
  */
 function moveFiles(directory: string, aside: string): string {
-  const lock = new DirectoryLock(directory);
+  const lock = lockDirectory(directory);
   try {
     const files = fs
       .readdirSync(directory, { withFileTypes: true })

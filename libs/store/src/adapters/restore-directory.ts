@@ -7,7 +7,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { isSystemFile, TriptychError, type RingMember } from '@app/contracts';
 import { IDENTITY_FILE, RESTORING } from '../node/storage/data-directory.js';
-import { DirectoryLock, LOCK_FILE } from './directory-lock.js';
+import { lockDirectory, LOCK_FILE } from './directory-lock.js';
 import { syncPath } from './node-disk.js';
 import { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
 
@@ -28,7 +28,7 @@ export interface RestoreDirectoryOptions extends Pick<
 export async function restoreDirectory({ directory, member, chainsIn, ...options }: RestoreDirectoryOptions): Promise<void> {
   fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
   const leftOver = requireEmpty(directory);
-  const lock = new DirectoryLock(directory);
+  const lock = lockDirectory(directory);
   const work = path.join(directory, RESTORING);
   const restored = path.join(work, 'data');
   try {

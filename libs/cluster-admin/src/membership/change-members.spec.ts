@@ -1,0 +1,149 @@
+/** Membership commands over the admin ports of stub store nodes. */
+import { once } from 'node:events';
+import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer, type Server } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { zoneId } from '@app/contracts';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { plainOutput } from '@app/terminal';
+import { adminCall } from '../admin-call.js';
+import type { AdminConnection } from '../cluster-connection.js';
+import type { ClusterRecord, ProcessRecord } from '../cluster-file.js';
+import type { MemberCommand } from '../supervisor-protocol.js';
+import { readMembers } from './read-members.js';
+import { changeMembers, RETRYABLE, type StoreProcesses } from './change-members.js';
+
+let directory: string;
+let servers: Server[];
+/** The successive answers of the nodes; the last one is repeated. */
+let states: object[];
+/** Calls to the nodes, without reads, and to the supervisor. */
+let done: string[];
+let host: StoreProcesses;
+let cluster: AdminConnection;
+const change = (command: MemberCommand, print: (line: string) => void): Promise<void> =>
+  changeMembers({ cluster, stores: host, output: plainOutput(print), signal: new AbortController().signal }, command);
+
+const stable = {
+  epoch: 5,
+  phase: 'stable',
+  members: [{ node: 'a1' }],
+  next: null,
+  adopted: ['a1'],
+  slotsLeft: {},
+  waiting: { slots: 0, hints: 0 },
+};
+const joint = { ...stable, epoch: 4, phase: 'joint', members: [{ node: 'a1' }, { node: 'b2' }], next: [{ node: 'a1' }] };
+
+beforeEach(async () => {
+  directory = mkdtempSync(path.join(tmpdir(), 'member-commands-'));
+  const adminTokenFile = path.join(directory, 'token');
+  writeFileSync(adminTokenFile, 'secret');
+  [servers, states, done] = [[], [stable], []];
+  const stores = [await store('a1'), await store('b2')];
+  cluster = {
+    status: async () => ({ processes: stores }) as unknown as ClusterRecord,
+    // A hung node gets a tenth of the real timeout.
+    admin: (process, call) =>
+      adminCall(adminTokenFile, process, {
+        ...call,
+        timeoutMs: call.timeoutMs / (process.name === 'b2' && servers[1]!.listenerCount('request') === 0 ? 10 : 1),
+      }),
+  };
+  host = {
+    addStore: (zone) => Promise.reject(new Error(`a node was started in ${zone}`)),
+    removeStore: async (name) => void done.push(`${name} stopped`),
+  };
+});
+afterEach(() => {
+  for (const server of servers) {
+    server.close();
+    server.closeAllConnections();
+  }
+  rmSync(directory, { recursive: true });
+});
+
+async function store(name: string): Promise<ProcessRecord> {
+  const server = createServer((incoming, outgoing) => {
+    if (incoming.method === 'GET') return void outgoing.end(JSON.stringify(states.length > 1 ? states.shift() : states[0]));
+    done.push(`${incoming.method} ${incoming.url}`);
+    outgoing.writeHead(409).end('{"detail":"b2 is no member"}');
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  servers.push(server);
+  const { port } = server.address() as AddressInfo;
+  return {
+    name,
+    role: 'store',
+    zone: zoneId('zone-a'),
+    region: 'local',
+    host: '127.0.0.1',
+    port: 1,
+    adminPort: port,
+    dataDirectory: null,
+    pid: 1,
+    state: 'running',
+    since: '',
+    exit: null,
+  };
+}
+
+it.each([
+  ['remove', 'over', () => [stable]],
+  ['replace', 'over', () => [stable]],
+  ['remove', 'under way', () => [joint, joint, joint, joint, stable]],
+] as const)(
+  '[M22] %s stops the process of a node whose leaving is already %s, after a restart of the supervisor',
+  async (kind, _, told) => {
+    states = [...told()];
+    const said: string[] = [];
+    await change({ kind, node: 'b2' }, (line) => said.push(line));
+    expect(done).toEqual(['b2 stopped']);
+    expect(said).toEqual(['b2 has left and was stopped']);
+  },
+);
+
+it.each([
+  [{ kind: 'add', zone: 'zone-a' }, ['b3 has joined']],
+  [{ kind: 'replace', node: 'b2' }, ['b2 has left and was stopped', 'b3 has replaced b2']],
+] as const)('$kind keeps the new node if the change was decided before the node that was asked died', async (command, end) => {
+  const before = { ...stable, members: [{ node: 'a1' }, { node: 'b2' }] };
+  const after = [{ node: 'a1' }, { node: 'b3', weight: 1 }];
+  host = { ...host, addStore: async () => ({ ...(await store('b3')), state: 'waiting' }) };
+  states = [
+    ...(command.kind === 'replace' ? [before, before] : []),
+    { ...joint, next: after },
+    { ...joint, next: after },
+    { ...stable, members: after },
+  ];
+  const said: string[] = [];
+  await change(command, (line) => said.push(line));
+  // The stub refuses, as a node does that has learnt of the decision.
+  expect(done).toEqual(['POST /admin/members', ...(command.kind === 'replace' ? ['b2 stopped'] : [])]);
+  expect(said.slice(1)).toEqual(['a majority of the members agreed', ...end]);
+});
+
+it('stops the new node if its change is refused', async () => {
+  host = { ...host, addStore: () => store('b3') };
+  await expect(change({ kind: 'add', zone: 'zone-a' }, () => {})).rejects.toThrow('b2 is no member');
+  expect(done).toEqual(['POST /admin/members', 'b3 stopped']);
+});
+
+it('retries refusals by words that store nodes really use', () => {
+  const membership = fileURLToPath(new URL('../../../store/src/node/membership', import.meta.url));
+  const sources = readdirSync(membership).filter((name) => !name.endsWith('.spec.ts'));
+  const lines = sources.flatMap((name) => readFileSync(path.join(membership, name), 'utf8').split('\n'));
+  const code = lines.filter((line) => !/^\s*(\*|\/)/.test(line));
+  for (const words of RETRYABLE) expect(code).toContainEqual(expect.stringContaining(words));
+});
+
+it('the members can be read without waiting for a node that hangs', async () => {
+  servers[1]!.removeAllListeners('request');
+  const askedMs = performance.now();
+  expect(await readMembers(cluster)).toMatchObject({ epoch: 5 });
+  expect(performance.now() - askedMs).toBeLessThan(1_400);
+});

@@ -1,0 +1,20 @@
+import type { AdminConnection } from './cluster-connection.js';
+import type { ProcessRecord, ProcessRole } from './cluster-file.js';
+
+/** Short, so that one hung process does not delay the responses of the others. */
+export const POLL_TIMEOUT_MS = 2_000;
+
+/** Returns the running processes that have one of the roles. */
+export async function runningProcesses(cluster: AdminConnection, ...roles: readonly ProcessRole[]): Promise<ProcessRecord[]> {
+  return (await cluster.status()).processes.filter(({ role, state }) => roles.includes(role) && state === 'running');
+}
+
+/** Reads `/admin/<path>` from all the processes at once. Returns the responses in order, with null for each failed call. */
+export function pollProcesses<T>(
+  cluster: AdminConnection,
+  processes: readonly ProcessRecord[],
+  path: string,
+  timeoutMs: number = POLL_TIMEOUT_MS,
+): Promise<(T | null)[]> {
+  return Promise.all(processes.map((process) => cluster.admin<T>(process, { method: 'GET', path, timeoutMs }).catch(() => null)));
+}

@@ -1,0 +1,67 @@
+/**
+ * Reads the state of every running process, and one list from each of its replicas, over their admin ports. Polling beats a
+ * stream from each node here: a node would have to keep state for every viewer, and one answer a second costs it less than a request.
+ */
+import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contracts';
+import { tokenOf, TokenRing } from '@app/store';
+import type { Clock } from '@app/time';
+import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
+import type { GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
+
+/** A paused process accepts the connection and never answers. */
+const RESPONSE_TIMEOUT_MS = 800;
+
+export class ClusterPoller {
+  #ring: TokenRing | null = null;
+  #epoch = -1;
+  /** The share of all copies that each member holds, 0 to 1; 0 for a drained member. */
+  shares: ReadonlyMap<string, number> = new Map();
+
+  constructor(
+    private readonly connection: Pick<AdminConnection, 'admin'>,
+    private readonly cluster: Pick<ProcessControl, 'processes'>,
+    private readonly clock: Clock,
+  ) {}
+
+  async poll(): Promise<ClusterSnapshot> {
+    const [gateways, stores] = await Promise.all([this.#states<GatewayState>('gateway'), this.#states<StoreState>('store')]);
+    return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
+  }
+
+  /** Sets the members whose ring decides which nodes hold a list. */
+  updateRing(epoch: number, members: readonly RingMember[], replicationFactor: number): void {
+    if (epoch === this.#epoch) return;
+    this.#epoch = epoch;
+    const weighted = members.filter(({ weight }) => weight > 0);
+    this.#ring = weighted.length === 0 ? null : new TokenRing(weighted, replicationFactor);
+    const held = new Map(this.#ring?.ownership().map(({ member, share }) => [member.node, share]));
+    this.shares = new Map(members.map(({ node }) => [node, held.get(node) ?? 0]));
+  }
+
+  async list(user: string): Promise<ConsoleList> {
+    const replicas = this.#ring?.replicas(tokenOf('favorites', user)) ?? [];
+    const rows = await Promise.all(replicas.map(({ node, zone }) => this.#rowAt(node, zone, user)));
+    return { user, replicas: rows.sort((a, b) => (a.zone < b.zone ? -1 : 1)) };
+  }
+
+  async #rowAt(node: string, zone: string, user: string): Promise<ReplicaRow> {
+    const store = this.#running('store').find(({ name }) => name === node);
+    const row = store === undefined ? null : await this.#get<HeldRow>(store, `rows/favorites/${encodeURIComponent(user)}`);
+    return { node, zone, row };
+  }
+
+  async #states<T>(role: ProcessRecord['role']): Promise<Record<string, T>> {
+    const states = await Promise.all(
+      this.#running(role).map(async (process) => [process.name, await this.#get<T>(process, 'state')] as const),
+    );
+    return Object.fromEntries(states.flatMap(([name, state]) => (state === null ? [] : [[name, state]])));
+  }
+
+  #running(role: ProcessRecord['role']): ProcessRecord[] {
+    return this.cluster.processes.filter((process) => process.role === role && process.state === 'running');
+  }
+
+  #get<T>(process: ProcessRecord, path: string): Promise<T | null> {
+    return this.connection.admin<T>(process, { method: 'GET', path, timeoutMs: RESPONSE_TIMEOUT_MS }).catch(() => null);
+  }
+}

@@ -1,0 +1,265 @@
+/**
+ * Sends the state of the cluster to browsers: all of it first, then the parts that changed. One poll serves every browser.
+ * A browser that falls behind gets nothing until it has caught up, and then the whole state again. So its backlog is bounded.
+ */
+import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleState, ZoneSample } from '@app/contracts';
+import type { Cancel, Clock } from '@app/time';
+import type { ProcessRecord } from '@app/cluster-admin';
+import type { ClusterPoller } from './cluster-poller.js';
+import {
+  circuitsOf,
+  eventsBetween,
+  membershipOf,
+  sampleBetween,
+  nodeReport,
+  type ClusterSnapshot,
+  type Observed,
+} from './process-states.js';
+
+/** The write side of one browser's stream. */
+export interface Viewer {
+  /** Sends one event. False when earlier ones are still unread: then nothing more is sent until `caughtUp`. */
+  send(event: 'state' | 'changed', data: string): boolean;
+}
+
+export interface ConsoleFeedPorts {
+  readonly clock: Clock;
+  readonly poller: Pick<ClusterPoller, 'poll' | 'list' | 'updateRing' | 'shares'>;
+  readonly clusterId: string;
+  readonly replicationFactor: number;
+  readonly hasFaults: boolean;
+  readonly processes: () => readonly ProcessRecord[];
+  readonly faultOf: (zone: string) => 'slow' | 'cut' | null;
+}
+
+export const POLL_EVERY_MS = 1_000;
+export const LIST_POLL_EVERY_MS = 250;
+export const VIEWERS_MAX = 16;
+const EVENTS_KEPT = 100;
+
+interface Subscription {
+  readonly user: string | null;
+  isBehind: boolean;
+  hasMissed: boolean;
+}
+
+type Part = Exclude<keyof ConsoleState, 'list'>;
+
+export class ConsoleFeed {
+  readonly #viewers = new Map<Viewer, Subscription>();
+  /** What was last sent, as JSON. */
+  readonly #parts = new Map<Part, string>();
+  /** As JSON, by user; only lists that a browser watches. */
+  readonly #lists = new Map<string, string>();
+  #events: readonly ConsoleEvent[] = [];
+  #eventCount = 0;
+  #previous: ClusterSnapshot | null = null;
+  readonly #samples = new Map<string, ZoneSample>();
+  #observed: Observed = { epoch: null, nodes: [], circuits: [] };
+  #isPolling = false;
+  #cancelPoll: Cancel = () => {};
+  #cancelListPoll: Cancel = () => {};
+
+  constructor(private readonly ports: ConsoleFeedPorts) {
+    this.#set('cluster', this.#cluster('unknown'));
+    this.#set('zones', this.#zones());
+    this.#set('nodes', this.#nodes(null));
+    this.#set('circuits', []);
+    this.#set('events', this.#events);
+    this.processesChanged();
+  }
+
+  get viewerCount(): number {
+    return this.#viewers.size;
+  }
+
+  /** Sends the state now and every change after it. Returns a function that unsubscribes. @param user whose list is shown, if any */
+  watch(viewer: Viewer, user: string | null): Cancel {
+    const subscription: Subscription = { user, isBehind: false, hasMissed: false };
+    this.#viewers.set(viewer, subscription);
+    this.#sendState(viewer, subscription);
+    if (this.#viewers.size === 1) this.#startPolling();
+    if (user !== null) void this.refreshList(user);
+    return () => this.#unsubscribe(viewer);
+  }
+
+  /** Call it when the browser has read everything that was sent. */
+  caughtUp(viewer: Viewer): void {
+    const subscription = this.#viewers.get(viewer);
+    if (subscription?.isBehind !== true) return;
+    subscription.isBehind = false;
+    if (subscription.hasMissed) this.#sendState(viewer, subscription);
+  }
+
+  addEvent(kind: ConsoleEvent['kind'], zone: string | null, text: string): void {
+    this.#eventCount++;
+    this.#events = [
+      ...this.#events.slice(1 - EVENTS_KEPT),
+      { id: this.#eventCount, atMs: this.ports.clock.wallMs(), kind, zone, text },
+    ];
+    this.#publish({ events: this.#events });
+  }
+
+  /** The supervisor calls this, so that a dead process shows at once. */
+  processesChanged(): void {
+    const processes = this.ports.processes().map(({ name, role, zone, state }) => ({ name, role, zone, state }));
+    this.#publish({ processes });
+  }
+
+  zoneFaultsChanged(): void {
+    this.#publish({ zones: this.#zones() });
+  }
+
+  /** Reads one list now, for example after a write to it. */
+  async refreshList(user: string): Promise<void> {
+    const list = await this.ports.poller.list(user);
+    const json = JSON.stringify(list);
+    if (!this.#watchedUsers().has(user) || this.#lists.get(user) === json) return;
+    this.#lists.set(user, json);
+    for (const [viewer, subscription] of this.#viewers)
+      if (subscription.user === user) this.#send(viewer, subscription, `{"list":${json}}`);
+  }
+
+  stop(): void {
+    this.#viewers.clear();
+    this.#stopPolling();
+  }
+
+  #startPolling(): void {
+    void this.poll();
+    this.#scheduleListPoll();
+  }
+
+  #stopPolling(): void {
+    this.#cancelPoll();
+    this.#cancelListPoll();
+    this.#previous = null;
+    this.#lists.clear();
+  }
+
+  #unsubscribe(viewer: Viewer): void {
+    this.#viewers.delete(viewer);
+    const watched = this.#watchedUsers();
+    for (const user of [...this.#lists.keys()]) if (!watched.has(user)) this.#lists.delete(user);
+    if (this.#viewers.size === 0) this.#stopPolling();
+  }
+
+  #watchedUsers(): Set<string> {
+    return new Set([...this.#viewers.values()].flatMap(({ user }) => user ?? []));
+  }
+
+  #scheduleListPoll(): void {
+    this.#cancelListPoll();
+    this.#cancelListPoll = this.ports.clock.after(LIST_POLL_EVERY_MS, () => {
+      void Promise.all([...this.#watchedUsers()].map((user) => this.refreshList(user))).finally(() => {
+        if (this.#viewers.size > 0) this.#scheduleListPoll();
+      });
+    });
+  }
+
+  /** Polls the cluster, sends what changed, and schedules the next poll while a browser watches. */
+  async poll(): Promise<void> {
+    if (this.#isPolling) return;
+    this.#isPolling = true;
+    try {
+      const snapshot = await this.ports.poller.poll();
+      if (this.#viewers.size > 0) this.#update(snapshot);
+    } finally {
+      this.#isPolling = false;
+      this.#cancelPoll();
+      if (this.#viewers.size > 0) this.#cancelPoll = this.ports.clock.after(POLL_EVERY_MS, () => void this.poll());
+    }
+  }
+
+  #update(snapshot: ClusterSnapshot): void {
+    const { poller } = this.ports;
+    const membership = membershipOf(snapshot.stores);
+    if (membership !== null) poller.updateRing(membership.epoch, membership.members, this.ports.replicationFactor);
+    this.#sample(snapshot);
+    const nodes = this.#nodes(snapshot);
+    // Keep the circuits of a gateway that answers late; one that has ended has none.
+    const late = this.ports.processes().filter(({ name, state }) => state === 'running' && !(name in snapshot.gateways));
+    const circuits = [
+      ...circuitsOf(snapshot.gateways),
+      ...this.#observed.circuits.filter(({ gateway }) => late.some(({ name }) => name === gateway)),
+    ];
+    const epoch = membership?.epoch ?? this.#observed.epoch;
+    const seen: Observed = { epoch, nodes, circuits };
+    // The first poll has nothing to compare with.
+    if (this.#previous !== null)
+      for (const { kind, zone, text } of eventsBetween(this.#observed, seen, (name) => this.#zoneOf(name)))
+        this.addEvent(kind, zone, text);
+    this.#observed = seen;
+    this.#publish({ cluster: this.#cluster(membership?.phase ?? 'unknown'), zones: this.#zones(), nodes, circuits });
+    this.#previous = snapshot;
+  }
+
+  #cluster(phase: ConsoleState['cluster']['phase']): ConsoleState['cluster'] {
+    const { clusterId, replicationFactor, hasFaults } = this.ports;
+    return { clusterId, replicationFactor, epoch: this.#observed.epoch, phase, faults: hasFaults };
+  }
+
+  /** What each gateway served since the previous poll. */
+  #sample(snapshot: ClusterSnapshot): void {
+    this.#samples.clear();
+    for (const [name, after] of Object.entries(snapshot.gateways)) {
+      const [zone, before] = [this.#zoneOf(name), this.#previous?.gateways[name]];
+      if (zone === null || before === undefined || this.#previous === null) continue;
+      const sample = sampleBetween(before, after, snapshot.monotonicMs - this.#previous.monotonicMs, snapshot.atMs);
+      if (sample !== null) this.#samples.set(zone, sample);
+    }
+  }
+
+  #zones(): ConsoleState['zones'] {
+    return this.ports
+      .processes()
+      .flatMap(({ role, zone }) =>
+        role === 'gateway' && zone !== null
+          ? [{ zone, sample: this.#samples.get(zone) ?? null, harm: this.ports.faultOf(zone) }]
+          : [],
+      );
+  }
+
+  #nodes(snapshot: ClusterSnapshot | null): ConsoleNode[] {
+    const { shares } = this.ports.poller;
+    return this.ports.processes().flatMap(({ name, role, zone }) => {
+      if (role !== 'store' || zone === null) return [];
+      const state = snapshot?.stores[name];
+      return [{ node: name, zone, share: shares.get(name) ?? null, told: state === undefined ? null : nodeReport(state) }];
+    });
+  }
+
+  #zoneOf(name: string): string | null {
+    return this.ports.processes().find((process) => process.name === name)?.zone ?? null;
+  }
+
+  /** @returns whether the part changed */
+  #set(part: Part, value: ConsoleState[Part]): boolean {
+    const json = JSON.stringify(value);
+    if (this.#parts.get(part) === json) return false;
+    this.#parts.set(part, json);
+    return true;
+  }
+
+  #publish(parts: Partial<Omit<ConsoleState, 'list'>>): void {
+    const changed = (Object.keys(parts) as Part[]).filter((part) => this.#set(part, parts[part]!));
+    if (changed.length === 0) return;
+    const data = `{${changed.map((part) => `"${part}":${this.#parts.get(part)}`).join(',')}}`;
+    for (const [viewer, subscription] of this.#viewers) this.#send(viewer, subscription, data);
+  }
+
+  #send(viewer: Viewer, subscription: Subscription, data: string): void {
+    if (subscription.isBehind) subscription.hasMissed = true;
+    else subscription.isBehind = !viewer.send('changed', data);
+  }
+
+  #sendState(viewer: Viewer, subscription: Subscription): void {
+    const parts = [...this.#parts].map(([part, json]) => `"${part}":${json}`);
+    const list =
+      subscription.user === null
+        ? 'null'
+        : (this.#lists.get(subscription.user) ?? JSON.stringify({ user: subscription.user, replicas: [] } satisfies ConsoleList));
+    subscription.hasMissed = false;
+    subscription.isBehind = !viewer.send('state', `{${parts.join(',')},"list":${list}}`);
+  }
+}

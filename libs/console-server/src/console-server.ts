@@ -1,0 +1,164 @@
+/**
+ * The console's server: an admin server of its own (loopback, token, Host and Origin checks: @app/admin) that also serves the page,
+ * streams the state to it, and carries out its actions.
+ *
+ *     GET    /  /console.js  /console.css                               the page: needs no token, holds no secret
+ *     GET    /console/events?user=ann                                   server-sent events, see ConsoleState
+ *     POST   /console/zones/{zone}/{kill|pause|slow|cut|heal}
+ *     GET    /console/users/{user}/token                                what the gateways want to see of this user; null: nothing
+ *     PUT    /console/zones/{zone}/users/{user}/favorites/{film}        through the zone's gateway; DELETE too
+ *
+ * The token is in the fragment of the printed URL, which browsers never send. The page removes it from the address, keeps it for its
+ * tab and sends it as a header. A cookie would be unsafe: cookies ignore ports, so every server on this machine would receive it, and
+ * other pages could make requests with it.
+ */
+import { createHmac } from 'node:crypto';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import path from 'node:path';
+import { adminServer, type AdminPage } from '@app/admin-api';
+import { EVENT_STREAM_HEADERS } from '@app/http';
+import { ID_PATTERN, TriptychError, type ActionAnswer, type WriteAnswer, type ZoneAction } from '@app/contracts';
+import type { Random } from '@app/time';
+import type { FastifyInstance, FastifyReply } from 'fastify';
+import type { ProcessRecord } from '@app/cluster-admin';
+import { CommandError } from '@app/terminal';
+import { VIEWERS_MAX, type ConsoleFeed, type Viewer } from './console-feed.js';
+import { writeFavorite } from './favorite-write.js';
+import type { ZoneActions } from './zone-actions.js';
+
+/** The supervisor, which issues tokens for users if the gateways want them. */
+export interface TokenIssuer {
+  readonly hasAuth: boolean;
+  tokenFor(request: { readonly user: string }): Promise<string>;
+}
+
+export interface ConsoleServerPorts {
+  readonly token: string;
+  readonly pages: readonly AdminPage[];
+  readonly feed: Pick<ConsoleFeed, 'watch' | 'caughtUp' | 'refreshList' | 'addEvent' | 'zoneFaultsChanged' | 'viewerCount'>;
+  readonly actions: Pick<ZoneActions, 'act'>;
+  readonly processes: () => readonly ProcessRecord[];
+  readonly issuer: TokenIssuer;
+  readonly random: Random;
+  readonly warn: (line: string) => void;
+}
+
+const ZONE_ACTIONS: readonly ZoneAction[] = ['kill', 'pause', 'slow', 'cut', 'heal'];
+const PAGE_TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html; charset=utf-8',
+  '.js': 'text/javascript; charset=utf-8',
+  '.css': 'text/css; charset=utf-8',
+};
+const PAGE_HEADERS = {
+  'content-security-policy':
+    "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
+  'referrer-policy': 'no-referrer',
+  'x-content-type-options': 'nosniff',
+  'cross-origin-opener-policy': 'same-origin',
+  'cross-origin-resource-policy': 'same-origin',
+  'cache-control': 'no-cache',
+};
+const RETRY_MS = 1_000;
+
+/** Derived from the admin token by a one-way function: it opens the console and no node's admin port. */
+export const consoleTokenOf = (adminToken: string): string =>
+  createHmac('sha256', adminToken).update('console').digest('base64url');
+
+/** @param directory holds index.html, which is served at the root @throws CommandError if it does not exist */
+export function pagesIn(directory: string): AdminPage[] {
+  if (!existsSync(directory))
+    throw new CommandError(
+      `the console's page is not built (${directory} does not exist): run npm run build, or start with --console off`,
+    );
+  return readdirSync(directory).flatMap((name) => {
+    const type = PAGE_TYPES[path.extname(name)];
+    if (type === undefined) return [];
+    const body = readFileSync(path.join(directory, name));
+    return [{ path: name === 'index.html' ? '/' : `/${name}`, headers: { ...PAGE_HEADERS, 'content-type': type }, body }];
+  });
+}
+
+/** Not listening yet. */
+export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
+  const { token, pages, feed, actions, issuer, random, warn } = ports;
+  const tokenOf = async (user: string): Promise<string | null> => (issuer.hasAuth ? issuer.tokenFor({ user }) : null);
+  const log = {
+    error: ({ err }: { readonly err: unknown }, message: string) => warn(`console: ${message}: ${(err as Error).message}`),
+  };
+  const server = adminServer([], { token, random, log, pages });
+
+  server.get<{ Querystring: { user?: string } }>('/console/events', ({ query: { user } }, reply) => {
+    if (user !== undefined) requireId(user, 'user');
+    if (feed.viewerCount >= VIEWERS_MAX)
+      throw new TriptychError('CIRCUIT_SATURATED', `${VIEWERS_MAX} browsers are already watching`, {
+        circuit: 'console',
+        capacity: VIEWERS_MAX,
+      });
+    stream(reply, feed, user ?? null);
+  });
+
+  server.post<{ Params: { zone: string; action: string } }>(
+    '/console/zones/:zone/:action',
+    async ({ params: { zone, action } }): Promise<ActionAnswer> => {
+      const known = ZONE_ACTIONS.find((one) => one === action);
+      if (known === undefined)
+        throw new TriptychError('ROUTE_UNKNOWN', `there is no action ${JSON.stringify(action)}`, { action });
+      try {
+        const result = await actions.act(known, zone);
+        feed.addEvent('action', zone, `${known} ${zone}: ${result.text}`);
+        return result;
+      } catch (error) {
+        // A refusal of the supervisor or of a node is an answer, not a server error.
+        if (!(error instanceof CommandError)) throw error;
+        return { done: false, text: error.message };
+      } finally {
+        feed.zoneFaultsChanged();
+      }
+    },
+  );
+
+  server.get<{ Params: { user: string } }>('/console/users/:user/token', async ({ params: { user } }) => {
+    requireId(user, 'user');
+    return { token: await tokenOf(user) };
+  });
+
+  for (const method of ['PUT', 'DELETE'] as const) {
+    server.route<{ Params: { zone: string; user: string; film: string } }>({
+      method,
+      url: '/console/zones/:zone/users/:user/favorites/:film',
+      handler: async ({ params: { zone, user, film } }): Promise<WriteAnswer> => {
+        requireId(user, 'user');
+        requireId(film, 'film');
+        const gateway = ports.processes().find((process) => process.role === 'gateway' && process.zone === zone);
+        if (gateway === undefined) throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
+        const result = await writeFavorite(`http://${gateway.host}:${gateway.port}`, method, user, film, await tokenOf(user));
+        const summary = result.problem ?? `${result.status} ${result.achieved ?? ''}`;
+        feed.addEvent('write', zone, `${method === 'PUT' ? 'add' : 'remove'} ${film} for ${user} through ${zone}: ${summary}`);
+        void feed.refreshList(user);
+        return result;
+      },
+    });
+  }
+  return server;
+}
+
+function stream(reply: FastifyReply, feed: ConsoleServerPorts['feed'], user: string | null): void {
+  reply.hijack();
+  const { raw } = reply;
+  raw.writeHead(200, {
+    ...(reply.getHeaders() as Record<string, string>),
+    ...EVENT_STREAM_HEADERS,
+    'x-content-type-options': 'nosniff',
+  });
+  raw.write(`retry: ${RETRY_MS}\n\n`);
+  // JSON has no raw line breaks, so each event is one line of data.
+  const viewer: Viewer = { send: (event, data) => raw.write(`event: ${event}\ndata: ${data}\n\n`) };
+  const unsubscribe = feed.watch(viewer, user);
+  raw.on('drain', () => feed.caughtUp(viewer));
+  raw.on('close', unsubscribe);
+}
+
+function requireId(name: string, what: string): void {
+  if (!ID_PATTERN.test(name))
+    throw new TriptychError('REQUEST_INVALID', `a ${what} id has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
+}

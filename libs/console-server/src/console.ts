@@ -1,0 +1,72 @@
+/** Assembles the console of one cluster, and the TV page that is served with it. */
+import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
+import { systemClock, systemRandom } from '@app/time';
+import { ClusterPoller } from './cluster-poller.js';
+import { ConsoleFeed } from './console-feed.js';
+import { consoleServer, consoleTokenOf, pagesIn, type TokenIssuer } from './console-server.js';
+import { TV_PATH, tvPages } from './tv-page.js';
+import { ZoneActions } from './zone-actions.js';
+import { ZoneFaults } from './zone-faults.js';
+
+export interface ConsoleOptions {
+  readonly connection: AdminConnection;
+  readonly control: ProcessControl;
+  readonly issuer: TokenIssuer;
+  /** The secret from which the console's token is derived. */
+  readonly adminToken: string;
+  /** Whether the cluster allows fault injection. */
+  readonly hasFaults: boolean;
+  readonly address: { readonly host: string; readonly port: number };
+  /** The directory of the console page. */
+  readonly directory: string;
+  /** The directory of the TV page, or null not to serve it. */
+  readonly tvDirectory: string | null;
+  readonly warn: (line: string) => void;
+}
+
+export interface Console {
+  /** Includes the console's token in its fragment. */
+  readonly url: string;
+  /** Includes the token if the TV page needs it, to inject faults or to obtain access tokens. */
+  readonly tvUrl: string | null;
+  /** Call this when a process changes its state, and with null when one is removed. */
+  processChanged(process: (ProcessRecord & { readonly exitReason: string }) | null): void;
+  /** Adds a line to the event log. */
+  readonly announce: (line: string) => void;
+  close(): Promise<void>;
+}
+
+/** Resolves when the server listens. */
+export async function openConsole(options: ConsoleOptions): Promise<Console> {
+  const { connection, control, issuer, hasFaults, address, tvDirectory, warn } = options;
+  const { clusterId, replicationFactor } = await connection.status();
+  const processes = (): readonly ProcessRecord[] => control.processes;
+  const token = consoleTokenOf(options.adminToken);
+  const faults = new ZoneFaults(connection, control);
+  const actions = new ZoneActions(control, faults, hasFaults);
+  const poller = new ClusterPoller(connection, control, systemClock);
+  const faultOf = (zone: string) => faults.of(zone);
+  const feed = new ConsoleFeed({ clock: systemClock, poller, clusterId, replicationFactor, hasFaults, processes, faultOf });
+  const pages = [...pagesIn(options.directory), ...(tvDirectory ? tvPages(tvDirectory, processes(), issuer.hasAuth) : [])];
+  const server = consoleServer({ token, pages, feed, actions, processes, issuer, random: systemRandom, warn });
+  await server.listen(address);
+  const origin = `http://${address.host}:${address.port}`;
+  return {
+    url: `${origin}/#token=${token}`,
+    tvUrl: tvDirectory && `${origin}${TV_PATH}${hasFaults || issuer.hasAuth ? `#token=${token}` : ''}`,
+    processChanged(process) {
+      if (process === null) return feed.processesChanged();
+      const { name, zone, state, exitReason } = process;
+      feed.addEvent('process', zone, state === 'exited' ? `${name} ${exitReason}` : `${name} is ${state}`);
+      feed.processesChanged();
+      if (state === 'running') faults.reapply().catch((error: Error) => feed.addEvent('action', zone, error.message));
+    },
+    announce: (line) => feed.addEvent('action', null, line),
+    async close() {
+      feed.stop();
+      const closed = server.close();
+      server.server.closeAllConnections();
+      await closed;
+    },
+  };
+}

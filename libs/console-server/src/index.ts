@@ -1,0 +1,2 @@
+/** The server of the web console and the TV page. */
+export { type Console, openConsole } from './console.js';

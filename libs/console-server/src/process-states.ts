@@ -1,0 +1,138 @@
+/** What processes report (`GET /admin/state`), as far as the console shows it, and pure functions that turn it into the console's state. */
+import type { ConsoleCircuit, ConsoleNode, NodeTold, RingMember, ZoneSample } from '@app/contracts';
+import { differenceOf, type LatencyCounts, percentile } from './latency-percentile.js';
+
+export interface GatewayState {
+  readonly requests: {
+    readonly inFlight: number;
+    readonly answered: Readonly<Record<string, number>>;
+    readonly abandoned: number;
+  };
+  readonly latencies: Readonly<Record<string, LatencyCounts>>;
+  readonly store: { readonly circuits: readonly { readonly circuit: string; readonly state: ConsoleCircuit['state'] }[] };
+}
+
+export interface StoreState {
+  readonly storage: { readonly state: string };
+  readonly store: {
+    readonly damagedRows: number;
+    readonly hints: { readonly waitingCount: number; readonly replayed: number };
+    readonly antiEntropy: { readonly rowsRepaired: number; readonly agreedAgoMs: Readonly<Record<string, number | null>> };
+    readonly slotSync: { readonly waitingSlots: number };
+    readonly membership: {
+      readonly epoch: number;
+      readonly phase: 'unknown' | 'stable' | 'joint';
+      readonly members: readonly RingMember[];
+    };
+  };
+  readonly peers: Readonly<Record<string, { readonly state: 'up' | 'suspect' | 'down' }>>;
+}
+
+/** The answers of one poll; processes that did not answer are missing. */
+export interface ClusterSnapshot {
+  /** Wall time, for display; `monotonicMs` is for durations. */
+  readonly atMs: number;
+  readonly monotonicMs: number;
+  readonly gateways: Readonly<Record<string, GatewayState>>;
+  readonly stores: Readonly<Record<string, StoreState>>;
+}
+
+/** What a gateway served in the `elapsedMs` between two polls. Null if it restarted in between. */
+export function sampleBetween(before: GatewayState, after: GatewayState, elapsedMs: number, atMs: number): ZoneSample | null {
+  const seconds = elapsedMs / 1_000;
+  const [answered, answeredBefore] = [total(after.requests.answered), total(before.requests.answered)];
+  const requests = answered + after.requests.abandoned - answeredBefore - before.requests.abandoned;
+  if (seconds <= 0 || requests < 0 || answered < answeredBefore) return null;
+  const errors = failed(after) - failed(before);
+  const counts = Object.entries(after.latencies).map(([status, latencies]) => differenceOf(before.latencies[status], latencies));
+  return {
+    atMs,
+    requestsPerSecond: requests / seconds,
+    errorsPerSecond: errors / seconds,
+    p50Ms: percentile(counts, 0.5),
+    p99Ms: percentile(counts, 0.99),
+    inFlight: after.requests.inFlight,
+  };
+}
+
+const total = (counts: Readonly<Record<string, number>>): number => Object.values(counts).reduce((sum, count) => sum + count, 0);
+const failed = ({ requests }: GatewayState): number => (requests.answered['5xx'] ?? 0) + requests.abandoned;
+
+export function nodeReport({ storage, store, peers }: StoreState): NodeTold {
+  const agreed = Object.entries(store.antiEntropy.agreedAgoMs).map(([peer, agoMs]) => ({ peer, agoMs }));
+  return {
+    storage: storage.state,
+    down: Object.entries(peers)
+      .flatMap(([node, { state }]) => (state === 'down' ? [node] : []))
+      .sort(),
+    hintsWaiting: store.hints.waitingCount,
+    hintsReplayed: store.hints.replayed,
+    rowsRepaired: store.antiEntropy.rowsRepaired,
+    damagedRows: store.damagedRows,
+    slotsUnsynced: store.slotSync.waitingSlots,
+    leastAgreed:
+      agreed.toSorted((a, b) => (b.agoMs ?? Infinity) - (a.agoMs ?? Infinity) || (a.peer < b.peer ? -1 : 1))[0] ?? null,
+  };
+}
+
+export function circuitsOf(gateways: ClusterSnapshot['gateways']): ConsoleCircuit[] {
+  return Object.entries(gateways).flatMap(([gateway, { store }]) =>
+    store.circuits.map(({ circuit, state }) => ({ gateway, circuit, state })),
+  );
+}
+
+/** The one with the highest epoch: a node that is cut off may have missed the last change. */
+export function membershipOf(stores: ClusterSnapshot['stores']): StoreState['store']['membership'] | null {
+  const views = Object.values(stores).map(({ store }) => store.membership);
+  return views.toSorted((a, b) => b.epoch - a.epoch)[0] ?? null;
+}
+
+export interface ObservedEvent {
+  readonly kind: 'circuit' | 'repair' | 'ring';
+  readonly zone: string | null;
+  readonly text: string;
+}
+
+export interface Observed {
+  readonly epoch: number | null;
+  readonly nodes: readonly ConsoleNode[];
+  readonly circuits: readonly ConsoleCircuit[];
+}
+
+/** Circuits that changed state, hints that started to wait or were all delivered, repaired rows, membership changes. */
+export function eventsBetween(before: Observed, after: Observed, zoneOf: (process: string) => string | null): ObservedEvent[] {
+  const events: ObservedEvent[] = [];
+  for (const gateway of new Set(after.circuits.map((circuit) => circuit.gateway))) {
+    for (const state of ['open', 'half-open', 'closed'] as const) {
+      const changed = after.circuits.filter(
+        (one) => one.gateway === gateway && one.state === state && (stateIn(before, one) ?? 'closed') !== state,
+      );
+      if (changed.length === 0) continue;
+      const names = changed
+        .map(({ circuit }) => circuit)
+        .sort()
+        .join(', ');
+      events.push({
+        kind: 'circuit',
+        zone: zoneOf(gateway),
+        text: `${gateway}: ${state} ${changed.length === 1 ? 'circuit' : 'circuits'} ${names}`,
+      });
+    }
+  }
+  for (const { node, zone, told } of after.nodes) {
+    const earlier = before.nodes.find((one) => one.node === node)?.told;
+    if (told === null || !earlier) continue;
+    const report = (text: string): void => void events.push({ kind: 'repair', zone, text: `${node} ${text}` });
+    if (earlier.hintsWaiting === 0 && told.hintsWaiting > 0) report('stores hints for nodes that are down');
+    if (earlier.hintsWaiting > 0 && told.hintsWaiting === 0) report('delivered all its hints');
+    const repaired = told.rowsRepaired - earlier.rowsRepaired;
+    if (repaired > 0) report(`repaired ${repaired === 1 ? 'a row' : `${repaired} rows`} by anti-entropy`);
+  }
+  if (before.epoch !== null && after.epoch !== null && after.epoch > before.epoch) {
+    events.push({ kind: 'ring', zone: null, text: `membership changed: epoch ${after.epoch}` });
+  }
+  return events;
+}
+
+const stateIn = ({ circuits }: Observed, { gateway, circuit }: ConsoleCircuit): ConsoleCircuit['state'] | undefined =>
+  circuits.find((one) => one.gateway === gateway && one.circuit === circuit)?.state;

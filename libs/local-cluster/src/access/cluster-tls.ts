@@ -1,0 +1,37 @@
+import { certificateDirectory } from '@app/certificates';
+import { issueCertificates, OWN_CALLS, type PlannedProcess } from '@app/cluster-admin';
+import type { TlsMode } from '@app/environment';
+
+const RENEWAL_CHECK_MS = 24 * 60 * 60 * 1000;
+
+/** Issues and renews the certificates for TLS between the processes of a local cluster. */
+export class ClusterTls {
+  readonly #renewal: NodeJS.Timeout;
+
+  /** @param mode the mode for processes that are added or reconfigured from now on */
+  constructor(
+    private readonly store: { readonly directory: string; readonly clusterId: string },
+    public mode: TlsMode,
+    warn: (line: string) => void,
+  ) {
+    this.#renewal = setInterval(() => {
+      try {
+        if (this.mode !== 'off') issueCertificates(store, []);
+      } catch (error) {
+        warn(`warning: ${(error as Error).message}`);
+      }
+    }, RENEWAL_CHECK_MS).unref();
+  }
+
+  close(): void {
+    clearInterval(this.#renewal);
+  }
+
+  /** Returns the TLS variables of a process, and issues its certificate if necessary. */
+  environmentFor(child: PlannedProcess): NodeJS.ProcessEnv {
+    if (child.role === 'round-robin') return {};
+    if (this.mode === 'off') return { TRIPTYCH_TLS: 'off', TRIPTYCH_TLS_DIR: undefined };
+    issueCertificates(this.store, [child, OWN_CALLS]);
+    return { TRIPTYCH_TLS: this.mode, TRIPTYCH_TLS_DIR: certificateDirectory(this.store.directory, child) };
+  }
+}

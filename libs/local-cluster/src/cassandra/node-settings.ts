@@ -1,0 +1,127 @@
+/**
+ * The configuration of a Cassandra node on loopback. What is not here has Cassandra's default. Pure.
+ *
+ * Tokens are given, 16 for each node and evenly spread, so that nodes are balanced and need not wait for each other to choose them.
+ */
+export interface LocalNode {
+  /** From 0. */
+  readonly index: number;
+  readonly nodeCount: number;
+  readonly rack: string;
+  /** Absolute. */
+  readonly directory: string;
+  /** Ports that are free on the addresses of all nodes. */
+  readonly cqlPort: number;
+  readonly storagePort: number;
+  readonly heapMb: number;
+  /** Quick to start and small, but slow: for tests. */
+  readonly isLean: boolean;
+  /** More of cassandra.yaml. */
+  readonly settings?: Readonly<Record<string, unknown>>;
+}
+
+export const DATACENTER = 'datacenter1';
+const TOKENS = 16;
+
+/** 127.0.0.1 for the first node, and so on: Cassandra nodes differ by their addresses. */
+export const addressOf = (index: number): string => `127.0.0.${index + 1}`;
+
+export function nodeYaml({ index, nodeCount, directory, cqlPort, storagePort, settings: more }: LocalNode): string {
+  const share = 2n ** 64n / BigInt(TOKENS * nodeCount);
+  const tokens = Array.from({ length: TOKENS }, (_, at) => -(2n ** 63n) + BigInt(index + nodeCount * at) * share);
+  // All are seeds: another node would end if it were the first to start.
+  const seeds = Array.from({ length: nodeCount }, (_, at) => `${addressOf(at)}:${storagePort}`).join(',');
+  const settings: Record<string, unknown> = {
+    cluster_name: 'triptych',
+    num_tokens: TOKENS,
+    initial_token: tokens.join(','),
+    auto_bootstrap: false,
+    partitioner: 'org.apache.cassandra.dht.Murmur3Partitioner',
+    endpoint_snitch: 'GossipingPropertyFileSnitch',
+    listen_address: addressOf(index),
+    rpc_address: addressOf(index),
+    storage_port: storagePort,
+    native_transport_port: cqlPort,
+    seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
+    data_file_directories: [`${directory}/data`],
+    commitlog_directory: `${directory}/commitlog`,
+    hints_directory: `${directory}/hints`,
+    saved_caches_directory: `${directory}/saved_caches`,
+    cdc_raw_directory: `${directory}/cdc_raw`,
+    // As in the file that comes with Cassandra: writes are acknowledged up to 10 s before they are on disk.
+    commitlog_sync: 'periodic',
+    commitlog_sync_period: '10000ms',
+    commitlog_total_space: '1024MiB',
+    auto_snapshot: false,
+    ...more,
+  };
+  // JSON is YAML.
+  return `${JSON.stringify(settings, null, 2)}\n`;
+}
+
+export const rackProperties = ({ rack }: LocalNode): string => `dc=${DATACENTER}\nrack=${rack}\n`;
+
+export const LOGGING = `<configuration>
+  <appender name="out" class="ch.qos.logback.core.ConsoleAppender">
+    <encoder><pattern>%-5level %date{ISO8601} %logger{0} - %msg%n</pattern></encoder>
+  </appender>
+  <root level="INFO"><appender-ref ref="out"/></root>
+</configuration>
+`;
+
+/** Packages of Java that Cassandra uses and Java 17 keeps closed, by module. */
+const EXPORTED = {
+  'java.base': ['java.lang.ref', 'jdk.internal.misc', 'jdk.internal.ref', 'jdk.internal.util', 'sun.nio.ch'],
+  'java.management.rmi': ['com.sun.jmx.remote.internal.rmi'],
+  'java.rmi': ['sun.rmi.registry', 'sun.rmi.server'],
+  'java.sql': ['java.sql'],
+  'jdk.compiler': ['com.sun.tools.javac.file'],
+  'jdk.unsupported': ['sun.misc'],
+};
+const OPENED = {
+  'java.base': [
+    ...['io', 'lang', 'lang.module', 'math', 'nio', 'util', 'util.concurrent', 'util.concurrent.atomic'].map((n) => `java.${n}`),
+    ...['loader', 'math', 'module', 'ref', 'reflect', 'util.jar'].map((n) => `jdk.internal.${n}`),
+    'sun.nio.ch',
+  ],
+  'jdk.management': ['com.sun.management.internal'],
+};
+
+const packagesOf = (flag: string, byModule: Readonly<Record<string, readonly string[]>>): string[] =>
+  Object.entries(byModule).flatMap(([module, packages]) => packages.flatMap((name) => [flag, `${module}/${name}=ALL-UNNAMED`]));
+
+/** What Java is called with. @param jars their directory */
+export function javaArguments({ directory, heapMb, isLean }: LocalNode, jars: string): string[] {
+  const lean = [
+    '-XX:+UseSerialGC',
+    '-XX:TieredStopAtLevel=1',
+    '-Dcassandra.skip_wait_for_gossip_to_settle=0',
+    '-Dcassandra.ring_delay_ms=1000',
+  ];
+  return [
+    `-Xms${heapMb}m`,
+    `-Xmx${heapMb}m`,
+    '-Xss256k',
+    '-XX:+PerfDisableSharedMem',
+    '-XX:+ExitOnOutOfMemoryError',
+    ...(isLean ? lean : ['-XX:+UseG1GC', '-XX:MaxGCPauseMillis=300']),
+    '-Djava.net.preferIPv4Stack=true',
+    '-Djdk.attach.allowAttachSelf=true',
+    '-Dio.netty.tryReflectionSetAccessible=true',
+    // One of its libraries reports its use over the network unless it is told not to.
+    '-Dchronicle.announcer.disable=true',
+    '-Dchronicle.analytics.disable=true',
+    ...packagesOf('--add-exports', EXPORTED),
+    ...packagesOf('--add-opens', OPENED),
+    `-javaagent:${jars}/jamm-0.4.0.jar`,
+    `-Dcassandra.storagedir=${directory}`,
+    `-Dcassandra.logdir=${directory}/logs`,
+    `-Djava.io.tmpdir=${directory}/tmp`,
+    `-XX:ErrorFile=${directory}/logs/java_error.log`,
+    '-Dlogback.configurationFile=logback.xml',
+    '-Dcassandra-foreground=yes',
+    '-cp',
+    `${directory}/conf:${jars}/*`,
+    'org.apache.cassandra.service.CassandraDaemon',
+  ];
+}

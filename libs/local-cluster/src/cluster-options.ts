@@ -1,0 +1,53 @@
+import type { ClusterConnection, MigrationOptions } from '@app/cluster-admin';
+import type { Environment, TlsMode } from '@app/environment';
+import type { Survival } from '@app/store';
+import type { Output } from '@app/terminal';
+import type { ClusterAuth } from './access/cluster-auth.js';
+import type { CassandraOptions } from './cassandra/local-cassandra.js';
+import type { ClusterLayout } from './plan/cluster-plan.js';
+import type { Entries } from './supervisor/entries.js';
+
+/** Loads initial data. The start waits for it, and fails if it rejects. `signal` is aborted if the start is interrupted. */
+export type DataLoader = (
+  cluster: ClusterAuth & { readonly connection: ClusterConnection },
+  signal: AbortSignal,
+) => Promise<void>;
+
+export interface ClusterOptions extends ClusterLayout {
+  /** The first port of the block, or 0 to pick a free block. */
+  readonly port: number;
+  readonly dataDirectory: string;
+  /** Deletes the existing cluster first. */
+  readonly fresh?: boolean;
+  /** The failure that a new cluster must survive. Default: the largest that the layout allows. */
+  readonly survive?: Survival | undefined;
+  /** Default: as in the last run, or off. */
+  readonly tls?: TlsMode | undefined;
+  /** Whether gateways require access tokens that this cluster issues. Default: whether it has ever issued them. */
+  readonly auth?: boolean | undefined;
+  /** Stores the lists in Apache Cassandra instead of store nodes. */
+  readonly cassandra?: CassandraOptions | undefined;
+  /** Connects the gateways to both the store nodes and an existing Cassandra cluster. */
+  readonly migration?: MigrationOptions | undefined;
+  readonly entries: Entries;
+  /** The build that contains `entries`. If it has a build.json, the cluster runs from a copy of it and can be upgraded. */
+  readonly build?: string;
+  /** The directory of the console page. Without it, no console is served. */
+  readonly console?: string;
+  /** The directory of the TV page, which the console serves unless the gateways use an external identity provider. */
+  readonly tv?: string;
+  /** The variables that the processes inherit. Default: `process.env`. */
+  readonly environment?: Environment;
+  /** Runs before the gateways start, so that they read the data only once. Only for a new cluster that does not use Cassandra. */
+  readonly preload?: DataLoader;
+  /** Runs when the gateways are ready. */
+  readonly load?: DataLoader;
+  /** Default: discard all output. */
+  readonly output?: Output;
+  /** How long a process may take to listen, and the gateways may go without progress towards readiness. Default: 120,000. */
+  readonly startTimeoutMs?: number;
+  /** How long a process may take to stop before it is killed. Default: 15,000. */
+  readonly stopTimeoutMs?: number;
+  /** How long a restarted zone may take to serve fully again. Default: 300,000. */
+  readonly returnTimeoutMs?: number;
+}

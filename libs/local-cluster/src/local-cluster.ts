@@ -1,0 +1,199 @@
+/** Assembles a local cluster: data directory, plan, supervisor, operations, and the servers that give access to them. */
+import path from 'node:path';
+import { adminToken } from '@app/admin-api';
+import {
+  type Action,
+  CLUSTER_FORMAT,
+  type ClusterConnection,
+  type ClusterRecord,
+  connectCluster,
+  type PlannedProcess,
+} from '@app/cluster-admin';
+import { type Console, openConsole } from '@app/console-server';
+import { releaseIn, unlessAborted } from '@app/runtime';
+import { plainOutput } from '@app/terminal';
+import { openAuth } from './access/cluster-auth.js';
+import { ClusterTls } from './access/cluster-tls.js';
+import { serveAdmin } from './admin-socket.js';
+import { cassandraEnvironmentFor, migrationEnvironmentFor } from './cassandra/local-cassandra.js';
+import { clusterOperations } from './cluster-operations.js';
+import type { ClusterOptions } from './cluster-options.js';
+import { clusterRecorder } from './data/cluster-recorder.js';
+import { recordFirstEngines, recordServingEngine } from './data/current-engine.js';
+import { watchBackups } from './monitoring/backup-events.js';
+import { serveSupervisorMetrics } from './monitoring/supervisor-metrics.js';
+import { environmentOf } from './plan/child-environment.js';
+import { type ClusterPlan, HOST } from './plan/cluster-plan.js';
+import { openClusterDirectory, planStart } from './plan/prepare-cluster.js';
+import { KeptBuilds } from './restarts/kept-builds.js';
+import { Lifecycle } from './startup/lifecycle.js';
+import { startProcesses } from './startup/start-processes.js';
+import type { Launch } from './supervisor/supervised-process.js';
+import { Supervisor } from './supervisor/supervisor.js';
+
+export type ClusterHandle = Awaited<ReturnType<typeof assemble>>;
+
+/**
+ * Starts a cluster, and resolves when every gateway is ready.
+ * @throws CommandError if the start fails, in which case nothing is left running
+ */
+export async function startCluster(options: ClusterOptions): Promise<ClusterHandle> {
+  const cluster = await openCluster(options);
+  await cluster.launch();
+  return cluster;
+}
+
+/** Does the first half of `startCluster`, so that the caller can stop the cluster during `launch`. No process is started yet. */
+export function openCluster(options: ClusterOptions): Promise<ClusterHandle> {
+  const output = options.output ?? plainOutput(() => {});
+  const lifecycle = new Lifecycle(options.dataDirectory, output.print);
+  return lifecycle.orStop(() => assemble({ ...options, output }, lifecycle));
+}
+
+async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 'output'>>, lifecycle: Lifecycle) {
+  const { output, cassandra, migration, build, startTimeoutMs = 120_000, stopTimeoutMs = 15_000 } = options;
+  const { print } = output;
+  const { signal } = lifecycle;
+  const directory = await openClusterDirectory(options, print);
+  lifecycle.onStop(() => directory.release());
+  const { clusterId, path: dataDirectory, previous, adminSocket } = directory;
+  const auth = await openAuth(directory, options.environment ?? process.env, options.auth, print);
+  const layout = await planStart(options, directory, print);
+  const builds = build !== undefined && releaseIn(build) !== null ? new KeptBuilds(directory.builds, build, previous) : null;
+  const tls = new ClusterTls({ directory: directory.certificates, clusterId }, options.tls ?? previous?.tls ?? 'off', print);
+  lifecycle.onStop(() => tls.close());
+  const metrics = await serveSupervisorMetrics({ clusterId, release: builds?.ownRelease ?? null, dataDirectory, print });
+  lifecycle.onStop(() => metrics.close());
+
+  let self: ClusterRecord['supervisor'] = null;
+  let webConsole: Console | undefined;
+  const status = (): ClusterRecord => {
+    const { plan, changes } = layout;
+    return {
+      ...{ format: CLUSTER_FORMAT, clusterId, ...plan.layout, replicationFactor: plan.replicationFactor, survive: plan.survive },
+      ...(changes.added.length + changes.removed.length > 0 && { changes }),
+      supervisor: self,
+      ...(builds && { builds: builds.record }),
+      ...(tls.mode !== 'off' && { tls: tls.mode }),
+      ...(cassandra && { engine: 'cassandra' }),
+      ...((migration || previous?.hadBothEngines) && { hadBothEngines: true }),
+      ...(migration && { migration }),
+      processes: supervisor.processes,
+    };
+  };
+  const recorder = clusterRecorder(dataDirectory, status, metrics, print);
+  const supervisor: Supervisor = new Supervisor({
+    startTimeoutMs,
+    stopTimeoutMs,
+    warn: print,
+    onChange: (child) => {
+      webConsole?.processChanged(child && { ...child.record, exitReason: child.exitReason });
+      if (child !== null) lifecycle.processChanged(child);
+      recorder.schedule();
+    },
+  });
+  lifecycle.onStop(() => supervisor.close());
+
+  const variablesOf = (child: PlannedProcess, plan: ClusterPlan): NodeJS.ProcessEnv => ({
+    ...environmentOf(child, plan, directory, auth.environment),
+    ...(cassandra && cassandraEnvironmentFor(child, plan, auth.environment, cassandra)),
+  });
+  const launchOf = (child: PlannedProcess, plan: ClusterPlan): Launch => ({
+    // A new store node runs the same release as the rest of its zone.
+    ...(builds?.programOf(child.role, supervisor.children.find((other) => other.plan.zone === child.zone)?.launch.release) ?? {
+      entry: options.entries[child.role],
+    }),
+    environment: {
+      ...variablesOf(child, plan),
+      ...tls.environmentFor(child),
+      ...(migration && migrationEnvironmentFor(child, plan, migration)),
+    },
+    isSilent: child.role === 'cassandra',
+    logFile: path.join(dataDirectory, child.name, 'log'),
+  });
+  for (const child of layout.plan.processes) supervisor.add(child, launchOf(child, layout.plan));
+  lifecycle.onStop(() => {
+    self = null;
+    recorder.tryWrite();
+  });
+
+  const gateway = layout.plan.processes.find(({ role }) => role === 'gateway')!;
+  const connection: ClusterConnection = {
+    ...connectCluster(dataDirectory, auth.environment),
+    // Without the variables of a migration, so that the catalog is loaded into the store nodes.
+    variables: () => variablesOf(gateway, layout.plan),
+    status: async () => status(),
+  };
+  const parts = { connection, supervisor, layout, builds, tls, lifecycle, launchOf, save: recorder.schedule };
+  const operations = { ...clusterOperations(parts, { ...options, startTimeoutMs }), tokenFor: auth.tokenFor };
+  const action = (name: Action) => (target: string) => operations.act(name, target);
+
+  if (options.console !== undefined) {
+    const opened = await openConsole({
+      connection,
+      control: {
+        act: operations.act,
+        get processes() {
+          return supervisor.processes;
+        },
+      },
+      issuer: auth,
+      adminToken: adminToken(directory.adminTokenFile),
+      hasFaults: auth.environment.TRIPTYCH_FAULTS === 'on',
+      address: { host: HOST, port: layout.plan.consolePort },
+      directory: options.console,
+      tvDirectory: auth.hasIdentityProvider ? null : (options.tv ?? null),
+      warn: print,
+    });
+    webConsole = opened;
+    lifecycle.onStop(() => opened.close());
+    lifecycle.onStop(watchBackups(dataDirectory, opened.announce));
+  }
+  lifecycle.onStop(await serveAdmin(adminSocket, connection, operations));
+  self = {
+    ...{ pid: process.pid, adminSocket, startedAt: new Date().toISOString() },
+    ...(webConsole?.tvUrl && { tv: webConsole.tvUrl }),
+    ...(webConsole && { console: webConsole.url }),
+    ...(auth.hasAuth && { auth: true }),
+    ...(builds && { release: builds.ownRelease }),
+  };
+  recordFirstEngines(directory, options);
+  recorder.write();
+  // Registered last, so that the servers stay up until all processes have stopped.
+  lifecycle.onStop(() => supervisor.close());
+
+  const launch = async (): Promise<void> => {
+    const preload = previous === null && !cassandra && !migration ? options.preload : undefined;
+    const beforeGateways = async (): Promise<void> => preload?.({ ...auth, connection }, signal);
+    await startProcesses({
+      children: supervisor.children,
+      connection,
+      timeoutMs: startTimeoutMs,
+      beforeGateways,
+      output,
+      signal,
+    });
+    recordServingEngine(directory, options);
+    await unlessAborted(options.load?.({ ...auth, connection }, signal) ?? Promise.resolve(), signal);
+    builds?.markServing();
+    recorder.schedule();
+    lifecycle.markReady();
+  };
+  return {
+    ...{ ...auth, ...operations, clusterId, dataDirectory, connection, status },
+    ...{ kill: action('kill'), start: action('start'), pause: action('pause'), resume: action('resume') },
+    consoleUrl: webConsole?.url ?? null,
+    tvUrl: webConsole?.tvUrl ?? null,
+    get plan() {
+      return layout.plan;
+    },
+    get processes() {
+      return supervisor.processes;
+    },
+    launch: () => lifecycle.orStop(launch),
+    /** Gracefully stops a zone, a role or a process, or without a target the whole cluster. */
+    stop: (target?: string) => (target === undefined ? lifecycle.stop().then(() => []) : operations.act('stop', target)),
+    /** Stops the cluster with SIGKILL. */
+    stopAtOnce: async () => void (await Promise.all([lifecycle.stop(), ...supervisor.children.map((child) => child.kill())])),
+  };
+}

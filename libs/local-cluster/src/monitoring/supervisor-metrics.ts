@@ -1,0 +1,41 @@
+/**
+ * The metrics port of the supervisor. It tells how the backups are doing, which are made by commands that end, or may have been killed. The
+ * port is a free one: Prometheus finds it in metrics-targets.json.
+ */
+import type { AddressInfo } from 'node:net';
+import { once } from 'node:events';
+import { metricsServer, MetricsText, processMetrics } from '@app/metrics';
+import { backupMetrics, readReport } from '@app/backup';
+import { HOST } from '../plan/cluster-plan.js';
+import type { MeasuredProcess } from './metrics-targets.js';
+
+const SUPERVISOR = 'supervisor';
+
+export interface SupervisorMetrics extends MeasuredProcess {
+  close(): void;
+}
+
+export interface SupervisorMetricsOptions {
+  readonly clusterId: string;
+  readonly release: string | null;
+  readonly dataDirectory: string;
+  readonly print: (line: string) => void;
+}
+
+export async function serveSupervisorMetrics(options: SupervisorMetricsOptions): Promise<SupervisorMetrics> {
+  const { clusterId, release, dataDirectory, print } = options;
+  const log = { error: (details: object, message: string) => print(`${message}: ${String((details as { err?: unknown }).err)}`) };
+  const metrics = (): string => {
+    const text = new MetricsText();
+    processMetrics(text, { role: SUPERVISOR, node: SUPERVISOR, clusterId, release });
+    backupMetrics(text, readReport(dataDirectory), Date.now());
+    return text.toString();
+  };
+  const server = metricsServer({ metrics, obstacle: () => null, log });
+  await once(server.listen({ host: HOST, port: 0 }), 'listening');
+  return {
+    name: SUPERVISOR, host: HOST,
+    metricsPort: (server.address() as AddressInfo).port,
+    close: () => server.close().closeAllConnections(),
+  };
+}

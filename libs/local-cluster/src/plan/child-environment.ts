@@ -1,0 +1,56 @@
+/**
+ * The configuration of a child, all in environment variables, so that any other supervisor can run the same program. Every child must
+ * do four things (testing/stub-child.mjs is the shortest example):
+ *
+ * 1. Listen on the given ports of TRIPTYCH_HOST, or fail at once.
+ * 2. Report it: `process.send?.({ type: 'listening', ports: { http, wire, admin } })`.
+ * 3. Drain and exit with code 0 on SIGTERM.
+ * 4. Exit when its IPC channel disconnects, because its supervisor is dead (`process.on('disconnect', ...)`).
+ */
+import { type ClusterPlan, ringMembersOf } from './cluster-plan.js';
+import type { PlannedProcess } from '@app/cluster-admin';
+import { START_FLAGS, textOfAddresses } from '@app/environment';
+
+export interface ClusterIdentity {
+  readonly clusterId: string;
+  readonly secretFile: string;
+  readonly adminTokenFile: string;
+}
+
+/** The variables of `triptych start` that the processes must not inherit. Some of them mean something else to a process. */
+const START_VARIABLES = Object.values(START_FLAGS).flatMap(({ variable }) => (variable === 'TRIPTYCH_FAULTS' ? [] : variable));
+
+export function environmentOf(
+  child: PlannedProcess,
+  plan: ClusterPlan,
+  identity: ClusterIdentity,
+  inherited: NodeJS.ProcessEnv,
+): NodeJS.ProcessEnv {
+  const environment: NodeJS.ProcessEnv = { ...inherited };
+  for (const name of START_VARIABLES) delete environment[name];
+  Object.assign(environment, {
+    TRIPTYCH_NODE_ID: child.name,
+    TRIPTYCH_REGION: child.region,
+    TRIPTYCH_HOST: child.host,
+    TRIPTYCH_CLUSTER_ID: identity.clusterId,
+    TRIPTYCH_PORT_METRICS: String(child.metricsPort),
+  });
+  if (child.role === 'round-robin') {
+    return { ...environment, TRIPTYCH_PORT_HTTP: String(child.port), TRIPTYCH_GATEWAYS: addressesOf(plan, 'gateway') };
+  }
+  return {
+    ...environment,
+    TRIPTYCH_ZONE: child.zone ?? undefined,
+    [child.role === 'store' ? 'TRIPTYCH_PORT_WIRE' : 'TRIPTYCH_PORT_HTTP']: String(child.port),
+    TRIPTYCH_PORT_ADMIN: String(child.adminPort),
+    TRIPTYCH_SECRET_FILE: identity.secretFile,
+    TRIPTYCH_ADMIN_TOKEN_FILE: identity.adminTokenFile,
+    TRIPTYCH_MEMBERS: JSON.stringify(ringMembersOf(plan)),
+    TRIPTYCH_SEEDS: addressesOf(plan, 'store'),
+    TRIPTYCH_REPLICATION_FACTOR: String(plan.replicationFactor),
+    ...(child.dataDirectory === null ? {} : { TRIPTYCH_DATA_DIR: child.dataDirectory, TRIPTYCH_SURVIVE: plan.survive }),
+  };
+}
+
+const addressesOf = ({ processes }: ClusterPlan, role: PlannedProcess['role']): string =>
+  textOfAddresses(processes.filter((process) => process.role === role));

@@ -1,0 +1,129 @@
+/**
+ * What a local cluster consists of: a pure function from a layout to processes, names and ports.
+ *
+ * The ports are one block from a base upwards: round robin, gateways, store nodes, admin ports of the store nodes, admin ports of the
+ * gateways, the console, metrics ports of the round robin, the gateways and the store nodes, then three for each node that joined later.
+ * Port 0 chooses a free block (free-ports.ts). The processes cannot choose their own ports, because every store node must know the others'
+ * before it starts.
+ */
+import path from 'node:path';
+import type { LayoutChanges, PlannedProcess, ProcessRole } from '@app/cluster-admin';
+import { assert, nodeId, zoneId, type RingMember, type ZoneId } from '@app/contracts';
+import type { Survival } from '@app/store';
+import { counted } from '@app/terminal';
+
+/** Processes start in this order and stop in the reverse. */
+export const START_ORDER: readonly ProcessRole[] = ['store', 'cassandra', 'gateway', 'round-robin'];
+
+const REGION = 'local';
+export const HOST = '127.0.0.1';
+const COPIES_WANTED = 3;
+
+export interface ClusterLayout {
+  /** 1 to 26: each is named by a letter. */
+  readonly zones: number;
+  /** Store nodes in each zone, 1 to 99. */
+  readonly nodesPerZone: number;
+}
+
+export const NO_CHANGES: LayoutChanges = { added: [], removed: [] };
+
+export interface ClusterPlan {
+  readonly layout: ClusterLayout;
+  readonly replicationFactor: number;
+  readonly survive: Survival;
+  readonly processes: readonly PlannedProcess[];
+  /** Reserved for the console, whether or not it is served. */
+  readonly consolePort: number;
+}
+
+/** Copies of each row: three, or as many as there are nodes. */
+export function replicationFactorOf({ zones, nodesPerZone }: ClusterLayout): number {
+  return Math.min(COPIES_WANTED, zones * nodesPerZone);
+}
+
+/** Why the cluster cannot serve at QUORUM after losing its fullest zone, which holds ceil(copies / zones), or null if it can. */
+export function zoneLossProblem(layout: ClusterLayout): string | null {
+  const copies = replicationFactorOf(layout);
+  const quorum = Math.floor(copies / 2) + 1;
+  const left = copies - Math.ceil(copies / layout.zones);
+  if (left >= quorum) return null;
+  return (
+    `${counted(layout.zones, 'zone')} of ${counted(layout.nodesPerZone, 'store node')} cannot survive losing a zone: ` +
+    `${left} of ${counted(copies, 'copy', 'copies')} would remain, and a quorum is ${quorum}; use three zones or more`
+  );
+}
+
+export function strongestSurvival(layout: ClusterLayout): Survival {
+  if (zoneLossProblem(layout) === null) return 'zone';
+  const copies = replicationFactorOf(layout);
+  return copies - 1 > copies / 2 ? 'node' : 'nothing';
+}
+
+/** The size of the port block. The ports of a node that left stay reserved. */
+export function portCountOf({ zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges = NO_CHANGES): number {
+  return 3 + 3 * zones + 3 * zones * nodesPerZone + 3 * added.length;
+}
+
+export interface PlanDetails {
+  readonly changes?: LayoutChanges;
+  readonly survive?: Survival;
+}
+
+/** @param dataDirectory absolute path of the cluster's directory   @param basePort first port of the block, > 0 */
+export function planCluster(
+  layout: ClusterLayout,
+  basePort: number,
+  dataDirectory: string,
+  { changes = NO_CHANGES, survive = 'nothing' }: PlanDetails = {},
+): ClusterPlan {
+  const { zones, nodesPerZone } = layout;
+  assert(zones >= 1 && zones <= 26 && nodesPerZone >= 1 && nodesPerZone <= 99, 'a layout is within its limits');
+  assert(basePort > 0 && basePort + portCountOf(layout, changes) <= 65_536, 'the block of ports exists');
+  const stores = zones * nodesPerZone;
+  const firstWirePort = basePort + 1 + zones;
+  const firstGatewayAdminPort = firstWirePort + 2 * stores;
+  const consolePort = firstGatewayAdminPort + zones;
+  const processes: PlannedProcess[] = [];
+  const add = (
+    name: string,
+    role: ProcessRole,
+    zone: ZoneId | null,
+    port: number,
+    adminPort: number | null,
+    metricsPort: number = consolePort + 1 + processes.length,
+  ): void => {
+    const data = role === 'store' ? path.join(dataDirectory, name, 'data') : null;
+    processes.push({ name, role, zone, region: REGION, host: HOST, port, adminPort, metricsPort, dataDirectory: data });
+  };
+  add('round-robin', 'round-robin', null, basePort, null);
+  for (let i = 0; i < zones; i++)
+    add(`gateway-${letter(i)}`, 'gateway', zoneNamed(i), basePort + 1 + i, firstGatewayAdminPort + i);
+  for (let i = 0; i < stores; i++) {
+    const zone = Math.floor(i / nodesPerZone);
+    add(`${letter(zone)}${(i % nodesPerZone) + 1}`, 'store', zoneNamed(zone), firstWirePort + i, firstWirePort + stores + i);
+  }
+  changes.added.forEach(({ name, zone }, i) => {
+    const port = basePort + portCountOf(layout) + 3 * i;
+    add(name, 'store', zone, port, port + 1, port + 2);
+  });
+  const current = processes.filter(({ name }) => !changes.removed.includes(name));
+  return { layout, replicationFactor: replicationFactorOf(layout), survive, processes: current, consolePort };
+}
+
+/** A name for a new store node that no earlier node of the zone had. */
+export function nextNameIn(zone: ZoneId, { zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges): string {
+  const index = Array.from({ length: zones }, (_, i) => zoneNamed(i)).indexOf(zone);
+  assert(index >= 0, 'the zone is one of the layout');
+  return `${letter(index)}${nodesPerZone + added.filter((one) => one.zone === zone).length + 1}`;
+}
+
+/** The ring that store nodes and gateways start with. */
+export function ringMembersOf({ processes }: ClusterPlan): RingMember[] {
+  return processes.flatMap(({ name, role, zone, region, host, port }) =>
+    role === 'store' && zone !== null ? [{ node: nodeId(name), zone, region, host, port, weight: 1 }] : [],
+  );
+}
+
+const letter = (index: number) => String.fromCharCode('a'.charCodeAt(0) + index);
+const zoneNamed = (index: number) => zoneId(`zone-${letter(index)}`);

@@ -1,0 +1,86 @@
+/**
+ * Restarts one zone while the others serve. A zone is stopped only when all other zones are fully serving, so a cluster that survives
+ * the loss of a zone remains available. Nothing is undone after a failure or an interruption.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type AdminConnection, membershipProblem, notServingReason, type ProcessRecord } from '@app/cluster-admin';
+import type { Survival } from '@app/store';
+import { CommandError, commandTo, type Output } from '@app/terminal';
+
+export interface RestartContext {
+  readonly cluster: AdminConnection;
+  readonly processes: () => readonly ProcessRecord[];
+  readonly survive: Survival;
+  /** How long a zone may take to serve fully again. */
+  readonly returnTimeoutMs: number;
+  readonly output: Output;
+  /** Interrupts the operation. A zone that is down at that moment is still started. */
+  readonly signal: AbortSignal;
+}
+
+export interface ZoneRestart {
+  /** The name of the operation in messages, such as `the upgrade`. */
+  readonly operation: string;
+  readonly zone: string;
+  /** Selects the processes to restart. It is called once the other zones are serving. */
+  readonly names: () => readonly string[];
+  /** Completes the message `restarting a1, a2 ...`. */
+  readonly how: string;
+  /** Returns why one of the processes did not start, or null. */
+  readonly restart: (names: readonly string[]) => Promise<string | null>;
+}
+
+export type ZonedProcess = ProcessRecord & { readonly zone: string };
+
+const POLL_MS = 200;
+
+/** Returns the gateways and store nodes. */
+export const inZones = (processes: readonly ProcessRecord[]): ZonedProcess[] =>
+  processes.filter((process): process is ZonedProcess => process.zone !== null && process.role !== 'cassandra');
+
+export const zonesOf = ({ processes }: RestartContext): string[] => [...new Set(inZones(processes()).map(({ zone }) => zone))];
+
+/** @throws CommandError if a process outside `exceptZone` is down, or the membership is changing */
+export async function requireRestartable({ cluster, processes }: RestartContext, exceptZone: string | null): Promise<void> {
+  const down = inZones(processes()).filter(({ zone, state }) => zone !== exceptZone && state !== 'running');
+  if (down.length > 0) {
+    const list = down.map(({ name, state }) => `${name} (${state})`).join(', ');
+    const remedy = `start or resume these processes first, with ${commandTo('process')}`;
+    throw new CommandError(`not running: ${list}. Only one zone may be down at a time: ${remedy}`);
+  }
+  const problem = await membershipProblem(cluster);
+  if (problem !== null) throw new CommandError(problem);
+}
+
+export function warnOfDowntime({ survive, output }: RestartContext): void {
+  if (survive !== 'zone')
+    output.print('warning: this cluster does not survive the loss of a zone: requests fail while processes restart');
+}
+
+/** @throws CommandError if another zone is not fully serving, or this zone does not come back */
+export async function restartZone(context: RestartContext, { operation, zone, names, how, restart }: ZoneRestart): Promise<void> {
+  const { cluster, output, returnTimeoutMs, signal } = context;
+  const progress = output.progress({ label: `restarting ${zone}` });
+  const untilServing = async (exceptZone: string | null, failure: string): Promise<void> => {
+    const processes = (): ProcessRecord[] => inZones(context.processes()).filter((process) => process.zone !== exceptZone);
+    for (const deadlineMs = performance.now() + returnTimeoutMs; ; await delay(POLL_MS)) {
+      if (signal.aborted) throw new CommandError(`${operation} was interrupted`);
+      const reason = await notServingReason(cluster, processes());
+      progress.update({ detail: reason ?? '' });
+      if (reason === null) return;
+      if (processes().some(({ state }) => state !== 'running')) throw new CommandError(`${failure}: ${reason}`);
+      if (performance.now() > deadlineMs) throw new CommandError(`${failure} within ${returnTimeoutMs / 1000} s: ${reason}`);
+    }
+  };
+  try {
+    await untilServing(zone, `${zone} was not stopped`);
+    const chosen = names();
+    output.print(`${zone}: restarting ${chosen.join(', ')} ${how}`);
+    const failure = await restart(chosen);
+    if (failure !== null) throw new CommandError(`${zone} did not come back: ${failure}`);
+    await untilServing(null, `${zone} did not come back`);
+  } finally {
+    progress.end();
+  }
+  output.print(`${zone}: serving, and up to date`);
+}

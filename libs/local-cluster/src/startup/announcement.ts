@@ -1,0 +1,49 @@
+/** What `npm start` prints once the cluster is ready: what runs where, and what to try first. */
+import path from 'node:path';
+import { commandTo, tableOf } from '@app/terminal';
+import { cellsOf, type ProcessRecord } from '@app/cluster-admin';
+import { shellQuoted } from '../shell-quoted.js';
+
+const FILM = 'inception-2010';
+
+export interface Announced {
+  readonly processes: readonly ProcessRecord[];
+  readonly dataDirectory: string;
+  readonly tvUrl: string | null;
+  readonly consoleUrl: string | null;
+  /** Requests need a token of this cluster. */
+  readonly hasAuth: boolean;
+  /** Requests need a token of an identity provider. */
+  readonly hasIdentityProvider: boolean;
+}
+
+export function announcementOf(cluster: Announced): string[] {
+  const { processes, dataDirectory, tvUrl, consoleUrl, hasAuth, hasIdentityProvider } = cluster;
+  const urls = (role: ProcessRecord['role']) =>
+    processes.filter((candidate) => candidate.role === role).map(({ host, port }) => `http://${host}:${port}`);
+  const [balanced = ''] = urls('round-robin');
+  const gateways = urls('gateway');
+  const data = dataDirectory === path.resolve('.triptych') ? [] : ['--data', shellQuoted(dataDirectory)];
+  const list = '/v1/users/ann/favorites';
+  const curl = hasAuth || hasIdentityProvider ? 'curl -H "Authorization: Bearer $TOKEN"' : 'curl';
+  return [
+    ...tableOf([
+      ['name', 'role', 'zone', 'pid', 'port', 'admin port'],
+      ...processes.map((process) => [...cellsOf(process), String(process.adminPort ?? '-')]),
+    ]),
+    '',
+    ...(tvUrl === null ? [] : [`TV              ${tvUrl}`]),
+    `Data and logs   ${dataDirectory}`,
+    `Gateways        ${gateways.join('  ')}`,
+    `Round robin     ${balanced}`,
+    `API docs        ${gateways[0]}/docs`,
+    ...(consoleUrl === null ? [] : [`Console         ${consoleUrl}`]),
+    '',
+    'Try it: add a film through one zone, then read the list through another and through the round robin.',
+    ...(hasAuth ? [`  TOKEN=$(${commandTo('token', 'ann', ...data)})`] : []),
+    ...(hasIdentityProvider ? ['  TOKEN=...   a token from your identity provider for the user ann'] : []),
+    `  ${curl} -X PUT ${gateways[0]}${list}/${FILM}`,
+    `  ${curl} ${gateways[1 % gateways.length]}${list}`,
+    `  ${curl} ${balanced}${list}`,
+  ];
+}

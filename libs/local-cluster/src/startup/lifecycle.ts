@@ -1,0 +1,64 @@
+import { CommandError } from '@app/terminal';
+import { lastOutput } from '../supervisor/last-output.js';
+import type { SupervisedProcess } from '../supervisor/supervised-process.js';
+
+/** Tracks whether a cluster is starting, ready or stopping, and releases its resources when it stops. */
+export class Lifecycle {
+  #phase: 'starting' | 'ready' | 'stopping' = 'starting';
+  #stopped: Promise<void> = Promise.resolve();
+  readonly #interrupt = new AbortController();
+  readonly #cleanups: (() => unknown)[] = [];
+  readonly #exited = new Set<string>();
+  /** Aborted when the cluster begins to stop, or when a process exits before the cluster is ready. */
+  readonly signal: AbortSignal = this.#interrupt.signal;
+
+  constructor(
+    private readonly dataDirectory: string,
+    private readonly print: (line: string) => void,
+  ) {}
+
+  /** Registers a cleanup step. The steps run in reverse order. */
+  onStop(cleanup: () => unknown): void {
+    this.#cleanups.unshift(cleanup);
+  }
+
+  /** Runs a step of the start, and stops the cluster if the step fails. */
+  async orStop<T>(step: () => Promise<T>): Promise<T> {
+    try {
+      return await step();
+    } catch (error) {
+      await this.stop();
+      // A system error, such as a full disk, is not a bug and needs no stack trace.
+      if (!(error instanceof Error && 'syscall' in error)) throw error;
+      throw new CommandError(`the cluster in ${this.dataDirectory} cannot start: ${error.message}`, { cause: error });
+    }
+  }
+
+  markReady(): void {
+    this.signal.throwIfAborted();
+    this.#phase = 'ready';
+  }
+
+  /** @throws CommandError unless the cluster is ready */
+  requireReady(): void {
+    if (this.#phase !== 'ready')
+      throw new CommandError(`the cluster is ${this.#phase === 'starting' ? 'still starting' : 'stopping'}`);
+  }
+
+  /** Fails the start if the process has exited. Once the cluster is ready, exits and restarts are only reported. */
+  processChanged({ plan: { name }, state, exitReason, launch: { logFile } }: SupervisedProcess): void {
+    if (state === 'running' && this.#exited.delete(name)) this.print(`${name} is running again`);
+    if (state !== 'exited' || this.#phase === 'stopping') return;
+    this.#exited.add(name);
+    if (this.#phase === 'ready') this.print(`${name} ${exitReason}`);
+    else this.#interrupt.abort(new CommandError(`${name} ${exitReason} during the start${lastOutput(logFile)}; see ${logFile}`));
+  }
+
+  stop(): Promise<void> {
+    if (this.#phase === 'stopping') return this.#stopped;
+    this.#phase = 'stopping';
+    this.#interrupt.abort(new CommandError('stopped before it was ready'));
+    for (const cleanup of this.#cleanups) this.#stopped = this.#stopped.then(async () => void (await cleanup()));
+    return this.#stopped;
+  }
+}

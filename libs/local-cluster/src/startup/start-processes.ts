@@ -1,0 +1,68 @@
+/** Starts the processes of a cluster in dependency order, and waits until the gateways are ready. */
+import { setTimeout as delay } from 'node:timers/promises';
+import { type AdminConnection, gatewayNotReadyReason, syncProgress } from '@app/cluster-admin';
+import { unlessAborted } from '@app/runtime';
+import { CommandError, type Output, type Progress } from '@app/terminal';
+import { START_ORDER } from '../plan/cluster-plan.js';
+import type { SupervisedProcess } from '../supervisor/supervised-process.js';
+
+export interface ClusterStart {
+  readonly children: readonly SupervisedProcess[];
+  readonly connection: AdminConnection;
+  /** How long a process may take to listen, and the gateways may go without progress. */
+  readonly timeoutMs: number;
+  /** Runs when the store nodes listen. */
+  readonly beforeGateways: () => Promise<void>;
+  readonly output: Output;
+  readonly signal: AbortSignal;
+}
+
+const POLL_MS = 50;
+const SYNC_POLL_MS = 1_000;
+
+/** @throws CommandError on a timeout; the reason of `signal` if it is aborted */
+export async function startProcesses(start: ClusterStart): Promise<void> {
+  const { children, timeoutMs, output, signal } = start;
+  for (const role of START_ORDER) {
+    if (role === 'gateway') await unlessAborted(start.beforeGateways(), signal);
+    signal.throwIfAborted();
+    const stage = children.filter(({ plan }) => plan.role === role);
+    const progress = output.progress({ label: 'starting', unit: 'processes', total: stage.length });
+    const report = (): void => {
+      const late = stage.filter(({ state }) => state !== 'running').map(({ plan }) => plan.name);
+      progress.update({ done: stage.length - late.length, detail: `waiting for ${late.join(', ')}` });
+    };
+    report();
+    await unlessAborted(Promise.all(stage.map((child) => child.start(timeoutMs).then(report))), signal).finally(progress.end);
+  }
+  const progress = output.progress({ label: 'starting' });
+  await waitForGateways(start, progress).finally(progress.end);
+}
+
+/** After a restore, the store nodes may compare their rows for a long time. The timeout therefore restarts whenever they progress. */
+async function waitForGateways({ children, connection, timeoutMs, signal }: ClusterStart, progress: Progress): Promise<void> {
+  let waiting = children.map(({ record }) => record).filter(({ role }) => role === 'gateway');
+  let deadlineMs = performance.now() + timeoutMs;
+  let nextSyncPollMs = 0;
+  const reports = new Map<string, string | null>();
+  const note = (source: string, report: string | null): void => {
+    if (report && report !== reports.get(source)) deadlineMs = performance.now() + timeoutMs;
+    reports.set(source, report);
+  };
+  for (; ; await delay(POLL_MS)) {
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(Math.max(1, Math.ceil(deadlineMs - performance.now())))]);
+    await Promise.all(waiting.map(async (gateway) => note(gateway.name, await gatewayNotReadyReason(gateway, limit))));
+    signal.throwIfAborted();
+    waiting = waiting.filter(({ name }) => reports.get(name) !== null);
+    if (waiting[0] === undefined) return;
+    if (performance.now() >= nextSyncPollMs) {
+      nextSyncPollMs = performance.now() + SYNC_POLL_MS;
+      note('store nodes', await syncProgress(connection));
+    }
+    const { name } = waiting[0];
+    const reason = reports.get('store nodes') ?? reports.get(name);
+    progress.update({ detail: `waiting for the gateways to be ready${reason && ` (${reason})`}` });
+    if (performance.now() >= deadlineMs)
+      throw new CommandError(`${name} listens but was not ready in ${timeoutMs / 1000} s; see its log`);
+  }
+}

@@ -1,0 +1,29 @@
+/**
+ * Waits until the gateways show a catalog that was just loaded. They prepare themselves when they start, but a new cluster has no films then.
+ * A gateway that takes too long is left alone.
+ */
+import { setTimeout as delay } from 'node:timers/promises';
+
+const POLL_MS = 100;
+const TIMEOUT_MS = 10_000;
+
+/** @param urls of the gateways   @param filmsWithGenre how many the catalog has, at least   @param token for a service, if the gateways want one */
+export async function waitForCatalog(
+  urls: readonly string[],
+  filmsWithGenre: number,
+  interrupt: AbortSignal,
+  token: string | null = null,
+): Promise<void> {
+  const signal = AbortSignal.any([interrupt, AbortSignal.timeout(TIMEOUT_MS)]);
+  const headers: Record<string, string> = token === null ? {} : { authorization: `Bearer ${token}` };
+  const get = async (url: string): Promise<any> => (await fetch(url, { signal, headers })).json();
+  for (const url of urls) {
+    const isComplete = async (): Promise<boolean> => {
+      const { items = [] } = await get(`${url}/v1/genres`);
+      const known = (items as { readonly count: number }[]).reduce((sum, { count }) => sum + count, 0);
+      const { degraded } = await get(`${url}/v1/users/warm-up/home?rows=12`);
+      return known >= filmsWithGenre && degraded?.length === 0;
+    };
+    while (!signal.aborted && !(await isComplete().catch(() => false))) await delay(POLL_MS);
+  }
+}
