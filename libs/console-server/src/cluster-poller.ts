@@ -1,6 +1,6 @@
 /**
- * Reads the state of every running process, and one list from each of its replicas, over their admin ports. Polling beats a
- * stream from each node here: a node would have to keep state for every viewer, and one answer a second costs it less than a request.
+ * Reads the state of every running process, and a list from each of its replicas, through the admin ports. Polling is simpler
+ * than streaming: nodes keep no state for viewers, and one poll a second costs less than a user request.
  */
 import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contracts';
 import { tokenOf, TokenRing } from '@app/store';
@@ -8,13 +8,13 @@ import type { Clock } from '@app/time';
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
 import type { GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
 
-/** A paused process accepts the connection and never answers. */
+/** A paused process accepts connections but never responds. */
 const RESPONSE_TIMEOUT_MS = 800;
 
 export class ClusterPoller {
   #ring: TokenRing | null = null;
   #epoch = -1;
-  /** The share of all copies that each member holds, 0 to 1; 0 for a drained member. */
+  /** Each member's share of all copies, from 0 to 1. A drained member has 0. */
   shares: ReadonlyMap<string, number> = new Map();
 
   constructor(
@@ -28,7 +28,7 @@ export class ClusterPoller {
     return { atMs: this.clock.wallMs(), monotonicMs: this.clock.monotonicMs(), gateways, stores };
   }
 
-  /** Sets the members whose ring decides which nodes hold a list. */
+  /** Updates the ring that determines the replicas of a list. */
   updateRing(epoch: number, members: readonly RingMember[], replicationFactor: number): void {
     if (epoch === this.#epoch) return;
     this.#epoch = epoch;

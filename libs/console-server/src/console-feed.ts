@@ -1,6 +1,6 @@
 /**
- * Sends the state of the cluster to browsers: all of it first, then the parts that changed. One poll serves every browser.
- * A browser that falls behind gets nothing until it has caught up, and then the whole state again. So its backlog is bounded.
+ * Streams the cluster's state to browsers: first the full state, then the parts that change. One poll serves all browsers. To
+ * bound its backlog, a slow browser is sent nothing until it catches up, and then receives the full state again.
  */
 import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleState, ZoneSample } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -18,7 +18,7 @@ import {
 
 /** The write side of one browser's stream. */
 export interface Viewer {
-  /** Sends one event. False when earlier ones are still unread: then nothing more is sent until `caughtUp`. */
+  /** Sends one event. Returns false if the stream's buffer is full, which suspends sending until `caughtUp`. */
   send(event: 'state' | 'changed', data: string): boolean;
 }
 
@@ -47,9 +47,9 @@ type Part = Exclude<keyof ConsoleState, 'list'>;
 
 export class ConsoleFeed {
   readonly #viewers = new Map<Viewer, Subscription>();
-  /** What was last sent, as JSON. */
+  /** The last value sent for each part, as JSON. */
   readonly #parts = new Map<Part, string>();
-  /** As JSON, by user; only lists that a browser watches. */
+  /** The lists that are being watched, as JSON, by user. */
   readonly #lists = new Map<string, string>();
   #events: readonly ConsoleEvent[] = [];
   #eventCount = 0;
@@ -73,7 +73,7 @@ export class ConsoleFeed {
     return this.#viewers.size;
   }
 
-  /** Sends the state now and every change after it. Returns a function that unsubscribes. @param user whose list is shown, if any */
+  /** Sends the state and all later changes, including the list of `user`. Returns a function that unsubscribes. */
   watch(viewer: Viewer, user: string | null): Cancel {
     const subscription: Subscription = { user, isBehind: false, hasMissed: false };
     this.#viewers.set(viewer, subscription);
@@ -83,7 +83,7 @@ export class ConsoleFeed {
     return () => this.#unsubscribe(viewer);
   }
 
-  /** Call it when the browser has read everything that was sent. */
+  /** Resumes sending after the browser has read everything. */
   caughtUp(viewer: Viewer): void {
     const subscription = this.#viewers.get(viewer);
     if (subscription?.isBehind !== true) return;
@@ -100,7 +100,7 @@ export class ConsoleFeed {
     this.#publish({ events: this.#events });
   }
 
-  /** The supervisor calls this, so that a dead process shows at once. */
+  /** Publishes the process states immediately, without waiting for the next poll. */
   processesChanged(): void {
     const processes = this.ports.processes().map(({ name, role, zone, state }) => ({ name, role, zone, state }));
     this.#publish({ processes });
@@ -110,7 +110,7 @@ export class ConsoleFeed {
     this.#publish({ zones: this.#zones() });
   }
 
-  /** Reads one list now, for example after a write to it. */
+  /** Reads a list immediately, for example after a write. */
   async refreshList(user: string): Promise<void> {
     const list = await this.ports.poller.list(user);
     const json = JSON.stringify(list);
@@ -177,7 +177,7 @@ export class ConsoleFeed {
     if (membership !== null) poller.updateRing(membership.epoch, membership.members, this.ports.replicationFactor);
     this.#sample(snapshot);
     const nodes = this.#nodes(snapshot);
-    // Keep the circuits of a gateway that answers late; one that has ended has none.
+    // Keep the last known circuits of a running gateway that missed this poll.
     const late = this.ports.processes().filter(({ name, state }) => state === 'running' && !(name in snapshot.gateways));
     const circuits = [
       ...circuitsOf(snapshot.gateways),
@@ -199,7 +199,7 @@ export class ConsoleFeed {
     return { clusterId, replicationFactor, epoch: this.#observed.epoch, phase, faults: hasFaults };
   }
 
-  /** What each gateway served since the previous poll. */
+  /** Computes what each gateway has served since the previous poll. */
   #sample(snapshot: ClusterSnapshot): void {
     this.#samples.clear();
     for (const [name, after] of Object.entries(snapshot.gateways)) {
@@ -233,7 +233,7 @@ export class ConsoleFeed {
     return this.ports.processes().find((process) => process.name === name)?.zone ?? null;
   }
 
-  /** @returns whether the part changed */
+  /** Returns whether the part changed. */
   #set(part: Part, value: ConsoleState[Part]): boolean {
     const json = JSON.stringify(value);
     if (this.#parts.get(part) === json) return false;

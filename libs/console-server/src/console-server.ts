@@ -1,16 +1,15 @@
 /**
- * The console's server: an admin server of its own (loopback, token, Host and Origin checks: @app/admin) that also serves the page,
- * streams the state to it, and carries out its actions.
+ * The console's HTTP server. It has the protections of an admin server: loopback only, a token, and Host and Origin checks.
  *
- *     GET    /  /console.js  /console.css                               the page: needs no token, holds no secret
- *     GET    /console/events?user=ann                                   server-sent events, see ConsoleState
+ *     GET    /  /console.js  /console.css                               the page; needs no token and contains no secret
+ *     GET    /console/events?user=ann                                   server-sent events; see ConsoleState
  *     POST   /console/zones/{zone}/{kill|pause|slow|cut|heal}
- *     GET    /console/users/{user}/token                                what the gateways want to see of this user; null: nothing
- *     PUT    /console/zones/{zone}/users/{user}/favorites/{film}        through the zone's gateway; DELETE too
+ *     GET    /console/users/{user}/token                                the user's access token, or null if none is needed
+ *     PUT    /console/zones/{zone}/users/{user}/favorites/{film}        writes through the zone's gateway; also DELETE
  *
- * The token is in the fragment of the printed URL, which browsers never send. The page removes it from the address, keeps it for its
- * tab and sends it as a header. A cookie would be unsafe: cookies ignore ports, so every server on this machine would receive it, and
- * other pages could make requests with it.
+ * The token is in the fragment of the printed URL, which browsers never send. The page removes it from the address, stores it for
+ * the tab, and sends it in a header. A cookie would be unsafe: cookies ignore ports, so every server on this machine would
+ * receive it, and other pages could make requests with it.
  */
 import { createHmac } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -26,7 +25,7 @@ import { VIEWERS_MAX, type ConsoleFeed, type Viewer } from './console-feed.js';
 import { writeFavorite } from './favorite-write.js';
 import type { ZoneActions } from './zone-actions.js';
 
-/** The supervisor, which issues tokens for users if the gateways want them. */
+/** Issues access tokens for users. `hasAuth` says whether the gateways require them. */
 export interface TokenIssuer {
   readonly hasAuth: boolean;
   tokenFor(request: { readonly user: string }): Promise<string>;
@@ -60,11 +59,14 @@ const PAGE_HEADERS = {
 };
 const RETRY_MS = 1_000;
 
-/** Derived from the admin token by a one-way function: it opens the console and no node's admin port. */
+/** Derives the console's token with a one-way function, so that it gives no access to the admin ports. */
 export const consoleTokenOf = (adminToken: string): string =>
   createHmac('sha256', adminToken).update('console').digest('base64url');
 
-/** @param directory holds index.html, which is served at the root @throws CommandError if it does not exist */
+/**
+ * Reads the files of the console page. index.html is served at the root.
+ * @throws CommandError if the directory does not exist
+ */
 export function pagesIn(directory: string): AdminPage[] {
   if (!existsSync(directory))
     throw new CommandError(
@@ -78,7 +80,7 @@ export function pagesIn(directory: string): AdminPage[] {
   });
 }
 
-/** Not listening yet. */
+/** Creates the server. The caller makes it listen. */
 export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
   const { token, pages, feed, actions, issuer, random, warn } = ports;
   const tokenOf = async (user: string): Promise<string | null> => (issuer.hasAuth ? issuer.tokenFor({ user }) : null);
@@ -108,7 +110,7 @@ export function consoleServer(ports: ConsoleServerPorts): FastifyInstance {
         feed.addEvent('action', zone, `${known} ${zone}: ${result.text}`);
         return result;
       } catch (error) {
-        // A refusal of the supervisor or of a node is an answer, not a server error.
+        // A rejected action is a normal result, not a server error.
         if (!(error instanceof CommandError)) throw error;
         return { done: false, text: error.message };
       } finally {

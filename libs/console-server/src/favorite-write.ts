@@ -1,10 +1,9 @@
-/** Writes to a list as a device would: over HTTP, through the gateway of a zone. */
 import type { WriteAnswer } from '@app/contracts';
 
-/** Longer than a gateway's own deadline. */
+/** Longer than a gateway's request deadline. */
 const RESPONSE_TIMEOUT_MS = 4_000;
 
-/** @param token of the user; null if the gateway wants none */
+/** Writes to a list through a gateway's HTTP API, as a device would. `token` is the user's access token, if one is needed. */
 export async function writeFavorite(
   gateway: string,
   method: 'PUT' | 'DELETE',
@@ -34,7 +33,7 @@ export async function writeFavorite(
   }
 }
 
-/** Sums up a Consistency-Achieved header: the level, how many replicas in which zones, and anything unusual. */
+/** Summarizes a Consistency-Achieved header: the level, the number of replicas, their zones, and any flags. */
 export function summaryOf(header: string | null): string | null {
   if (header === null) return null;
   const [level = '', ...more] = header.split(';').map((part) => part.trim());

@@ -1,4 +1,4 @@
-/** As a gateway reports it. Bucket i ends at lowestMs * 2 ** (i / perDoubling); empty buckets at the end are left out. */
+/** A gateway's latency histogram. Bucket i ends at `lowestMs * 2 ** (i / perDoubling)`. Trailing empty buckets are omitted. */
 export interface LatencyCounts {
   readonly lowestMs: number;
   readonly perDoubling: number;
@@ -9,7 +9,10 @@ export function differenceOf(before: LatencyCounts | undefined, after: LatencyCo
   return { ...after, counts: after.counts.map((count, i) => Math.max(0, count - (before?.counts[i] ?? 0))) };
 }
 
-/** The upper end of the bucket that holds the percentile, ms; null if nothing was counted. @param fraction in (0, 1]: 0.99 */
+/**
+ * Returns the upper bound, in ms, of the bucket that contains the percentile, or null if the histograms are empty.
+ * @param fraction in (0, 1], for example 0.99
+ */
 export function percentile(histograms: readonly LatencyCounts[], fraction: number): number | null {
   const counts: number[] = [];
   for (const histogram of histograms) histogram.counts.forEach((count, i) => (counts[i] = (counts[i] ?? 0) + count));

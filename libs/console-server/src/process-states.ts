@@ -1,4 +1,4 @@
-/** What processes report (`GET /admin/state`), as far as the console shows it, and pure functions that turn it into the console's state. */
+/** The parts of `GET /admin/state` that the console shows, and pure functions that convert them to the console's state. */
 import type { ConsoleCircuit, ConsoleNode, NodeTold, RingMember, ZoneSample } from '@app/contracts';
 import { differenceOf, type LatencyCounts, percentile } from './latency-percentile.js';
 
@@ -28,16 +28,16 @@ export interface StoreState {
   readonly peers: Readonly<Record<string, { readonly state: 'up' | 'suspect' | 'down' }>>;
 }
 
-/** The answers of one poll; processes that did not answer are missing. */
+/** The responses to one poll. Processes that did not respond are omitted. */
 export interface ClusterSnapshot {
-  /** Wall time, for display; `monotonicMs` is for durations. */
+  /** Wall-clock time, for display. Durations use `monotonicMs`. */
   readonly atMs: number;
   readonly monotonicMs: number;
   readonly gateways: Readonly<Record<string, GatewayState>>;
   readonly stores: Readonly<Record<string, StoreState>>;
 }
 
-/** What a gateway served in the `elapsedMs` between two polls. Null if it restarted in between. */
+/** Returns what a gateway served between two polls, or null if it restarted in between. */
 export function sampleBetween(before: GatewayState, after: GatewayState, elapsedMs: number, atMs: number): ZoneSample | null {
   const seconds = elapsedMs / 1_000;
   const [answered, answeredBefore] = [total(after.requests.answered), total(before.requests.answered)];
@@ -81,7 +81,7 @@ export function circuitsOf(gateways: ClusterSnapshot['gateways']): ConsoleCircui
   );
 }
 
-/** The one with the highest epoch: a node that is cut off may have missed the last change. */
+/** Returns the membership with the highest epoch, because an isolated node may have missed the last change. */
 export function membershipOf(stores: ClusterSnapshot['stores']): StoreState['store']['membership'] | null {
   const views = Object.values(stores).map(({ store }) => store.membership);
   return views.toSorted((a, b) => b.epoch - a.epoch)[0] ?? null;
@@ -99,7 +99,7 @@ export interface Observed {
   readonly circuits: readonly ConsoleCircuit[];
 }
 
-/** Circuits that changed state, hints that started to wait or were all delivered, repaired rows, membership changes. */
+/** Returns the events between two polls: circuit state changes, hints stored or delivered, repairs, and membership changes. */
 export function eventsBetween(before: Observed, after: Observed, zoneOf: (process: string) => string | null): ObservedEvent[] {
   const events: ObservedEvent[] = [];
   for (const gateway of new Set(after.circuits.map((circuit) => circuit.gateway))) {

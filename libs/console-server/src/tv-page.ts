@@ -1,6 +1,7 @@
 /**
- * The TV's page, served beside the console but without its token: it does what a device may do, through the gateways. Only a page that also
- * has the console's token can switch zones. It is one file; the gateways are written into it, so that it asks for nothing before it works.
+ * Serves the TV page next to the console. The page needs no token, because it uses the gateways as any device does; only its zone
+ * switches need the console's token. It is a single file with the gateway addresses embedded, so it needs no other request to
+ * start.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -11,7 +12,10 @@ import { CommandError } from '@app/terminal';
 
 export const TV_PATH = '/tv';
 
-/** @param directory holds index.html   @param hasAuth the gateways want tokens, which the page gets from the console @throws CommandError if it does not */
+/**
+ * Reads index.html from `directory`. If `hasAuth` is set, the page obtains access tokens from the console.
+ * @throws CommandError if the file does not exist
+ */
 export function tvPages(directory: string, processes: readonly ProcessRecord[], hasAuth = false): AdminPage[] {
   const file = path.join(directory, 'index.html');
   if (!existsSync(file))
@@ -44,7 +48,7 @@ export function tvPages(directory: string, processes: readonly ProcessRecord[], 
   return [TV_PATH, `${TV_PATH}/`].map((at) => ({ path: at, headers, body }));
 }
 
-/** Allows exactly the scripts or styles that the page came with. */
+/** Returns the CSP sources that allow exactly the page's own inline scripts or styles. */
 function hashesOf(html: string, tags: RegExp): string {
   const hashes = [...html.matchAll(tags)].map(
     ([, text = '']) => `'sha256-${createHash('sha256').update(text).digest('base64')}'`,

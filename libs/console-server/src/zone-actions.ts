@@ -1,6 +1,6 @@
 /**
- * The buttons of a zone in the console. Kill and pause go to the supervisor, like the commands; slow and cut use link rules
- * (zone-faults.ts). All four need a cluster that was started with --faults. `heal` undoes them all and is always allowed.
+ * The console's actions on a zone. `kill` and `pause` signal its processes, and `slow` and `cut` install link rules. These four
+ * require `--faults`. `heal` undoes all of them, and is always allowed.
  */
 import { TriptychError, type ActionAnswer, type ZoneAction } from '@app/contracts';
 import type { ActionOutcome, ProcessControl } from '@app/cluster-admin';
@@ -13,7 +13,7 @@ export class ZoneActions {
     private readonly hasFaults: boolean,
   ) {}
 
-  /** @throws ACCESS_DENIED where faults are off; ROUTE_UNKNOWN; CommandError */
+  /** @throws ACCESS_DENIED if faults are off; ROUTE_UNKNOWN for an unknown zone; CommandError if the action fails */
   async act(action: ZoneAction, zone: string): Promise<ActionAnswer> {
     if (!this.cluster.processes.some((process) => process.zone === zone))
       throw new TriptychError('ROUTE_UNKNOWN', `there is no zone ${JSON.stringify(zone)}`, { zone });
@@ -26,7 +26,7 @@ export class ZoneActions {
   }
 
   async #heal(zone: string): Promise<ActionAnswer> {
-    // First, since a paused process cannot remove its rules.
+    // Resume first, because a paused process cannot remove its rules.
     const resumed = await this.cluster.act('resume', zone);
     const { lifted, keptBy } = await this.faults.heal(zone);
     const started = await this.cluster.act('start', zone);

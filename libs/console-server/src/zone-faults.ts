@@ -1,13 +1,13 @@
 /**
- * Makes a zone slow or cuts it off, with link rules that each process applies to what it sends (POST /admin/faults). Rules die with their
- * process, so this class installs them again in one that restarts or joins.
+ * Slows down or isolates a zone with link rules, which each process applies to its outgoing messages (`POST /admin/faults`). A
+ * process loses its rules when it exits, so they are installed again in processes that restart or join.
  */
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
 export type ZoneFault = 'slow' | 'cut';
 
-/** How one process treats what it sends to some peers, because of the fault of a zone. */
+/** A rule for the messages from one process to `peers`, caused by a fault of `zone`. */
 interface LinkRule {
   readonly zone: string;
   readonly fault: ZoneFault;
@@ -20,7 +20,7 @@ interface InstalledRule extends LinkRule {
   readonly id: string;
 }
 
-/** In the terms of @app/wire. 40 ms is far more than a healthy answer takes (1 to 5 ms). */
+/** Faults as @app/wire defines them. A healthy response takes 1 to 5 ms, so 40 ms is clearly slow. */
 const LINK_FAULTS = { slow: { delayMs: 40 }, cut: 'hold' } as const;
 const TIMEOUT_MS = 5_000;
 
@@ -34,12 +34,15 @@ export class ZoneFaults {
     private readonly cluster: Pick<ProcessControl, 'processes'>,
   ) {}
 
-  /** The fault of a zone; also after `heal`, for as long as a process still holds a rule of it. */
+  /** Returns the zone's fault. After `heal`, the fault is reported for as long as any process still has one of its rules. */
   of(zone: string): ZoneFault | null {
     return this.#faults.get(zone) ?? this.#rulesInForce(zone)[0]?.fault ?? null;
   }
 
-  /** Replaces the zone's fault. @returns the number of rules in force @throws CommandError and restores the previous state */
+  /**
+   * Replaces the zone's fault, and returns the number of active rules.
+   * @throws CommandError after restoring the previous rules
+   */
   inject(zone: string, fault: ZoneFault): Promise<number> {
     return this.#serialized(async () => {
       const before = this.#faults;
@@ -55,7 +58,7 @@ export class ZoneFaults {
     });
   }
 
-  /** @returns how many rules were removed, and the processes that still hold one */
+  /** Returns the number of rules removed, and the processes that still have one. */
   heal(zone: string): Promise<{ readonly lifted: number; readonly keptBy: readonly string[] }> {
     return this.#serialized(async () => {
       const before = this.#rulesInForce(zone).length;
@@ -66,25 +69,25 @@ export class ZoneFaults {
     });
   }
 
-  /** Call it when a process started or resumed: it has no rules, or outdated ones. @throws CommandError */
+  /** Updates the rules of a process that has started or resumed. Fails with a CommandError. */
   reapply(): Promise<void> {
     return this.#serialized(() => this.#apply());
   }
 
-  /** Runs one change at a time, so that each sees the rules of those before it. */
+  /** Runs one change at a time, so that each sees the result of the previous one. */
   #serialized<T>(change: () => Promise<T>): Promise<T> {
     const changed = this.#last.then(change);
     this.#last = changed.catch(() => {});
     return changed;
   }
 
-  /** Ignores processes that are not running: they send nothing. */
+  /** Ignores processes that are not running, because they send nothing. */
   #rulesInForce(zone: string): InstalledRule[] {
     const running = this.cluster.processes.filter(({ state }) => state === 'running');
     return [...this.#installed].filter((rule) => rule.zone === zone && running.some((process) => isAt(process, rule)));
   }
 
-  /** Gives every running process the rules it should have. @throws CommandError after trying them all */
+  /** Brings the rules of every running process up to date. Tries all processes before it throws a CommandError. */
   async #apply(): Promise<void> {
     const { processes } = this.cluster;
     for (const rule of this.#installed) if (!processes.some((process) => isAt(process, rule))) this.#installed.delete(rule);
@@ -100,7 +103,7 @@ export class ZoneFaults {
     const installed = [...this.#installed].filter((rule) => isAt(process, rule));
     const isAmong = (rules: readonly LinkRule[], rule: LinkRule) => rules.some((other) => keyOf(other) === keyOf(rule));
     try {
-      // New rules first: messages held by a rule that is removed then fall under the next one.
+      // Install before removing, so that messages released by an old rule fall under the new one.
       await allOf(wanted.filter((rule) => !isAmong(installed, rule)).map((rule) => this.#install(process, rule)));
       await allOf(installed.filter((rule) => !isAmong(wanted, rule)).map((rule) => this.#remove(process, rule)));
     } catch (error) {
@@ -123,14 +126,14 @@ export class ZoneFaults {
     try {
       await this.connection.admin(process, { method: 'DELETE', path: `faults/${rule.id}`, timeoutMs: TIMEOUT_MS });
     } catch (error) {
-      // The process refuses when it has no such rule: somebody removed them all.
+      // A rejection means that the rule no longer exists: another client has removed it.
       if (!(error instanceof CommandError)) throw error;
     }
     this.#installed.delete(rule);
   }
 }
 
-/** A cut holds everything in and out of the zone, as TCP would. A slow zone delays all else that its processes send, also to each other. */
+/** A cut holds back all traffic in and out of the zone, as TCP would. A slow zone delays everything else that it sends. */
 function rulesFor(process: ProcessRecord, peers: readonly ProcessRecord[], faults: ReadonlyMap<string, ZoneFault>): LinkRule[] {
   const isCutBy = (zone: string, peer: ProcessRecord) => (process.zone === zone) !== (peer.zone === zone);
   // The first rule for a peer wins, so a slow zone gets no rule for peers that are cut off.
@@ -146,7 +149,7 @@ function rulesFor(process: ProcessRecord, peers: readonly ProcessRecord[], fault
 const keyOf = ({ zone, fault, peers }: LinkRule): string => [zone, fault, ...peers].join(' ');
 const isAt = ({ name, pid }: ProcessRecord, rule: InstalledRule): boolean => name === rule.process && pid === rule.pid;
 
-/** Waits for all, even if one fails. @throws the first failure */
+/** Waits for all promises, and then throws the first error, if any. */
 async function allOf(work: readonly Promise<void>[]): Promise<void> {
   await Promise.allSettled(work);
   await Promise.all(work);

@@ -1,4 +1,4 @@
-/** The settings of `npm start`: flags, or environment variables. docs/OPERATIONS.md lists them. */
+/** The flags and variables of `triptych start`. See docs/reference/configuration.md. */
 import { z } from 'zod';
 import { engine } from './engine-variables.js';
 import { ORIGINS_EXPECTED, readOrigins } from './origins.js';
@@ -8,7 +8,7 @@ import { backupLocationSetting } from './locations.js';
 import { file, logLevel, oneOf, readAddresses, time, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
-/** Where people run the pages they are working on. */
+/** Origins of local development servers. */
 const LOCAL_ORIGINS = 'http://localhost:*,https://localhost:*,http://127.0.0.1:*,https://127.0.0.1:*';
 
 const CQL_PORT = 9042;
@@ -60,36 +60,35 @@ export const clusterSchema = z
   .transform((read) => ({
     zones: read.TRIPTYCH_ZONES,
     nodesPerZone: read.TRIPTYCH_NODES_PER_ZONE,
-    /** First port of the block; 0 chooses a free block. */
+    /** The first port of the block, or 0 to pick a free block. */
     port: read.TRIPTYCH_PORT,
     dataDirectory: read.TRIPTYCH_DATA,
-    /** Delete the data of an earlier cluster first. */
+    /** Whether to delete the existing cluster first. */
     fresh: read.TRIPTYCH_FRESH === 'on',
-    /** The backup to create the cluster from, and the time, ms since 1970; null for the latest. Undefined: no restore. */
+    /** The backup to create the cluster from. `atMs` is the restore point in Unix time, or null for the latest. */
     restore:
       read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
-    /** The file with the key of an encrypted backup; undefined if it is not encrypted. */
+    /** The key file of an encrypted backup. */
     backupKey: read.TRIPTYCH_BACKUP_KEY,
-    /** The loss that the cluster must survive; undefined: the largest that the layout can. */
+    /** The failure that the cluster must survive. Default: the largest that the layout allows. */
     survive: read.TRIPTYCH_SURVIVE,
     faults: read.TRIPTYCH_FAULTS === 'on',
     console: read.TRIPTYCH_CONSOLE === 'on',
-    /** Between processes; undefined: as the data directory has it, or off. */
+    /** TLS between processes. Default: as in the last run, or off. */
     tls: read.TRIPTYCH_TLS,
-    /** Serve only requests with a token; undefined: if the data directory was locked before. */
+    /** Whether requests need an access token. Default: whether the cluster has ever issued tokens. */
     auth: read.TRIPTYCH_AUTH && read.TRIPTYCH_AUTH === 'on',
-    /** What keeps the lists. */
     engine: read.TRIPTYCH_ENGINE,
-    /** Nodes of the Cassandra to use; undefined: a local one is started with the cluster. */
+    /** Nodes of an existing Cassandra cluster. Without them, local nodes are started. */
     contactPoints: read.TRIPTYCH_CONTACT_POINTS,
-    /** The engine that lists are to move to, from `engine`; undefined: none. */
+    /** The engine to migrate the lists to. */
     migrateTo: read.TRIPTYCH_MIGRATE_TO,
-    /** Value of the variable for gateways and round robin. */
+    /** The value of TRIPTYCH_CORS for the gateways and the round-robin proxy. */
     cors: read.TRIPTYCH_CORS,
     logLevel: read.TRIPTYCH_LOG_LEVEL,
   }));
 export type ClusterConfiguration = Readonly<z.infer<typeof clusterSchema>> & {
-  /** Whether `zones` and `nodesPerZone` were asked for; else they are the defaults. */
+  /** Whether `zones` and `nodesPerZone` were set explicitly. */
   readonly isGiven: { readonly zones: boolean; readonly nodesPerZone: boolean };
 };
 

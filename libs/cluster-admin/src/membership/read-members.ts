@@ -12,7 +12,7 @@ export interface MembersState {
   readonly survive: string | null;
   readonly members: readonly RingMember[];
   readonly next: readonly RingMember[] | null;
-  /** Members that are known to have adopted this epoch. */
+  /** The members that are known to have adopted this epoch. */
   readonly adopted: readonly string[];
   readonly slotsLeft: Readonly<Record<string, number>>;
   /** Absent in older releases. */

@@ -1,4 +1,4 @@
-/** States as processes report them, for specs: healthy unless given otherwise. */
+/** Sample responses to `GET /admin/state`. They are healthy by default. */
 import type { ConsoleCircuit, RingMember } from '@app/contracts';
 import type { GatewayState, StoreState } from '../process-states.js';
 

@@ -1,4 +1,4 @@
-/** Fetches Cassandra with Maven, once for each user and version, into the directory in which the package also keeps its Node. */
+/** Downloads Cassandra with Maven into the user's Triptych cache directory, once for each version. */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
@@ -8,7 +8,7 @@ import type { Environment } from '@app/environment';
 import { hasMaven } from './java.js';
 
 const CASSANDRA_VERSION = '5.0.9';
-/** About as many as there are, for the progress. */
+/** Approximate; used only to show progress. */
 const JAR_COUNT = 100;
 const ERROR_LINES_MAX = 3;
 
@@ -21,7 +21,7 @@ const PROJECT = `<project xmlns="http://maven.apache.org/POM/4.0.0">
 </project>
 `;
 
-/** @throws CommandError for a user without a home directory, unless a variable names the cache */
+/** @throws CommandError if the user has no home directory and no variable names a cache directory */
 export function jarsDirectory({ TRIPTYCH_CACHE, XDG_CACHE_HOME }: Environment): string {
   const caches = (): string =>
     XDG_CACHE_HOME && path.isAbsolute(XDG_CACHE_HOME) ? XDG_CACHE_HOME : path.join(homeDirectory(), '.cache');
@@ -40,7 +40,10 @@ function homeDirectory(): string {
   }
 }
 
-/** The directory with the jars: 83 MB, fetched if they are not there. @throws CommandError without Maven, or if it fails */
+/**
+ * Returns the directory of the jars, after downloading them (83 MB) if necessary.
+ * @throws CommandError if Maven is missing or fails
+ */
 export async function fetchJars(environment: Environment, output: Output): Promise<string> {
   const directory = jarsDirectory(environment);
   if (existsSync(directory)) return directory;

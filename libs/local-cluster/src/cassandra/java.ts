@@ -1,4 +1,4 @@
-/** Finds what a local Cassandra needs: Java 17 to run, and Maven to fetch it. */
+/** Finds the tools that a local Cassandra needs: Java 17 and Maven. */
 import { spawnSync } from 'node:child_process';
 import { accessSync, constants } from 'node:fs';
 import path from 'node:path';
@@ -8,7 +8,7 @@ const JAVA_VERSION = '17';
 
 export type FoundJava = { readonly java: string } | { readonly java: null; readonly why: string };
 
-/** The path of the Java of JAVA_HOME, or of the first one in PATH, if it is the version that Cassandra 5 needs. */
+/** Finds Java in JAVA_HOME, or else in PATH, and checks that it is the version that Cassandra 5 needs. */
 export function findJava({ JAVA_HOME, PATH = '' }: Environment): FoundJava {
   const candidates = JAVA_HOME
     ? [path.join(JAVA_HOME, 'bin/java')]

@@ -1,6 +1,6 @@
 /**
- * Runs one node of a local Cassandra: writes its configuration, then becomes its Java process. So whoever started this program can kill, pause and
- * stop Cassandra by the pid that it knows.
+ * The program that runs a local Cassandra node. It writes the configuration and then replaces itself with Java, so that the
+ * supervisor can signal Cassandra by the pid that it started.
  */
 import { execve } from 'node:process';
 import { CommandError } from '@app/terminal';
@@ -8,7 +8,7 @@ import { findJava } from './java.js';
 import type { LocalNode } from './node-settings.js';
 import { prepareNode } from './prepare-node.js';
 
-/** JSON of a LocalNode, and the directory of the jars. */
+/** Contains `{ node: LocalNode, jars: string }` as JSON. */
 const VARIABLE = 'TRIPTYCH_CASSANDRA_NODE';
 
 function main(): void {
@@ -17,7 +17,7 @@ function main(): void {
   const { node, jars } = JSON.parse(env[VARIABLE]) as { readonly node: LocalNode; readonly jars: string };
   const found = findJava(env);
   if (found.java === null) throw new CommandError(found.why);
-  // With the usual number of arenas, glibc keeps hundreds of MB more.
+  // With its default number of arenas, glibc retains hundreds of MB more.
   execve!(found.java, [found.java, ...prepareNode(node, jars)], { ...env, MALLOC_ARENA_MAX: '4' });
 }
 

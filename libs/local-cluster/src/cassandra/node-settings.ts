@@ -1,35 +1,34 @@
 /**
- * The configuration of a Cassandra node on loopback. What is not here has Cassandra's default. Pure.
- *
- * Tokens are given, 16 for each node and evenly spread, so that nodes are balanced and need not wait for each other to choose them.
+ * The configuration of a Cassandra node on loopback. Other settings keep Cassandra's defaults. Each node is assigned 16 evenly
+ * spaced tokens, so the nodes are balanced and do not have to start one after another.
  */
 export interface LocalNode {
-  /** From 0. */
+  /** Zero-based. */
   readonly index: number;
   readonly nodeCount: number;
   readonly rack: string;
-  /** Absolute. */
+  /** An absolute path. */
   readonly directory: string;
-  /** Ports that are free on the addresses of all nodes. */
+  /** Both ports must be free on the addresses of all nodes. */
   readonly cqlPort: number;
   readonly storagePort: number;
   readonly heapMb: number;
-  /** Quick to start and small, but slow: for tests. */
+  /** For tests: the node starts quickly and uses little memory, but is slow. */
   readonly isLean: boolean;
-  /** More of cassandra.yaml. */
+  /** Additional entries for cassandra.yaml. */
   readonly settings?: Readonly<Record<string, unknown>>;
 }
 
 export const DATACENTER = 'datacenter1';
 const TOKENS = 16;
 
-/** 127.0.0.1 for the first node, and so on: Cassandra nodes differ by their addresses. */
+/** Returns 127.0.0.1 for the first node, and so on. Cassandra identifies nodes by address. */
 export const addressOf = (index: number): string => `127.0.0.${index + 1}`;
 
 export function nodeYaml({ index, nodeCount, directory, cqlPort, storagePort, settings: more }: LocalNode): string {
   const share = 2n ** 64n / BigInt(TOKENS * nodeCount);
   const tokens = Array.from({ length: TOKENS }, (_, at) => -(2n ** 63n) + BigInt(index + nodeCount * at) * share);
-  // All are seeds: another node would end if it were the first to start.
+  // Every node is a seed, because a non-seed node exits if it starts first.
   const seeds = Array.from({ length: nodeCount }, (_, at) => `${addressOf(at)}:${storagePort}`).join(',');
   const settings: Record<string, unknown> = {
     cluster_name: 'triptych',
@@ -48,14 +47,14 @@ export function nodeYaml({ index, nodeCount, directory, cqlPort, storagePort, se
     hints_directory: `${directory}/hints`,
     saved_caches_directory: `${directory}/saved_caches`,
     cdc_raw_directory: `${directory}/cdc_raw`,
-    // As in the file that comes with Cassandra: writes are acknowledged up to 10 s before they are on disk.
+    // As in Cassandra's stock configuration, writes are acknowledged up to 10 s before they reach the disk.
     commitlog_sync: 'periodic',
     commitlog_sync_period: '10000ms',
     commitlog_total_space: '1024MiB',
     auto_snapshot: false,
     ...more,
   };
-  // JSON is YAML.
+  // JSON is valid YAML.
   return `${JSON.stringify(settings, null, 2)}\n`;
 }
 
@@ -69,7 +68,7 @@ export const LOGGING = `<configuration>
 </configuration>
 `;
 
-/** Packages of Java that Cassandra uses and Java 17 keeps closed, by module. */
+/** Internal packages that Cassandra uses and Java 17 hides by default, by module. */
 const EXPORTED = {
   'java.base': ['java.lang.ref', 'jdk.internal.misc', 'jdk.internal.ref', 'jdk.internal.util', 'sun.nio.ch'],
   'java.management.rmi': ['com.sun.jmx.remote.internal.rmi'],
@@ -90,7 +89,7 @@ const OPENED = {
 const packagesOf = (flag: string, byModule: Readonly<Record<string, readonly string[]>>): string[] =>
   Object.entries(byModule).flatMap(([module, packages]) => packages.flatMap((name) => [flag, `${module}/${name}=ALL-UNNAMED`]));
 
-/** What Java is called with. @param jars their directory */
+/** Returns the arguments for `java`. `jars` is the directory of Cassandra's jars. */
 export function javaArguments({ directory, heapMb, isLean }: LocalNode, jars: string): string[] {
   const lean = [
     '-XX:+UseSerialGC',
@@ -108,7 +107,7 @@ export function javaArguments({ directory, heapMb, isLean }: LocalNode, jars: st
     '-Djava.net.preferIPv4Stack=true',
     '-Djdk.attach.allowAttachSelf=true',
     '-Dio.netty.tryReflectionSetAccessible=true',
-    // One of its libraries reports its use over the network unless it is told not to.
+    // By default, the Chronicle library sends usage reports over the network.
     '-Dchronicle.announcer.disable=true',
     '-Dchronicle.analytics.disable=true',
     ...packagesOf('--add-exports', EXPORTED),

@@ -1,17 +1,16 @@
-/** Decides whether a cluster that has had both engines may start with one of them, and what engines.json says after a start. */
+/** Prevents a migrated cluster from starting with the engine that has outdated lists, and keeps engines.json up to date. */
 import { type Address, type Engine, type EnginesRecord, readEnginesFile, textOfAddresses, writeEnginesFile } from '@app/environment';
 import { commandTo } from '@app/terminal';
 import type { ClusterRecord } from '@app/cluster-admin';
 import { shellQuoted } from '../shell-quoted.js';
 import type { ClusterOptions } from '../cluster-options.js';
 
-/** The options of a start that say where the lists are. */
 export type RequestedEngines = Pick<ClusterOptions, 'cassandra' | 'migration'>;
 
-/** What the data directory says before a start. Both are null in a new one. */
+/** What the data directory records before a start. Both fields are null for a new directory. */
 export interface KnownEngines {
   readonly previous: Pick<ClusterRecord, 'engine' | 'hadBothEngines' | 'migration'> | null;
-  /** Also null if an older version ran the migration. */
+  /** Also null if an older release ran the migration. */
   readonly engines: EnginesRecord | null;
 }
 
@@ -21,7 +20,7 @@ function startCommand(directory: string, engine: Engine, contactPoints: readonly
   return commandTo('start', '--engine', engine, ...(engine === 'cassandra' ? ['--contact-points', textOfAddresses(contactPoints)] : []), '--data', shellQuoted(directory));
 }
 
-/** Why the start would not serve the current lists, with the command that does; null if it would, or if that is not known. */
+/** Returns why this start would serve outdated lists, with the correct command. Returns null if no problem is known. */
 export function engineProblem(directory: string, engines: EnginesRecord | null, requested: RequestedEngines): string | null {
   if (engines === null || requested.migration !== undefined) return null;
   const { serving, writesBoth, contactPoints } = engines;
@@ -36,7 +35,7 @@ export function engineProblem(directory: string, engines: EnginesRecord | null, 
   return null;
 }
 
-/** For a start that is not refused: why some lists may be outdated all the same; null if there is no such reason. */
+/** Returns why some lists may be outdated even though the start is allowed, or null. */
 export function engineWarning({ previous, engines }: KnownEngines, requested: RequestedEngines): string | null {
   if (previous?.hadBothEngines !== true || requested.migration !== undefined) return null;
   const engine = engineOf(requested);

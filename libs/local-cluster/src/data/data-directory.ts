@@ -1,22 +1,20 @@
 /**
- * The data directory of a cluster: recognised, locked, emptied on request, and refused if it belongs to something else.
+ * Opens, validates and locks the data directory of a local cluster. `--fresh` deletes only the entries listed here.
  *
- *     cluster.json     what runs where; marks the directory as a cluster's
- *     metrics-targets.json  the metrics ports, for Prometheus (metrics-targets.ts)
- *     lock             held while a supervisor runs
- *     cluster.secret   signs retry tokens and cursors; kept over restarts, so that they stay valid
- *     admin.token      opens the admin ports of gateways and store nodes
- *     auth.key         with --auth: signs the tokens of users (local-issuer.ts)
- *     auth.keys.json   its public half, which gateways check them with
- *     admin.sock       the supervisor's admin socket
- *     backups.json     how its backups are doing, for `status` (backup/backup-report.ts)
- *     engines.json     during and after a migration: which engine gets the writes (current-engine.ts)
- *     certificates     for TLS between processes, with the key that signs them (libs/certificates)
- *     builds           the builds that processes run from (kept-builds.ts)
- *     <name>/log       the output of a process, appended; a large one becomes log.1 at the next start
- *     <name>/data      the data of a store node
- *
- * Emptying removes what is in this list and nothing else.
+ *     cluster.json          the processes; marks the directory as a cluster's
+ *     metrics-targets.json  the metrics ports, for Prometheus
+ *     lock                  held while a supervisor runs; never deleted
+ *     cluster.secret        signs retry tokens and cursors, which therefore remain valid after a restart
+ *     admin.token           gives access to the admin ports of gateways and store nodes
+ *     auth.key              with --auth: the private key that signs access tokens
+ *     auth.keys.json        the public key, with which gateways verify them
+ *     admin.sock            the supervisor's socket
+ *     backups.json          the state of the backups, for `triptych status`
+ *     engines.json          during and after a migration: which engine receives the writes
+ *     certificates          TLS certificates, and the key that signs them
+ *     builds                copies of the builds that the processes run
+ *     <name>/log            the output of a process; a large log is renamed to log.1 at the next start
+ *     <name>/data           the data of a store node
  */
 import { randomBytes, randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
@@ -35,11 +33,11 @@ import { METRICS_TARGETS } from '../monitoring/metrics-targets.js';
 
 export const LOCK_FILE = 'lock';
 const BUILDS = 'builds';
-/** In the order of removal: cluster.json last, so that an interrupted removal can be repeated. */
+/** In order of deletion. cluster.json is last, so that an interrupted deletion can be repeated. */
 const OWN_FILES = [SECRET_FILE, ADMIN_TOKEN_FILE, PRIVATE_KEY_FILE, PUBLIC_KEYS_FILE, ADMIN_SOCKET, BACKUPS_FILE, ENGINES_FILE, CERTIFICATES, BUILDS, RESTORING, METRICS_TARGETS, CLUSTER_FILE];
 
 export interface DataDirectory {
-  /** Absolute. */
+  /** An absolute path. */
   readonly path: string;
   readonly clusterId: string;
   readonly secretFile: string;
@@ -47,11 +45,11 @@ export interface DataDirectory {
   readonly adminSocket: string;
   readonly certificates: string;
   readonly builds: string;
-  /** The record of the last supervisor; null if the directory is new or was emptied. */
+  /** The record of the last run, or null for a new cluster. */
   readonly previous: ClusterRecord | null;
-  /** Which engine gets the writes; null if no migration is recorded. */
+  /** Null if no migration is recorded. */
   readonly engines: EnginesRecord | null;
-  /** Names of processes that the last supervisor had left running, and that have now been killed. */
+  /** The names of leftover processes from the last run that had to be killed. */
   readonly ended: readonly string[];
   release(): void;
 }
@@ -62,7 +60,10 @@ export interface DataDirectoryRequest extends RequestedEngines {
   readonly fresh: boolean;
 }
 
-/** The layout of the cluster in the directory, where nothing else was asked for. @throws CommandError if its cluster.json cannot be read */
+/**
+ * Returns the requested layout. Values that were not set explicitly come from the existing cluster, if there is one.
+ * @throws CommandError if cluster.json cannot be read
+ */
 export function layoutFor({ dataDirectory, fresh, zones, nodesPerZone, isGiven }: RequestedLayout): ClusterLayout {
   const existing = fresh ? null : orFail(dataDirectory, () => readClusterFile(dataDirectory));
   return {
@@ -73,13 +74,13 @@ export function layoutFor({ dataDirectory, fresh, zones, nodesPerZone, isGiven }
 
 type RequestedLayout = Pick<ClusterConfiguration, 'dataDirectory' | 'fresh' | 'zones' | 'nodesPerZone' | 'isGiven'>;
 
-/** @throws CommandError if the directory is in use, of another layout or engine, of a newer version, not a cluster's, or not writable */
+/** @throws CommandError if the directory is in use, not writable or not a cluster's, or has another layout, engine or format */
 export async function openDataDirectory(request: DataDirectoryRequest): Promise<DataDirectory> {
   const { path: requested, layout, fresh, cassandra, migration } = request;
   const directory = path.resolve(requested);
   const lock = orFail(directory, () => {
     makeDirectory(directory);
-    // First, so that no lock file is left in somebody else's directory.
+    // Check before locking, so that no lock file is left in an unrelated directory.
     requireClusterDirectory(directory);
     return tryLock(path.join(directory, LOCK_FILE));
   });
@@ -93,7 +94,7 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
       if (problem !== null) throw new CommandError(problem);
       requireLayout(directory, found, layout);
     }
-    // Before emptying the directory, which removes the record of them.
+    // This must precede `empty`, which deletes the record of their pids.
     const ended = found === null ? [] : await killLeftovers(found);
     return orFail(directory, () => {
       if (fresh) empty(directory, found);
@@ -118,14 +119,14 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
   }
 }
 
-/** Not mkdir's `recursive`, with which Node loops for ever if a file system answers ENOENT, as /proc does. */
+/** Avoids mkdir's `recursive` option, which loops forever on a file system that returns ENOENT, as /proc does. */
 function makeDirectory(directory: string): void {
   if (existsSync(directory)) return;
   makeDirectory(path.dirname(directory));
   mkdirSync(directory, 0o700);
 }
 
-/** Accepts a directory with a cluster.json, and one that holds only system files and the traces of an interrupted first start. */
+/** Accepts a directory that has a cluster.json, or only system files and the remains of an interrupted first start. */
 function requireClusterDirectory(directory: string): void {
   if (readClusterFile(directory) !== null) return;
   if (existsSync(path.join(directory, RESTORING))) {
@@ -164,7 +165,7 @@ function inUse(directory: string): CommandError {
   );
 }
 
-/** Also removes the data of store nodes that left: a new cluster uses their names again. */
+/** Also deletes the data of store nodes that have left, because a new cluster reuses their names. */
 function empty(directory: string, found: ClusterRecord | null): void {
   const { processes = [], changes = NO_CHANGES } = found ?? {};
   const names = [...processes, ...changes.added].map(({ name }) => name);
@@ -173,7 +174,7 @@ function empty(directory: string, found: ClusterRecord | null): void {
   }
 }
 
-/** Created once, atomically, readable by its owner only. */
+/** Returns the path of a file with a random secret, which is created on first use. */
 function secretIn(directory: string, name: string): string {
   const file = path.join(directory, name);
   if (!existsSync(file)) replaceFile(file, `${randomBytes(32).toString('hex')}\n`);

@@ -1,9 +1,9 @@
 /**
- * Kills processes that an earlier supervisor left running, which happens if it and its guard were both killed while a child was paused.
- * Two processes on the data of one node would ruin it.
+ * Kills processes that an earlier supervisor left behind, because two processes on the same data would corrupt it. This happens
+ * if the supervisor and its guard are both killed while a process is paused.
  *
- * The pids in cluster.json may be stale, so a process counts as ours only if its environment names this cluster and this node. Without
- * /proc nothing is killed, and the start fails because the port of such a process is still in use.
+ * The pids in cluster.json may have been reused, so a process is killed only if its environment names this cluster and node. On
+ * systems without /proc nothing is killed, and the start fails because the process still holds its port.
  */
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';

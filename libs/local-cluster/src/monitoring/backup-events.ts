@@ -1,4 +1,4 @@
-/** Tells the console's viewers when a backup fails or falls behind, and when it is well again. */
+/** Reports to the console when a backup fails or falls behind, and when it recovers. */
 import { isBehind, readReport, reportLines, type BackupReport } from '@app/backup';
 
 interface SeenReport {
@@ -8,7 +8,7 @@ interface SeenReport {
 
 const POLL_MS = 5_000;
 
-/** A line for each backup whose state has changed. */
+/** Returns a line for each backup whose state has changed. */
 export function backupEvents(before: SeenReport, { report, atMs }: SeenReport): string[] {
   return Object.entries(report).flatMap(([location, state]) => {
     const earlier = before.report[location];
@@ -17,7 +17,7 @@ export function backupEvents(before: SeenReport, { report, atMs }: SeenReport): 
   });
 }
 
-/** Returns a function that stops it. @param announce receives each line */
+/** Returns a function that stops watching. */
 export function watchBackups(dataDirectory: string, announce: (line: string) => void): () => void {
   const read = (): SeenReport => ({ report: readReport(dataDirectory), atMs: Date.now() });
   let seen = read();

@@ -1,6 +1,6 @@
 /**
- * Tells Prometheus what to scrape: metrics-targets.json in the data directory, for its `file_sd_configs`. Processes that ended stay in it, so
- * that somebody is told; store nodes that were removed do not. Source: Prometheus, "Configuration", file_sd_config.
+ * Writes the scrape targets for Prometheus's `file_sd_configs`. Processes that have exited remain listed so that alerts fire, but
+ * removed store nodes do not. Source: Prometheus, "Configuration", file_sd_config.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -14,7 +14,7 @@ export interface MeasuredProcess {
   readonly metricsPort?: number;
 }
 
-/** Only if something has changed, because Prometheus reads the file again each time. */
+/** Writes the file only if its content changes, because every write makes Prometheus reload it. */
 export function writeMetricsTargets(directory: string, processes: readonly MeasuredProcess[]): void {
   const file = path.join(directory, METRICS_TARGETS);
   const groups = processes.flatMap(({ name, host, metricsPort }) =>

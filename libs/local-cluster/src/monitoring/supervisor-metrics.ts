@@ -1,6 +1,6 @@
 /**
- * The metrics port of the supervisor. It tells how the backups are doing, which are made by commands that end, or may have been killed. The
- * port is a free one: Prometheus finds it in metrics-targets.json.
+ * The supervisor's metrics endpoint. It reports on backups, because the backup command itself may have exited or been killed. It
+ * listens on any free port, which Prometheus finds in metrics-targets.json.
  */
 import type { AddressInfo } from 'node:net';
 import { once } from 'node:events';

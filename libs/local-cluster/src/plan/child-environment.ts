@@ -1,11 +1,11 @@
 /**
- * The configuration of a child, all in environment variables, so that any other supervisor can run the same program. Every child must
- * do four things (testing/stub-child.mjs is the shortest example):
+ * A process is configured entirely through environment variables, so that other supervisors can run the same programs. Every
+ * process must do the following; testing/stub-child.mjs is a minimal example.
  *
- * 1. Listen on the given ports of TRIPTYCH_HOST, or fail at once.
- * 2. Report it: `process.send?.({ type: 'listening', ports: { http, wire, admin } })`.
- * 3. Drain and exit with code 0 on SIGTERM.
- * 4. Exit when its IPC channel disconnects, because its supervisor is dead (`process.on('disconnect', ...)`).
+ *     1. Listen on the given ports of TRIPTYCH_HOST, or exit immediately.
+ *     2. Report that it listens: `process.send?.({ type: 'listening', ports: { http, wire, admin } })`.
+ *     3. Drain and exit with code 0 on SIGTERM.
+ *     4. Exit when its IPC channel disconnects, which means that the supervisor has died.
  */
 import { type ClusterPlan, ringMembersOf } from './cluster-plan.js';
 import type { PlannedProcess } from '@app/cluster-admin';
@@ -17,7 +17,7 @@ export interface ClusterIdentity {
   readonly adminTokenFile: string;
 }
 
-/** The variables of `triptych start` that the processes must not inherit. Some of them mean something else to a process. */
+/** The variables of `triptych start` that processes must not inherit, because some have a different meaning there. */
 const START_VARIABLES = Object.values(START_FLAGS).flatMap(({ variable }) => (variable === 'TRIPTYCH_FAULTS' ? [] : variable));
 
 export function environmentOf(

@@ -1,10 +1,9 @@
 /**
- * What a local cluster consists of: a pure function from a layout to processes, names and ports.
+ * Pure functions that derive the processes, names and ports of a local cluster from its layout.
  *
- * The ports are one block from a base upwards: round robin, gateways, store nodes, admin ports of the store nodes, admin ports of the
- * gateways, the console, metrics ports of the round robin, the gateways and the store nodes, then three for each node that joined later.
- * Port 0 chooses a free block (free-ports.ts). The processes cannot choose their own ports, because every store node must know the others'
- * before it starts.
+ * Ports are assigned in advance, because each store node must know the ports of the others when it starts. They form one block,
+ * in this order: round-robin proxy, gateways, store nodes, admin ports of store nodes and then of gateways, console, metrics
+ * ports (proxy, gateways, store nodes), and three ports for each node that joined later.
  */
 import path from 'node:path';
 import type { LayoutChanges, PlannedProcess, ProcessRole } from '@app/cluster-admin';
@@ -12,7 +11,7 @@ import { assert, nodeId, zoneId, type RingMember, type ZoneId } from '@app/contr
 import type { Survival } from '@app/store';
 import { counted } from '@app/terminal';
 
-/** Processes start in this order and stop in the reverse. */
+/** Processes start in this order, and stop in reverse order. */
 export const START_ORDER: readonly ProcessRole[] = ['store', 'cassandra', 'gateway', 'round-robin'];
 
 const REGION = 'local';
@@ -20,7 +19,7 @@ export const HOST = '127.0.0.1';
 const COPIES_WANTED = 3;
 
 export interface ClusterLayout {
-  /** 1 to 26: each is named by a letter. */
+  /** 1 to 26, because zones are named by letters. */
   readonly zones: number;
   /** Store nodes in each zone, 1 to 99. */
   readonly nodesPerZone: number;
@@ -33,16 +32,16 @@ export interface ClusterPlan {
   readonly replicationFactor: number;
   readonly survive: Survival;
   readonly processes: readonly PlannedProcess[];
-  /** Reserved for the console, whether or not it is served. */
+  /** Reserved even if the console is off. */
   readonly consolePort: number;
 }
 
-/** Copies of each row: three, or as many as there are nodes. */
+/** Returns 3, or the number of store nodes if that is lower. */
 export function replicationFactorOf({ zones, nodesPerZone }: ClusterLayout): number {
   return Math.min(COPIES_WANTED, zones * nodesPerZone);
 }
 
-/** Why the cluster cannot serve at QUORUM after losing its fullest zone, which holds ceil(copies / zones), or null if it can. */
+/** Returns why no quorum would remain after losing the zone that has the most copies, or null if one would. */
 export function zoneLossProblem(layout: ClusterLayout): string | null {
   const copies = replicationFactorOf(layout);
   const quorum = Math.floor(copies / 2) + 1;
@@ -60,7 +59,7 @@ export function strongestSurvival(layout: ClusterLayout): Survival {
   return copies - 1 > copies / 2 ? 'node' : 'nothing';
 }
 
-/** The size of the port block. The ports of a node that left stay reserved. */
+/** Returns the size of the port block. The ports of nodes that have left remain reserved. */
 export function portCountOf({ zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges = NO_CHANGES): number {
   return 3 + 3 * zones + 3 * zones * nodesPerZone + 3 * added.length;
 }
@@ -70,7 +69,10 @@ export interface PlanDetails {
   readonly survive?: Survival;
 }
 
-/** @param dataDirectory absolute path of the cluster's directory   @param basePort first port of the block, > 0 */
+/**
+ * @param basePort the first port of the block, above 0
+ * @param dataDirectory an absolute path
+ */
 export function planCluster(
   layout: ClusterLayout,
   basePort: number,
@@ -111,14 +113,14 @@ export function planCluster(
   return { layout, replicationFactor: replicationFactorOf(layout), survive, processes: current, consolePort };
 }
 
-/** A name for a new store node that no earlier node of the zone had. */
+/** Returns a name for a new store node. Names are never reused. */
 export function nextNameIn(zone: ZoneId, { zones, nodesPerZone }: ClusterLayout, { added }: LayoutChanges): string {
   const index = Array.from({ length: zones }, (_, i) => zoneNamed(i)).indexOf(zone);
   assert(index >= 0, 'the zone is one of the layout');
   return `${letter(index)}${nodesPerZone + added.filter((one) => one.zone === zone).length + 1}`;
 }
 
-/** The ring that store nodes and gateways start with. */
+/** Returns the initial members that store nodes and gateways are configured with. */
 export function ringMembersOf({ processes }: ClusterPlan): RingMember[] {
   return processes.flatMap(({ name, role, zone, region, host, port }) =>
     role === 'store' && zone !== null ? [{ node: nodeId(name), zone, region, host, port, weight: 1 }] : [],

@@ -1,8 +1,6 @@
 /**
- * Finds free ports by binding them all at once and releasing them.
- *
- * The system's own answer to port 0 will not do: it comes from the range that outgoing connections use too (from 32768 on Linux, 49152
- * on macOS). Another node's connection could take the port, also while a killed node restarts. This block lies below that range.
+ * Finds free ports by binding and releasing them. Port 0 is not suitable, because it picks from the ephemeral range (from 32768
+ * on Linux, 49152 on macOS), where an outgoing connection could take the port while a node restarts.
  */
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
@@ -13,12 +11,14 @@ const LOWEST_PORT = 10_000;
 const HIGHEST_PORT = 32_000;
 const TRIES = 100;
 
-/** Ports above 1023 that `fetch` and browsers block, so that readiness could not be checked. Source: Fetch standard, "port blocking". */
+/**
+ * Ports above 1023 that `fetch` and browsers block, which would break readiness checks. Source: Fetch standard, "port blocking".
+ */
 export const BLOCKED_BY_FETCH: readonly number[] = [
   1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10_080,
 ];
 
-/** The first port that cannot be used, and why; null if all can. */
+/** Returns the first port that cannot be used, with the reason, or null if all can. */
 export async function firstUnusablePort(
   host: string,
   ports: readonly number[],
@@ -44,7 +44,7 @@ export async function firstUnusablePort(
   }
 }
 
-/** The first port of `count` free ones in a row. */
+/** Returns the first of `count` consecutive free ports. */
 export async function freePortBlock(host: string, count: number): Promise<number> {
   for (let left = TRIES; left > 0; left--) {
     const base = randomInt(LOWEST_PORT, HIGHEST_PORT - count);

@@ -1,18 +1,18 @@
-/** The plan of a running cluster, while store nodes join and leave. Nobody else's name or ports change. */
+/** The plan of a running cluster. When store nodes join or leave, the other processes keep their names and ports. */
 import { HOST, nextNameIn, planCluster, type ClusterPlan } from './cluster-plan.js';
 import type { LayoutChanges, PlannedProcess } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 import { firstUnusablePort } from './free-ports.js';
 
 export class GrowingPlan {
-  /** @param changes since the founding, which `plan` includes */
+  /** @param changes the changes since the cluster was created, which `plan` already includes */
   constructor(
     public plan: ClusterPlan,
     public changes: LayoutChanges,
     private readonly dataDirectory: string,
   ) {}
 
-  /** Adds a store node to a zone. @throws CommandError if there is no such zone, or the next ports are in use */
+  /** @throws CommandError if there is no such zone, or the new node's ports are in use */
   async addStore(zone: string): Promise<PlannedProcess> {
     const gateway = this.plan.processes.find((one) => one.role === 'gateway' && one.zone === zone);
     if (!gateway?.zone) throw new CommandError(`there is no zone ${JSON.stringify(zone)}`);

@@ -1,4 +1,3 @@
-/** Plans a cluster and checks that all its ports can be used. */
 import { checkLayout } from '@app/store';
 import {
   HOST,
@@ -18,7 +17,10 @@ export interface PortOptions {
   readonly hasConsole: boolean;
 }
 
-/** @throws CommandError if a port cannot be used, or the layout cannot survive what it must */
+/**
+ * Plans a cluster, and checks that its ports are free.
+ * @throws CommandError if a port cannot be used, or the layout cannot survive the required failure
+ */
 export async function planOnPorts(
   layout: ClusterLayout,
   { port, dataDirectory, hasConsole }: PortOptions,

@@ -1,13 +1,11 @@
 /**
- * The builds that a cluster runs from, side by side in its data directory. So neither a new build nor a `git checkout` changes a process that
- * is started again.
+ * Keeps copies of builds in the data directory, so that rebuilding or switching branches does not change what a restarted process
+ * runs. Hard links would not work, because `nest build` overwrites the files in dist/ in place.
  *
  *     builds/<release>/build.json
  *     builds/<release>/apps/         the programs of a cluster
- *     builds/<release>/package.json  says that they are modules
- *     builds/<release>/node_modules  a link to the packages of the checkout that made the build, or of the project that installed it
- *
- * They are copies, not hard links: `nest build` writes into the files of dist/.
+ *     builds/<release>/package.json  marks them as ES modules
+ *     builds/<release>/node_modules  a link to the packages of the clone or project that the build came from
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -26,19 +24,19 @@ const OPTIONAL_FOLDERS = ['apps/gateway/docs', 'apps/tracing', path.dirname(CASS
 
 export class KeptBuilds {
   record: BuildsRecord;
-  /** What was at hand when the cluster started: the release of the supervisor. */
+  /** The release that the cluster was started with, which the supervisor itself runs. */
   readonly ownRelease: string;
 
   /**
-   * @param directory for the copies   @param build the directory that scripts/build.mjs makes
-   * @param previous the last run of the cluster   @throws CommandError if the build has no build.json
+   * Copies `build` into `directory`. `previous` describes the cluster's last run.
+   * @throws CommandError if the build has no build.json
    */
   constructor(
     private readonly directory: string,
     build: string,
     previous: ClusterRecord | null,
   ) {
-    // Copied again even if it is there: a power loss may have cut off the last copy.
+    // Replace any existing copy, because a power loss may have left it incomplete.
     this.ownRelease = this.add(build, new Set());
     const record = buildsAtStart(this.ownRelease, previous);
     const canReturn = record.before !== null && fs.existsSync(this.#pathOf(record.before.release));
@@ -57,8 +55,8 @@ export class KeptBuilds {
   }
 
   /**
-   * Copies a build, unless processes already run from it. Returns its release.
-   * @throws CommandError if it has no build.json, or cannot be copied
+   * Copies a build unless its release is in use, and returns the release.
+   * @throws CommandError if the build has no build.json, or cannot be copied
    */
   add(build: string, inUse: ReadonlySet<string | undefined>): string {
     const release = releaseIn(build);
@@ -76,7 +74,7 @@ export class KeptBuilds {
     return release;
   }
 
-  /** Keeps the present build, the one before, and those that processes run. */
+  /** Deletes all builds except the current one, the rollback target, and those in use. */
   removeUnused(inUse: ReadonlySet<string | undefined>): void {
     const { release, before } = this.record;
     for (const name of fs.readdirSync(this.directory)) {
@@ -104,7 +102,7 @@ function copyBuild(build: string, copy: string): void {
   linkPackages(build, copy);
 }
 
-/** Adds a `sourceRoot`, so that the copy still finds its sources. Works on bytes, since decoding a large map would slow every start. */
+/** Adds a `sourceRoot`, so that the copy finds its sources. The map is not parsed, because that would slow down every start. */
 function copyMap(from: string, to: string): void {
   const map = fs.readFileSync(from);
   fs.writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
@@ -112,8 +110,8 @@ function copyMap(from: string, to: string): void {
 }
 
 /**
- * Lets programs in `copy` find what they find in `build`. An installed package may have some packages in a folder of its own, and the others
- * beside itself. The nearer folder then takes the nearer place.
+ * Makes the programs in `copy` resolve the same packages as those in `build`. An installed package can have dependencies both in
+ * its own node_modules and in the project's, so the two nearest folders are linked in the same order.
  */
 function linkPackages(build: string, copy: string): void {
   const [nearest, next] = packageFoldersAbove(build);
@@ -122,7 +120,7 @@ function linkPackages(build: string, copy: string): void {
   fs.symlinkSync(next ?? nearest, path.join(copy, 'node_modules'));
 }
 
-/** Where Node looks for the packages of a program in `directory`, nearest first. */
+/** Returns the folders in which Node looks for the packages of a program in `directory`, nearest first. */
 function packageFoldersAbove(directory: string): string[] {
   const parent = path.dirname(directory);
   const above = parent === directory ? [] : packageFoldersAbove(parent);

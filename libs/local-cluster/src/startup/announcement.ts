@@ -1,4 +1,4 @@
-/** What `npm start` prints once the cluster is ready: what runs where, and what to try first. */
+/** The summary that `triptych start` prints when the cluster is ready: processes, URLs, and commands to try. */
 import path from 'node:path';
 import { commandTo, tableOf } from '@app/terminal';
 import { cellsOf, type ProcessRecord } from '@app/cluster-admin';
@@ -11,9 +11,9 @@ export interface Announced {
   readonly dataDirectory: string;
   readonly tvUrl: string | null;
   readonly consoleUrl: string | null;
-  /** Requests need a token of this cluster. */
+  /** Whether requests need a token from this cluster. */
   readonly hasAuth: boolean;
-  /** Requests need a token of an identity provider. */
+  /** Whether requests need a token from an external identity provider. */
   readonly hasIdentityProvider: boolean;
 }
 

@@ -1,13 +1,14 @@
-/**
- * Waits until the gateways show a catalog that was just loaded. They prepare themselves when they start, but a new cluster has no films then.
- * A gateway that takes too long is left alone.
- */
 import { setTimeout as delay } from 'node:timers/promises';
 
 const POLL_MS = 100;
 const TIMEOUT_MS = 10_000;
 
-/** @param urls of the gateways   @param filmsWithGenre how many the catalog has, at least   @param token for a service, if the gateways want one */
+/**
+ * Waits, for at most 10 seconds in total, until every gateway serves a newly loaded catalog. Gateways warm up when they start,
+ * but a new cluster may have no films at that time.
+ * @param filmsWithGenre the minimum number of films that the genres must contain
+ * @param token an access token, if the gateways require one
+ */
 export async function waitForCatalog(
   urls: readonly string[],
   filmsWithGenre: number,

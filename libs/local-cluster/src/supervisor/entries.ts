@@ -1,10 +1,10 @@
-/** The scripts that a cluster runs, as absolute paths. */
+/** The program of each role. Supervisors of older releases expect these paths in a new build, so they must not change. */
 import path from 'node:path';
 import type { ProcessRole } from '@app/cluster-admin';
 
 export type Entries = Readonly<Record<ProcessRole, string>>;
 
-/** @param programs where the build puts a folder for each program: dist/apps */
+/** @param programs the `apps` directory of a build */
 export function entriesIn(programs: string): Entries {
   return {
     gateway: path.join(programs, 'gateway', 'main.js'),

@@ -1,10 +1,9 @@
-/** What a process said before it ended, for the message about it. */
 import { readFileSync } from 'node:fs';
 
-/** Log entries that may follow what a process printed as it ended, because they are written later. */
+/** Logging is buffered, so this many log entries may follow a process's final message. */
 const LATE_ENTRIES = 5;
 
-/** What a process printed before it ended, on a line of its own; empty if that was only log entries, which are JSON. */
+/** Returns the first line of a process's final plain-text output, in parentheses, or '' if it only wrote JSON log entries. */
 export function lastOutput(logFile: string): string {
   const isEntry = (line: string): boolean => line.startsWith('{');
   const lines = readFileSync(logFile, 'utf8').trimEnd().split('\n');

@@ -1,11 +1,11 @@
 /**
- * Makes sure that no child outlives its supervisor, even after a SIGKILL.
+ * Ensures that no process outlives the supervisor, even if the supervisor is killed with SIGKILL.
  *
- * A healthy child exits by itself when its IPC channel disconnects. One that is paused or stuck does not. So a small shell, in a session
- * of its own, receives the living pids on every change, waits until its input ends, however the supervisor dies, and kills what is left.
+ * A healthy process exits when its IPC channel disconnects, but a paused or hung one does not. The guard is a shell in its own
+ * session that receives the live pids on every change. When its input closes, it kills the last pids that it received.
  *
- * PR_SET_PDEATHSIG would need no process, but a tool besides Node, and Linux. A listed pid could belong to another process only if the
- * system reused it between the end of a child and the next line; that risk is accepted.
+ * PR_SET_PDEATHSIG would avoid the extra process, but needs Linux and a native tool. The guard could kill an unrelated process
+ * only if a pid were reused between a process's exit and the next update. This risk is accepted.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 
@@ -22,13 +22,13 @@ export class OrphanGuard {
     this.#spawn();
   }
 
-  /** Replaces the list of children that must not outlive this process. */
+  /** Replaces the list of processes that must not outlive this one. */
   watch(pids: readonly number[]): void {
     this.#pids = pids;
     this.#shell?.stdin?.write(`${pids.join(' ')}\n`);
   }
 
-  /** For an orderly stop: the shell kills what is still on its list, and exits. */
+  /** Makes the guard kill any processes that are still on its list, and exit. */
   close(): void {
     this.#closed = true;
     clearTimeout(this.#restart);
@@ -37,7 +37,7 @@ export class OrphanGuard {
 
   #spawn(): void {
     const shell = spawn('/bin/sh', ['-c', SCRIPT, 'triptych-guard'], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
-    // If the guard dies, `exit` reports it, and the next one gets the list again.
+    // If the guard dies, the `exit` handler starts another one and sends it the list.
     shell.stdin.on('error', () => {});
     const gone = () => {
       if (this.#closed || this.#shell !== shell) return;

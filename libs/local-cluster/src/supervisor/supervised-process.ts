@@ -1,6 +1,6 @@
 /**
- * A child process of the supervisor. Signals go through the handle that started it, never through a pid, which may be reused. A child that
- * ends is not restarted: this cluster exists to show what happens when processes die.
+ * A child process of the supervisor. Signals are sent through its handle, never by pid, because pids can be reused. A process
+ * that exits is not restarted automatically, because a local cluster exists to show what happens when processes fail.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { connect } from 'node:net';
@@ -11,7 +11,7 @@ import { assert } from '@app/contracts';
 import type { ProcessRecord, ProcessState, PlannedProcess } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
-/** A log larger than this is renamed to log.1 at the next start, replacing the previous log.1. */
+/** A larger log is renamed to log.1 at the next start, replacing the previous log.1. */
 const LOG_LIMIT_BYTES = 16 * 1024 * 1024;
 const CONNECT_EVERY_MS = 200;
 
@@ -19,9 +19,9 @@ export interface Launch {
   readonly entry: string;
   readonly environment: NodeJS.ProcessEnv;
   readonly logFile: string;
-  /** The release that `entry` is from. */
+  /** The release that contains `entry`. */
   readonly release?: string;
-  /** The program does not report that it listens: it does once it accepts connections. */
+  /** Set if the program does not report that it listens. Its port is polled instead. */
   readonly isSilent?: boolean;
 }
 
@@ -35,7 +35,7 @@ export class SupervisedProcess {
   /** The release of the running process. */
   #release: string | undefined;
 
-  /** @param launch how the next start runs it */
+  /** @param launch the settings for the next start */
   constructor(
     readonly plan: PlannedProcess,
     public launch: Launch,
@@ -46,7 +46,7 @@ export class SupervisedProcess {
     return this.#state;
   }
 
-  /** Whether the process exists, in whatever state. */
+  /** Whether the operating system process exists, even if it is paused or stopping. */
   get alive(): boolean {
     return this.#child !== null;
   }
@@ -68,15 +68,18 @@ export class SupervisedProcess {
     return this.#exit.signal === null ? `exited with code ${this.#exit.code}` : `was killed by ${this.#exit.signal}`;
   }
 
-  /** Settles once the process reports that it listens; waits for a start in progress. @throws CommandError if it exits first or takes too long */
+  /**
+   * Resolves when the process listens. If a start is already in progress, waits for that one.
+   * @throws CommandError if the process exits first, or times out
+   */
   async start(timeoutMs: number): Promise<void> {
     if (this.#state === 'starting') return this.#started;
     assert(this.#child === null, 'the process is not running before it is started');
     const log = openLog(this.launch.logFile);
-    // Not at a lower priority: peers and clients connect early, and would wait for a process that gets no CPU time.
+    // Normal priority is deliberate: peers and clients connect early, and would wait for a process that gets no CPU time.
     const child = spawn(process.execPath, [this.launch.entry], {
       env: this.launch.environment,
-      // In a session of its own, so that Ctrl-C reaches only the supervisor, which then stops the children in order.
+      // A separate session keeps Ctrl-C from the process, so that the supervisor controls the order of shutdown.
       detached: true,
       stdio: ['ignore', log, log, 'ipc'],
     });
@@ -92,7 +95,7 @@ export class SupervisedProcess {
         resolve();
       };
       child.on('exit', end);
-      // Also emitted when a signal cannot be delivered; only a process that failed to start has no pid.
+      // `error` is also emitted when a signal cannot be delivered. Only a process that failed to spawn has no pid.
       child.on('error', () => {
         if (child.pid === undefined) end(null, null);
       });
@@ -123,7 +126,7 @@ export class SupervisedProcess {
     });
   }
 
-  /** Tries to connect until it works, or the process has ended. */
+  /** Returns true when the port accepts a connection, or false if the process exits first. */
   async #accepts(child: ChildProcess): Promise<boolean> {
     const { host, port } = this.plan;
     while (this.#child === child) {
@@ -137,18 +140,18 @@ export class SupervisedProcess {
     return false;
   }
 
-  /** Sends SIGKILL; settles once the process has ended. */
+  /** Sends SIGKILL, and resolves when the process has exited. */
   async kill(): Promise<void> {
     this.#child?.kill('SIGKILL');
     await this.#exited;
   }
 
-  /** Sends SIGTERM, and SIGKILL `graceMs` after the time for which a gateway serves on. Settles once the process has ended; returns which of the two it took. */
+  /** Sends SIGTERM, and SIGKILL after `graceMs` plus a gateway's drain time. Resolves when the process has exited. */
   async stop(graceMs: number): Promise<'stopped' | 'killed'> {
     const child = this.#child;
     if (child === null) return 'stopped';
     this.#setState('stopping');
-    // It may be paused, by us or by somebody else.
+    // The process may be paused, possibly by another program.
     child.kill('SIGCONT');
     child.kill('SIGTERM');
     let outcome: 'stopped' | 'killed' = 'stopped';

@@ -1,8 +1,10 @@
-/** The processes that a command acts on: a zone, a role, or a single process by its name. */
 import type { PlannedProcess } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
-/** @throws CommandError if nothing has that name, listing the possible targets */
+/**
+ * Returns the processes that match a zone, a role or a process name.
+ * @throws CommandError listing the valid targets, if none matches
+ */
 export function processesOf<T extends Pick<PlannedProcess, 'name' | 'role' | 'zone'>>(target: string, all: readonly T[]): T[] {
   const found = all.filter(({ name, role, zone }) => target === name || target === role || target === zone);
   if (found.length > 0) return found;

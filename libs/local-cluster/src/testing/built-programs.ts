@@ -1,6 +1,6 @@
 /**
- * Builds the supervisor like `npm run build` and runs it as a process, so that a test can send it signals. Its own programs are real;
- * gateways and store nodes are stubs.
+ * Runs the built command line as a process, so that tests can signal it. Gateways and store nodes are stubs. The temporary build
+ * has no film data, so the catalog is not loaded.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { eventually } from './condition.js';
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 
 export interface BuiltPrograms {
-  /** Holds apps/cluster/main.js and so on, and the data directories of tests. */
+  /** Contains the build, and the data directories of tests. */
   readonly directory: string;
   remove(): void;
 }
@@ -38,10 +38,10 @@ export function buildPrograms(): BuiltPrograms {
 export interface RunningProgram {
   readonly child: ChildProcess;
   readonly pid: number;
-  /** All lines of standard output so far; `err` has those of standard error. */
+  /** The lines of standard output so far. `err` returns those of standard error. */
   readonly out: () => string[];
   readonly err: () => string[];
-  /** Waits for a line of standard output. @throws with all output if the program ends first */
+  /** Waits for a line of standard output. Fails with all output if the program exits first. */
   readonly says: (line: string) => Promise<void>;
   readonly ended: Promise<{ code: number | null; signal: string | null }>;
 }
@@ -56,7 +56,7 @@ export function runProgram(
     cwd: directory,
     env: { PATH: process.env.PATH, NODE_COMPILE_CACHE: path.join(directory, 'compiled'), ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
-    // In a process group of its own, so that a test can signal the whole group, as a terminal does.
+    // A separate process group lets a test signal the whole group, as a terminal does.
     detached: true,
   });
   const said = { out: '', err: '' };
@@ -65,7 +65,7 @@ export function runProgram(
   const linesOf = (text: string) => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));
   const out = () => linesOf(said.out);
   let over = false;
-  // `exit`, not `close`: children of a killed program may keep its output open for a moment.
+  // Not `close`: the children of a killed program may keep its output open briefly.
   const ended = once(child, 'exit').then(([code, signal]) => {
     over = true;
     return { code: code as number | null, signal: signal as string | null };

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** Returns the first value of `read` that is not false, null or undefined. @throws after `withinMs`, naming `what` */
+/** Polls until `read` returns something other than false, null or undefined. Fails after `withinMs`. */
 export async function eventually<T>(
   what: string,
   read: () => T | Promise<T>,
@@ -17,7 +17,7 @@ export async function eventually<T>(
   }
 }
 
-/** Whether the process exists and has not ended; a zombie has ended. */
+/** Returns whether the process exists and is not a zombie. */
 export function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -27,7 +27,7 @@ export function isAlive(pid: number): boolean {
   return processState(pid) !== 'Z';
 }
 
-/** The state in /proc: 'T' is stopped by a signal, 'Z' is a zombie. Null without /proc. */
+/** Returns the state in /proc, such as `T` (stopped) or `Z` (zombie), or null without /proc. */
 export function processState(pid: number): string | null {
   try {
     return /\) (\S)/.exec(readFileSync(`/proc/${pid}/stat`, 'utf8'))?.[1] ?? null;

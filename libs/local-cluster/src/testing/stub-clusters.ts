@@ -13,12 +13,12 @@ import { type ClusterHandle, openCluster } from '../local-cluster.js';
 export type StubOptions = Partial<ClusterOptions> & { readonly say?: (line: string) => void };
 
 export const STUB = fileURLToPath(new URL('stub-child.mjs', import.meta.url));
-/** Two zones of one node: the smallest cluster with a start order and a zone to lose. */
+/** Two zones with one node each: the smallest cluster that can lose a zone. */
 export const ALL = ['round-robin', 'gateway-a', 'gateway-b', 'a1', 'b1'];
 export const WARNING =
   'warning: 2 zones of 1 store node cannot survive losing a zone: 1 of 2 copies would remain, and a quorum is 2; use three zones or more';
 
-/** Call it once in a file. `stubs` sets how the stubs misbehave: see stub-child.mjs. */
+/** Call this once in each spec file. The `stubs` arguments make processes misbehave; see stub-child.mjs. */
 export function stubClusters() {
   const made: ClusterHandle[] = [];
   const place = {
@@ -35,7 +35,7 @@ export function stubClusters() {
       output: plainOutput(more.say ?? (() => {})),
       ...more,
     }),
-    /** Not started yet. */
+    /** Opens a cluster without starting its processes. */
     open: async (stubs?: NodeJS.ProcessEnv, more?: StubOptions): Promise<ClusterHandle> => {
       const one = await openCluster(place.options(stubs, more));
       made.push(one);
@@ -46,7 +46,7 @@ export function stubClusters() {
       await one.launch();
       return one;
     },
-    /** The line with which a start is refused, or 'accepted'. */
+    /** Returns the error message of a failed start, or `accepted`. */
     refusal: async (stubs: NodeJS.ProcessEnv, more?: StubOptions): Promise<string> => {
       const line = await place.cluster(stubs, more).then(
         () => 'accepted',
