@@ -65,7 +65,10 @@ export interface FavoritesCount {
   /** Fraction of all lists that were counted, from 0 to 1. If it is below 1, the count is a lower bound. */
   readonly coverage: number;
   /** The ranges that did not respond, with their nodes and their size in slots (out of 4,096). */
-  readonly missing: readonly { readonly nodes: readonly string[]; readonly slots: number }[];
+  readonly missing: readonly {
+    readonly nodes: readonly string[];
+    readonly slots: number;
+  }[];
 }
 
 export interface FavoritesPage {
@@ -105,9 +108,7 @@ export interface Genre {
   readonly count: number;
 }
 
-export interface Genres {
-  readonly items: readonly Genre[];
-}
+export interface Genres { readonly items: readonly Genre[] }
 
 export interface HomeCell {
   readonly filmId: string;
@@ -117,9 +118,15 @@ export interface HomeCell {
    */
   readonly film: Film | null;
   /** Null if there is none, or if this part is listed in `degraded`. */
-  readonly bookmark: { readonly secondsWatched: number; readonly at: string } | null;
+  readonly bookmark: {
+    readonly secondsWatched: number;
+    readonly at: string;
+  } | null;
   /** Null if there is none, or if this part is listed in `degraded`. */
-  readonly rating: { readonly stars: number; readonly at: string } | null;
+  readonly rating: {
+    readonly stars: number;
+    readonly at: string;
+  } | null;
   /** Null only if listed in `degraded`. */
   readonly isFavorite: boolean | null;
   /** The parts of this cell that are missing or, in the case of `film`, possibly stale. Empty if the cell is complete. */
