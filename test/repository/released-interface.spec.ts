@@ -31,12 +31,13 @@ afterAll(() => gateway.close());
 
 describe('programs written against a release', () => {
   it('has releases to compare with', () =>
-    expect([listed('settings-and-calls.txt').length, listed('routes.json').length]).toEqual([2, 2]));
+    expect([listed('settings-and-calls.txt').length, listed('routes.json').length]).toEqual([3, 3]));
 
   it.each(listed('settings-and-calls.txt'))('find every variable, flag and admin call of %s', (at) => {
     const released = readSource(at).text.trim().split('\n');
     expect(released.length).toBeGreaterThan(50);
-    expect(released.filter((line) => !today.includes(line))).toEqual([]);
+    // Only the launcher ever set TRIPTYCH_COMMAND, to tell the programs how they had been started.
+    expect(released.filter((line) => !today.includes(line) && line !== 'variable TRIPTYCH_COMMAND')).toEqual([]);
   });
 
   it.each(listed('routes.json'))('find every route of %s, with all its parameters and response fields', (at) => {

@@ -16,11 +16,14 @@ import { eventually } from '../../local-cluster/src/testing/condition.js';
 import { exportTable } from './restore/export.js';
 import { restoreCluster } from '@app/local-cluster';
 
-/** By moment and table: `first favorites`, `last ratings`. */
+/** By restore point and table: `first favorites`, `last ratings`. */
 type Expected = Readonly<Record<string, readonly { readonly row: string; readonly item: string }[]>>;
 
 const RELEASES = fileURLToPath(new URL('../../../test/releases/', import.meta.url));
 const releases = fs.readdirSync(RELEASES).filter((release) => fs.existsSync(path.join(RELEASES, release, 'backup')));
+
+const expectedOf = (release: string): Expected =>
+  JSON.parse(fs.readFileSync(path.join(RELEASES, release, 'backup-expected.json'), 'utf8')) as Expected;
 
 let scratch: string;
 beforeEach(() => {
@@ -29,11 +32,29 @@ beforeEach(() => {
 afterEach(() => fs.rmSync(scratch, { recursive: true }));
 
 describe('a backup of a release', () => {
-  it('is there', () => expect(releases).toContain('786b550'));
+  it('is there', () => expect(releases).toEqual(expect.arrayContaining(['786b550', '8aafa1c'])));
 
-  it.each(releases)('opens whole, at each of its moments, and can be restored: %s', async (release) => {
+  it('opens with its key if it is encrypted', async () => {
+    const keyFile = path.join(scratch, 'key');
+    fs.writeFileSync(keyFile, '01'.repeat(32), { mode: 0o600 });
+    const source = { backup: path.join(RELEASES, '8aafa1c/backup-encrypted'), atMs: null, keyFile };
+    const found: unknown[] = [];
+    await exportTable(
+      'favorites',
+      source,
+      plainOutput((line) => found.push(JSON.parse(line))),
+    );
+    expect(found).toEqual(expectedOf('8aafa1c')['last favorites']);
+    await restoreCluster(
+      { ...source, dataDirectory: path.join(scratch, 'new'), layout: {} },
+      plainOutput(() => {}),
+    );
+    expect(fs.readFileSync(path.join(scratch, 'new/cluster.secret'), 'utf8')).toBe(`${'ab'.repeat(32)}\n`);
+  });
+
+  it.each(releases)('opens at each of its restore points, and can be restored: %s', async (release) => {
     const backup = path.join(RELEASES, release, 'backup');
-    const expected = JSON.parse(fs.readFileSync(path.join(RELEASES, release, 'backup-expected.json'), 'utf8')) as Expected;
+    const expected = expectedOf(release);
     const { mark } = JSON.parse(fs.readFileSync(path.join(backup, 'moment-000001.json'), 'utf8')) as {
       mark: { sentAtMs: number };
     };

@@ -61,7 +61,9 @@ const readable = ({ item, position, value, writtenAtMs }: Item) => ({
 
 describe('a data directory of a release', () => {
   it('is there for each', () =>
-    expect(directories.map(({ run }) => run).sort()).toEqual(expect.arrayContaining(['killed', 'stopped'])));
+    expect(directories).toEqual(
+      expect.arrayContaining(['db38a0a', '8aafa1c'].flatMap((release) => ['killed', 'stopped'].map((run) => ({ release, run })))),
+    ));
 
   it.each(directories)('opens whole: $release, $run', async ({ release, run }) => {
     const folder = path.join(RELEASES, release, 'data', run);
