@@ -40,7 +40,7 @@ const tlsOf = (cluster: OwnCluster, role: string, name: string): Variables => ({
   TRIPTYCH_TLS_DIR: certificateDirectory(cluster.in('certificates'), { role, name }),
 });
 
-it('a cluster on several machines is backed up while it serves, and restored node by node', async () => {
+it('a cluster in production is backed up while it serves, and restored node by node', async () => {
   const [before, after] = clusters;
   const backup = after.in('backup');
   const key = path.join(after.directory, 'films.key');
@@ -62,7 +62,7 @@ it('a cluster on several machines is backed up while it serves, and restored nod
     token = await put(before, films.at(-1)!);
   };
   await write();
-  // Requests go on while a continuous backup runs.
+  // Requests continue while a continuous backup runs.
   const port = String(await freePortBlock('127.0.0.1', 1));
   const continuous = runMachinesProgram([...command, '--every', '5s'], { ...settings, TRIPTYCH_PORT_METRICS: port });
   const covered = async (): Promise<boolean> =>
@@ -88,7 +88,7 @@ it('a cluster on several machines is backed up while it serves, and restored nod
   }
   await after.start();
   for (const index of [0, 1, 2]) expect(await after.films(index)).toEqual(films);
-  // Devices go on with the tokens that they have.
+  // Devices continue with the tokens that they have.
   await put(after, 'new', { 'session-token': token });
   expect(await after.films(2)).toEqual([...films, 'new']);
   for (const index of [0, 1, 2])

@@ -61,7 +61,7 @@ describe.skipIf(lacks('s3', PROGRAM === undefined ? 'versitygw is not installed'
       expect(readFileSync(copy).equals(content)).toBe(true);
     });
 
-    it('lets only one of two runs add a moment', async () => {
+    it('lets only one of two runs add a restore point', async () => {
       const storage = new BucketStorage(`s3://${BUCKET}/twice`);
       await storage.write('moment', Buffer.from('one'), { isNew: true });
       await storage.write('moment', Buffer.from('one'), { isNew: true }); // a repeated request

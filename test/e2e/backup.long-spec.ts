@@ -106,7 +106,7 @@ it(
 
     cluster = await restored(null, 1);
     expect(await Promise.all(['ann', 'bob'].map((user) => cluster!.films('b', user)))).toEqual(lists);
-    // Devices go on with the tokens that they have.
+    // Devices continue with the tokens that they have.
     const { status, headers } = await cluster
       .at('c')
       .get('/v1/users/ann/favorites?limit=1')

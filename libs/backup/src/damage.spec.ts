@@ -1,6 +1,7 @@
-/** A damaged file harms only what nothing else has. */
+/** A damaged file matters only if no other node or restore point has its content. */
 import fs from 'node:fs';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect } from 'vitest';
+import { it } from './testing/cluster-test.js';
 import { WireCluster } from './testing/wire-cluster.js';
 
 /** Changes one byte. */
@@ -10,30 +11,26 @@ function rot(file: string, at = 100): void {
   fs.writeFileSync(file, bytes);
 }
 
-describe('a backup of three zones', () => {
-  let cluster: WireCluster;
-  afterEach(() => cluster.end());
-  const firstOf = (node: string): string => {
+describe.concurrent('a backup of three zones', () => {
+  const firstOf = (cluster: WireCluster, node: string): string => {
     const folder = cluster.in('backup', `${node}-000001`);
     return `${folder}/${fs.readdirSync(folder)[0]}`;
   };
 
-  it('[B3] can be restored without the damaged or incomplete copy of one node, but not of two', async () => {
-    cluster = await WireCluster.start();
+  it('[B3] can be restored without the damaged or incomplete copy of one node, but not of two', async ({ cluster }) => {
     await cluster.add('alien', 'brazil');
     await cluster.backUp();
-    rot(firstOf('a1'));
+    rot(firstOf(cluster, 'a1'));
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
     expect(cluster.printed.at(-1)).toMatch(/^skipping a1-000001, because other nodes have the same lists: .* is damaged/);
-    fs.rmSync(firstOf('a1'));
+    fs.rmSync(firstOf(cluster, 'a1'));
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
     expect(cluster.printed.at(-1)).toMatch(/^skipping a1-000001, .* is missing$/);
-    rot(firstOf('b1'));
+    rot(firstOf(cluster, 'b1'));
     await expect(cluster.films()).rejects.toThrow(/b1-000001: .* is damaged/);
   });
 
-  it('[B7] goes on without a node that has a damaged file, if the others have its rows', async () => {
-    cluster = await WireCluster.start();
+  it('[B7] continues without a node that has a damaged file, if the others have its rows', async ({ cluster }) => {
     await cluster.add('alien');
     // Closes a segment.
     await cluster.backUp({ to: cluster.in('other') });
@@ -50,12 +47,12 @@ describe('a backup of three zones', () => {
   });
 });
 
-describe('a damaged moment', () => {
+describe('a damaged restore point', () => {
   let cluster: WireCluster;
   afterEach(() => cluster.end());
   const pointFile = (number: number): string => cluster.in('backup', `moment-00000${number}.json`);
 
-  it.each(['plain', 'encrypted'])('is passed over, and later ones have all files: %s', async (kind) => {
+  it.each(['plain', 'encrypted'])('is skipped, and later ones have all files: %s', async (kind) => {
     cluster = await WireCluster.startOne();
     const keyFile = kind === 'plain' ? null : cluster.in('key');
     const films = (): Promise<string[]> => cluster.films({ keyFile });
@@ -77,7 +74,7 @@ describe('a damaged moment', () => {
     expect(await films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
   });
 
-  it('is refused if it may be the one that is wanted', async () => {
+  it('is an error if it may be the requested one', async () => {
     cluster = await WireCluster.startOne();
     for (const film of ['alien', 'brazil']) {
       await cluster.add(film);

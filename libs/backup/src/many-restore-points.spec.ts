@@ -35,9 +35,10 @@ async function backupOf(
   const first = JSON.parse(fs.readFileSync(`${to}/${fileOf(1)}`, 'utf8')) as RestorePoint;
   fs.rmSync(`${to}/${fileOf(1)}`);
   const computed = new Map(Array.from({ length: count }, (_, index) => [fileOf(index + 1), index + 1]));
+  const withoutFiles = first.nodes.map((part) => ({ ...part, files: [] }));
   const bytesOf = (number: number): Uint8Array => {
     const mark = { ...first.mark, sentAtMs: first.mark.sentAtMs - (count - number) * MINUTE_MS };
-    const nodes = first.nodes.map((part) => ({ ...part, files: number === 1 ? part.files : [] }));
+    const nodes = number === 1 ? first.nodes : withoutFiles;
     return Buffer.from(JSON.stringify(change({ ...first, mark, nodes }, number)));
   };
   const note = (bytes: number): void => void (work = { calls: work.calls + 1, bytes: work.bytes + bytes });

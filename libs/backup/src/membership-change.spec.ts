@@ -1,15 +1,10 @@
 import fs from 'node:fs';
-import { afterEach, beforeEach, expect, it, vi } from 'vitest';
-import { WireCluster } from './testing/wire-cluster.js';
+import { expect, vi } from 'vitest';
+import { it } from './testing/cluster-test.js';
+import type { WireCluster } from './testing/wire-cluster.js';
 
-let cluster: WireCluster;
-beforeEach(async () => {
-  cluster = await WireCluster.start();
-  await cluster.add('alien');
-});
-afterEach(() => cluster.end());
-
-const segmentsOf = (node: string): string[] => fs.readdirSync(cluster.in(node)).filter((name) => name.startsWith('log-'));
+const segmentsOf = (cluster: WireCluster, node: string): string[] =>
+  fs.readdirSync(cluster.in(node)).filter((name) => name.startsWith('log-'));
 
 /** A time at least a second after a restore point, which means a cut of the logs and not that restore point. */
 async function timeAfter(restorePointMs: number): Promise<number> {
@@ -18,12 +13,13 @@ async function timeAfter(restorePointMs: number): Promise<number> {
   return atMs;
 }
 
-it('[B8] backups continue during a membership change, and any time during it can be restored', async () => {
+it.concurrent('[B8] backups continue during a membership change, and any time during it can be restored', async ({ cluster }) => {
+  await cluster.add('alien');
   await cluster.beginJoin();
   await cluster.add('brazil');
-  const segments = segmentsOf('a1');
+  const segments = segmentsOf(cluster, 'a1');
   const jointMs = await cluster.backUp();
-  expect(segmentsOf('a1')).toHaveLength(segments.length + 1);
+  expect(segmentsOf(cluster, 'a1')).toHaveLength(segments.length + 1);
   await cluster.remove('alien');
   const betweenMs = await timeAfter(jointMs);
   await cluster.add('contact');
@@ -34,19 +30,21 @@ it('[B8] backups continue during a membership change, and any time during it can
   expect(await cluster.films({ atMs: jointMs })).toEqual(['alien', 'brazil']);
   expect(await cluster.films({ atMs: betweenMs })).toEqual(['brazil']);
   expect(await cluster.films()).toEqual(['brazil', 'contact', 'dune']);
-}, 60_000);
+});
 
-it('[B8] a backup during a join needs neither the new node nor one of the zones', async () => {
+it.concurrent('[B8] a backup during a join needs neither the new node nor one of the zones', async ({ cluster }) => {
+  await cluster.add('alien');
   await cluster.beginJoin();
   await cluster.add('brazil');
   await cluster.stopNode('b1');
   await cluster.backUp();
   expect(await cluster.films()).toEqual(['alien', 'brazil']);
-}, 60_000);
+});
 
-it('a run that cannot succeed closes no segment of any log', async () => {
+it.concurrent('a run that cannot succeed closes no segment of any log', async ({ cluster }) => {
+  await cluster.add('alien');
   for (const node of ['b1', 'c1']) await cluster.stopNode(node);
-  const segments = segmentsOf('a1');
+  const segments = segmentsOf(cluster, 'a1');
   for (let run = 0; run < 3; run++) await expect(cluster.backUp()).rejects.toThrow('b1 and c1 are down');
-  expect(segmentsOf('a1')).toEqual(segments);
+  expect(segmentsOf(cluster, 'a1')).toEqual(segments);
 });

@@ -8,29 +8,38 @@ import { plainOutput } from '@app/terminal';
 import { systemClock, systemRandom } from '@app/time';
 import { tcpNetwork, tlsNetwork, WireClient, WireServer } from '@app/wire';
 import { firstValueFrom, lastValueFrom } from 'rxjs';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, onTestFinished, vi } from 'vitest';
 import { connectCluster, readClusterFile, type ClusterRecord } from '@app/cluster-admin';
 import { DirectoryStorage } from '../storage/directory-storage.js';
 import { restoreCluster } from '@app/local-cluster';
 import { readReport } from './backup-report.js';
 import { runBackup } from './run-backup.js';
+import { it } from '../testing/cluster-test.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
 
 describe('a backup over the network', () => {
-  let cluster: WireCluster;
-  beforeEach(async () => {
-    cluster = await WireCluster.start();
-    await cluster.add('alien', 'brazil');
-  });
-  afterEach(() => cluster.end());
-  const filesOf = (node: string): Map<string, number> => {
+  const filesOf = (cluster: WireCluster, node: string): Map<string, number> => {
     const folder = cluster.in('backup', `${node}-000001`);
     return new Map(
       (fs.existsSync(folder) ? fs.readdirSync(folder) : []).map((name) => [name, fs.statSync(path.join(folder, name)).ino]),
     );
   };
 
-  it('has every list, and later runs copy only what was written since', async () => {
+  // Not concurrent, because it replaces a method that all backups use.
+  it('is remembered by the nodes, also after a restart, but only if it was complete', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
+    const remembered = (): (number | null)[] => [...cluster.nodes.values()].map(({ engine }) => lastBackupMs(engine));
+    expect(remembered()).toEqual([null, null, null]);
+    const atMs = await cluster.backUp();
+    const write = vi.spyOn(DirectoryStorage.prototype, 'write').mockRejectedValue(new Error('the disk is gone'));
+    await expect(cluster.backUp().finally(() => write.mockRestore())).rejects.toThrow('the disk is gone');
+    await cluster.stopNode('a1');
+    await cluster.startNode('a1');
+    expect(remembered()).toEqual([atMs, atMs, atMs]);
+  });
+
+  it.concurrent('has every list, and later runs copy only what was written since', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     await cluster.backUp();
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
     await cluster.add('contact');
@@ -43,18 +52,8 @@ describe('a backup over the network', () => {
     expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('a1'))).toEqual(['a1-000001']);
   });
 
-  it('is remembered by the nodes, also after a restart, but only if it was complete', async () => {
-    const remembered = (): (number | null)[] => [...cluster.nodes.values()].map(({ engine }) => lastBackupMs(engine));
-    expect(remembered()).toEqual([null, null, null]);
-    const atMs = await cluster.backUp();
-    const write = vi.spyOn(DirectoryStorage.prototype, 'write').mockRejectedValue(new Error('the disk is gone'));
-    await expect(cluster.backUp().finally(() => write.mockRestore())).rejects.toThrow('the disk is gone');
-    await cluster.stopNode('a1');
-    await cluster.startNode('a1');
-    expect(remembered()).toEqual([atMs, atMs, atMs]);
-  });
-
-  it('can do without one zone, which may go while it is copied, but not without two', async () => {
+  it.concurrent('can do without one zone, which may go while it is copied, but not without two', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     await cluster.stopNode('c1');
     await cluster.backUp();
     expect(cluster.printed).toContainEqual(expect.stringMatching(/^c1 cannot be backed up \(.*\); skipping this node$/));
@@ -78,11 +77,12 @@ describe('a backup over the network', () => {
     );
   });
 
-  it('that was interrupted goes on with the files that are missing or damaged', async () => {
+  it.concurrent('that was interrupted resumes with the files that are missing or damaged', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     const interrupted = async (): Promise<[name: string, inode: number][]> => {
       await expect(cluster.backUp({ signal: AbortSignal.abort() })).rejects.toThrow('aborted');
       expect(fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment'))).toEqual([]);
-      return [...filesOf('a1')];
+      return [...filesOf(cluster, 'a1')];
     };
     const copied = await interrupted();
     expect(copied).toHaveLength(1);
@@ -94,11 +94,12 @@ describe('a backup over the network', () => {
       fs.readFileSync(file).map((byte, at) => (at === 100 ? byte ^ 1 : byte)),
     );
     await cluster.backUp();
-    expect(filesOf('a1').get(name)).not.toBe(inode);
+    expect(filesOf(cluster, 'a1').get(name)).not.toBe(inode);
     expect(await cluster.films()).toEqual(['alien', 'brazil']);
   });
 
-  it('names nodes of older releases, which do not know its messages', async () => {
+  it.concurrent('names nodes of older releases, which do not know its messages', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     await cluster.stopNode('c1');
     const { host, port } = cluster.members[2]!;
     const identity = processIdentity({ clusterId: CLUSTER_ID, name: 'c1', role: 'store' });
@@ -114,7 +115,8 @@ describe('a backup over the network', () => {
     }
   });
 
-  it('can be restored as a local cluster, with new keys if it has none', async () => {
+  it.concurrent('can be restored as a local cluster, with new keys if it has none', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     await cluster.backUp();
     expect(cluster.printed[0]).toContain('omits the keys that sign session tokens');
     const restore = (name: string): Promise<void> =>
@@ -128,7 +130,8 @@ describe('a backup over the network', () => {
     expect(fs.readFileSync(cluster.in('with', 'cluster.secret'), 'utf8')).toBe('the keys\n');
   });
 
-  it('says why no node responds', async () => {
+  it.concurrent('says why no node responds', async ({ cluster }) => {
+    await cluster.add('alien', 'brazil');
     await expect(cluster.backUp({}, { TRIPTYCH_CLUSTER_ID: 'other' })).rejects.toThrow(
       /no store node responds:\n127.0.0.1:\d+: The peer belongs to another cluster/,
     );

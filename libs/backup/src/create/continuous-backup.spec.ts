@@ -62,7 +62,7 @@ describe('a continuous backup', () => {
     await running;
   });
 
-  it('does not go on with another cluster that takes the place of the first', async () => {
+  it('does not continue with another cluster that takes the place of the first', async () => {
     const found = await cluster.backedUp();
     let { clusterId } = found.settings;
     const running = run({ everyMs: 300, readCluster: async () => ({ ...found, settings: { ...found.settings, clusterId } }) });
@@ -117,7 +117,7 @@ describe('the report for status', () => {
     ]);
   });
 
-  it('is kept for each place', () => {
+  it('is kept for each location', () => {
     const directory = fs.mkdtempSync(path.join(tmpdir(), 'backup-report-'));
     try {
       expect(readReport(directory)).toEqual({});
@@ -128,7 +128,7 @@ describe('the report for status', () => {
         '/a': { ...upToDate, failure: 'y' },
         's3://b': { coveredMs: null, withinMs: null, failure: 'x' },
       });
-      // A mistyped place is forgotten with the next success elsewhere.
+      // A mistyped location is forgotten with the next success elsewhere.
       writeReport(directory, '/a', upToDate);
       expect(readReport(directory)).toEqual({ '/a': upToDate });
     } finally {

@@ -45,7 +45,7 @@ describe('a backup with a key', () => {
     expect(fs.readFileSync(cluster.in('new', 'cluster.secret'))).toEqual(secret);
   });
 
-  it('is refused without it or with another one, by a message that says so', async () => {
+  it('is rejected without it or with another one, by a message that says so', async () => {
     const [keyFile, otherFile, missing] = [cluster.in('key'), cluster.in('other'), cluster.in('missing')];
     await cluster.backUp({ keyFile });
     fs.writeFileSync(otherFile, `${'01'.repeat(32)}\n`, { mode: 0o600 });

@@ -31,7 +31,7 @@ const point = (sentAtMs: number, ...nodes: ChainPart[]): RestorePoint => ({
 });
 
 describe('pruning', () => {
-  it('keeps the last moment from before the time, with all files of the chains that go on from it', () => {
+  it('keeps the last restore point from before the time, with all files of the chains that continue from it', () => {
     const points = [
       point(10, part('a1-1', 'log-1')),
       point(20, part('a1-1', 'log-2')),
@@ -47,14 +47,14 @@ describe('pruning', () => {
     expect(planPruning(points, 25)?.index).toBe(1);
   });
 
-  it('removes nothing that is young enough, and never the last moment', () => {
+  it('removes nothing that is young enough, and never the last restore point', () => {
     const points = [point(10, part('a1-1', 'log-1')), point(20, part('a1-1', 'log-2'))];
     expect([planPruning(points, 5), planPruning(points, 15), planPruning([], 15)]).toEqual([null, null, null]);
     expect(planPruning(points, 1_000)?.index).toBe(1);
     expect(planPruning([...points, point(15, part('a1-1', 'log-3'))], 17)).toBeNull(); // the clock went back
   });
 
-  it('goes back to a moment with all chains, if a node missed the one that would be the oldest', () => {
+  it('goes back to a restore point with all chains, if a node missed the one that would be the oldest', () => {
     const points = [
       point(10, part('a1-1', 'log-1'), part('b1-1', 'log-1')),
       point(20, part('a1-1', 'log-2'), part('b1-1', 'log-2')),
@@ -85,7 +85,7 @@ describe('a backup that is kept for a time', () => {
 
   const pointFiles = (): string[] => fs.readdirSync(cluster.in('backup')).filter((name) => name.startsWith('moment-'));
 
-  it('removes older moments, also after it was interrupted at any step, and can always be restored', async () => {
+  it('removes older restore points, also after it was interrupted at any step, and can always be restored', async () => {
     cluster = await WireCluster.startOne();
     for (const film of ['alien', 'brazil', 'contact']) {
       await cluster.add(film);
@@ -159,7 +159,7 @@ describe('a backup whose disk is full', () => {
       .readdirSync(cluster.in('backup'), { recursive: true, withFileTypes: true })
       .reduce((sum, entry) => sum + (entry.isFile() ? fs.statSync(path.join(entry.parentPath, entry.name)).size : 0), 0);
 
-  /** Moments on days 0, 10, 20, 30 and 40. The third begins a new chain, since the node has trimmed its log. */
+  /** Restore points on days 0, 10, 20, 30 and 40. The third begins a new chain, since the node has trimmed its log. */
   async function fiveRestorePoints(): Promise<void> {
     cluster = await WireCluster.startOne();
     const now = Date.now;
@@ -174,7 +174,7 @@ describe('a backup whose disk is full', () => {
     expect(names().filter((name) => name.startsWith('a1-'))).toEqual(['a1-000001', 'a1-000003']);
   }
 
-  /** Refuses to write any file while `isFull` says so. @returns a function that ends it, since an export writes files too */
+  /** Fails to write any file while `isFull` says so. @returns a function that ends it, since an export writes files too */
   function rejectWrites(isFull: () => boolean): () => void {
     const { writeFileSync } = fs;
     const write = vi.spyOn(fs, 'writeFileSync').mockImplementation((...args) => {
@@ -184,7 +184,7 @@ describe('a backup whose disk is full', () => {
     return () => write.mockRestore();
   }
 
-  it('gets space back with a shorter --keep, although not a byte is free, and then adds the moment', async () => {
+  it('gets space back with a shorter --keep, although not a byte is free, and then adds the restore point', async () => {
     await fiveRestorePoints();
     const capacityBytes = usedBytes();
     await cluster.add('fargo');

@@ -52,7 +52,7 @@ it('a node that missed the mark is restored to its mark before, from the chain t
   ]);
 });
 
-it('a time between two moments cuts the logs of the nodes that took part in both; another is as it was at the first', () => {
+it('a time between two restore points cuts the logs of the nodes that took part in both; another is as it was at the first', () => {
   const points = [
     point(
       60,
@@ -85,7 +85,7 @@ it('a time between two moments cuts the logs of the nodes that took part in both
   expect(() => at(points, 120.5)).toThrow('dir can be restored up to 1970-01-01T00:02:00.000Z');
 });
 
-it('a time that can be in several places, because the clock was wrong, is refused; a moment never is', () => {
+it('a time that can be in several places, because the clock was wrong, is rejected; a restore point never is', () => {
   const all = ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1']));
   const pointsAt = (...seconds: number[]): RestorePoint[] => seconds.map((second) => point(second, all));
   // One run had a clock that was behind.
@@ -103,7 +103,7 @@ it('a time that can be in several places, because the clock was wrong, is refuse
   for (const second of [1_500, 2_000, 3_000, 4_000, 90_000]) expect(at(ahead, second).atMs).toBe(second * SECOND);
 });
 
-it('a time between two moments is refused if writes could be missing; the message names the moments', () => {
+it('a time between two restore points is rejected if writes could be missing; the message names the restore points', () => {
   const all = (more: Partial<ChainPart> = {}) =>
     ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1'], zone === 'a' ? {} : more));
   const rejection = (why: string) =>

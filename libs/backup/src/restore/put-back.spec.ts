@@ -49,7 +49,7 @@ it('adds what is missing at its former place, with its value and date, and leave
   expect(await added(store, row)).toBe(0);
 });
 
-it('leaves out what is not wanted, and fills an empty list', async () => {
+it('skips what is not wanted, and fills an empty list', async () => {
   expect(await added(store, { key, items: itemsOf('alien', 'brazil', 'contact'), wanted: new Set(['alien', 'contact']) })).toBe(
     2,
   );
@@ -70,7 +70,7 @@ it('adds an item last if its neighbour is removed in the meantime', async () => 
   expect(await list()).toEqual(['dune=now', 'brazil=brazil']);
 });
 
-it('goes on with all other lists if some have no room, and names those', async () => {
+it('continues with all other lists if some have no room, and names those', async () => {
   const codes = new Map<string, 'LIST_FULL' | 'POSITION_EXHAUSTED' | 'STORE_FAILED'>([
     ['user-1', 'LIST_FULL'],
     ['user-30', 'POSITION_EXHAUSTED'],

@@ -1,7 +1,8 @@
 /** `restore` into a running cluster, as a production deployment runs it. */
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { expect, vi } from 'vitest';
 import { keepBackingUp } from '../create/continuous-backup.js';
-import { WireCluster } from '../testing/wire-cluster.js';
+import { it } from '../testing/cluster-test.js';
+import type { WireCluster } from '../testing/wire-cluster.js';
 import { triptych } from '../../../../apps/cli/src/testing/triptych.js';
 
 const RATINGS = { table: 'ratings', row: 'ann' };
@@ -10,124 +11,128 @@ const NOTHING_LOST = expect.stringMatching(
 );
 const WAIT = { timeout: 30_000, interval: 10 };
 
-let cluster: WireCluster;
-beforeEach(async () => {
-  cluster = await WireCluster.start();
-});
-afterEach(() => cluster.end());
-
 const textOf = (ms: number): string => new Date(ms).toISOString();
 /** Returns the warnings, followed by the result. Throws if the command fails. */
-async function run(...args: string[]): Promise<string[]> {
+async function run(cluster: WireCluster, ...args: string[]): Promise<string[]> {
   const { code, lines, errors } = await triptych(args, cluster.environment);
   if (code !== 0) throw new Error(errors.join('\n'));
   return [...errors, ...lines];
 }
-const restore = (...args: string[]): Promise<string[]> => run('restore', '--from', cluster.in('backup'), ...args);
-const rate = (film: string, stars: string): Promise<void> =>
+const restore = (cluster: WireCluster, ...args: string[]): Promise<string[]> =>
+  run(cluster, 'restore', '--from', cluster.in('backup'), ...args);
+const rate = (cluster: WireCluster, film: string, stars: string): Promise<void> =>
   cluster.write(film, { kind: 'add', value: Buffer.from(stars) }, RATINGS);
 
-it('a time after the last restore point is rejected, with the last time that can be restored', async () => {
+it.concurrent('a time after the last restore point is rejected, with the last time that can be restored', async ({ cluster }) => {
   await cluster.add('alien');
   const lastMs = await cluster.backUp();
   const error = `can be restored up to ${textOf(lastMs)}`;
   for (const atMs of [lastMs + 1, lastMs + 3_600_000]) {
     await expect(cluster.films({ atMs })).rejects.toThrow(error);
-    await expect(restore('--user', 'ann', '--at', textOf(atMs))).rejects.toThrow(error);
-    await expect(restore('--table', 'favorites', '--at', textOf(atMs))).rejects.toThrow(error);
-    await expect(restore('--undo-removals', textOf(lastMs), textOf(atMs))).rejects.toThrow(error);
-    await expect(restore('--data', cluster.in('new'), '--at', textOf(atMs))).rejects.toThrow(error);
+    await expect(restore(cluster, '--user', 'ann', '--at', textOf(atMs))).rejects.toThrow(error);
+    await expect(restore(cluster, '--table', 'favorites', '--at', textOf(atMs))).rejects.toThrow(error);
+    await expect(restore(cluster, '--undo-removals', textOf(lastMs), textOf(atMs))).rejects.toThrow(error);
+    await expect(restore(cluster, '--data', cluster.in('new'), '--at', textOf(atMs))).rejects.toThrow(error);
   }
   expect(await cluster.films({ atMs: lastMs })).toEqual(['alien']);
 });
 
-describe('restore --undo-removals', () => {
-  it('also puts back what was both added and removed between the two times, with its last value', async () => {
-    await cluster.add('alien', 'removed-before', 'brazil');
-    await rate('alien', '3');
-    await cluster.remove('removed-before');
-    const fromMs = await cluster.backUp();
-    await cluster.add('contact', 'dune');
-    await cluster.remove('contact');
-    await cluster.backUp();
-    await cluster.add('eraserhead');
-    await rate('alien', '5');
-    for (const film of ['alien', 'eraserhead']) await cluster.remove(film);
-    await cluster.write('alien', { kind: 'remove' }, RATINGS);
-    const toMs = await cluster.backUp();
-    await cluster.add('removed-after', 'fargo');
-    await cluster.remove('removed-after');
-    await cluster.backUp();
+it.concurrent('--undo-removals also puts back what was both added and removed between the two times, with its last value', async ({
+  cluster,
+}) => {
+  await cluster.add('alien', 'removed-before', 'brazil');
+  await rate(cluster, 'alien', '3');
+  await cluster.remove('removed-before');
+  const fromMs = await cluster.backUp();
+  await cluster.add('contact', 'dune');
+  await cluster.remove('contact');
+  await cluster.backUp();
+  await cluster.add('eraserhead');
+  await rate(cluster, 'alien', '5');
+  for (const film of ['alien', 'eraserhead']) await cluster.remove(film);
+  await cluster.write('alien', { kind: 'remove' }, RATINGS);
+  const toMs = await cluster.backUp();
+  await cluster.add('removed-after', 'fargo');
+  await cluster.remove('removed-after');
+  await cluster.backUp();
 
-    const args = ['--undo-removals', textOf(fromMs), textOf(toMs)];
-    expect((await restore(...args, '--dry-run')).toSorted()).toEqual([
-      '4 items would be put back, in 2 lists',
-      'favorites of ann: would put back alien',
-      'favorites of ann: would put back contact',
-      'favorites of ann: would put back eraserhead',
-      'ratings of ann: would put back alien',
-    ]);
-    expect(await cluster.list()).toEqual(['brazil', 'dune', 'fargo']);
-    expect(await restore(...args)).toEqual(['4 items put back, in 2 lists']);
-    expect(await cluster.list()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead', 'fargo']);
-    expect(await cluster.list('ratings')).toEqual(['alien=5']);
-  });
-
-  it('works beside a continuous backup: it waits for the next run, and `backup` can be run too', async () => {
-    const controller = new AbortController();
-    const covered: number[] = [];
-    await cluster.add('alien', 'brazil');
-    const running = keepBackingUp({
-      ...cluster.request,
-      everyMs: 2_000,
-      signal: controller.signal,
-      readCluster: () => cluster.backedUp(),
-      report: ({ coveredMs = null }) => {
-        if (coveredMs !== null) covered.push(coveredMs);
-        return { coveredMs: covered.at(-1) ?? null, withinMs: null, failure: null };
-      },
-    });
-    try {
-      await vi.waitUntil(() => covered.length > 0, WAIT);
-      await cluster.remove('alien');
-      const removedMs = Date.now();
-      await vi.waitUntil(() => Date.now() > removedMs + 300, WAIT);
-      const printed = await restore('--undo-removals', textOf(covered[0]!), textOf(Date.now()));
-      expect(printed.at(-1)).toBe('1 item put back, in 1 list');
-      await cluster.add('contact');
-      await run('backup', '--to', cluster.in('backup'));
-      expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
-    } finally {
-      controller.abort();
-      await running;
-    }
-  });
+  const args = ['--undo-removals', textOf(fromMs), textOf(toMs)];
+  expect((await restore(cluster, ...args, '--dry-run')).toSorted()).toEqual([
+    '4 items would be put back, in 2 lists',
+    'favorites of ann: would put back alien',
+    'favorites of ann: would put back contact',
+    'favorites of ann: would put back eraserhead',
+    'ratings of ann: would put back alien',
+  ]);
+  expect(await cluster.list()).toEqual(['brazil', 'dune', 'fargo']);
+  expect(await restore(cluster, ...args)).toEqual(['4 items put back, in 2 lists']);
+  expect(await cluster.list()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead', 'fargo']);
+  expect(await cluster.list('ratings')).toEqual(['alien=5']);
 });
 
-it('--dry-run lists what --user and --table would put back, and changes nothing', async () => {
+it.concurrent('--undo-removals works beside a continuous backup: it waits for the next run, and `backup` can be run too', async ({
+  cluster,
+}) => {
+  const controller = new AbortController();
+  const covered: number[] = [];
+  await cluster.add('alien', 'brazil');
+  const running = keepBackingUp({
+    ...cluster.request,
+    everyMs: 2_000,
+    signal: controller.signal,
+    readCluster: () => cluster.backedUp(),
+    report: ({ coveredMs = null }) => {
+      if (coveredMs !== null) covered.push(coveredMs);
+      return { coveredMs: covered.at(-1) ?? null, withinMs: null, failure: null };
+    },
+  });
+  try {
+    await vi.waitUntil(() => covered.length > 0, WAIT);
+    await cluster.remove('alien');
+    const removedMs = Date.now();
+    await vi.waitUntil(() => Date.now() > removedMs + 300, WAIT);
+    const printed = await restore(cluster, '--undo-removals', textOf(covered[0]!), textOf(Date.now()));
+    expect(printed.at(-1)).toBe('1 item put back, in 1 list');
+    await cluster.add('contact');
+    await run(cluster, 'backup', '--to', cluster.in('backup'));
+    expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact']);
+  } finally {
+    controller.abort();
+    await running;
+  }
+});
+
+it.concurrent('--dry-run lists what --user and --table would put back, and changes nothing', async ({ cluster }) => {
   await cluster.add('alien', 'brazil');
   await cluster.backUp();
   await cluster.remove('alien');
   const listed = ['favorites of ann: would put back alien', '1 item would be put back, in 1 list'];
-  expect(await restore('--user', 'ann', '--dry-run')).toEqual(listed);
-  expect(await restore('--table', 'favorites', '--with-removed', '--dry-run')).toEqual(listed);
-  expect(await restore('--table', 'favorites', '--dry-run')).toEqual([NOTHING_LOST, '0 items would be put back, in 0 lists']);
-  expect(await restore('--user', 'nobody')).toContainEqual(expect.stringMatching(/^the backup has no items for nobody as of 20/));
+  expect(await restore(cluster, '--user', 'ann', '--dry-run')).toEqual(listed);
+  expect(await restore(cluster, '--table', 'favorites', '--with-removed', '--dry-run')).toEqual(listed);
+  expect(await restore(cluster, '--table', 'favorites', '--dry-run')).toEqual([
+    NOTHING_LOST,
+    '0 items would be put back, in 0 lists',
+  ]);
+  expect(await restore(cluster, '--user', 'nobody')).toContainEqual(
+    expect.stringMatching(/^the backup has no items for nobody as of 20/),
+  );
   expect(await cluster.list()).toEqual(['brazil']);
-  await expect(restore('--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
+  await expect(restore(cluster, '--dry-run')).rejects.toThrow('--dry-run needs --user, --table or --undo-removals');
 });
 
-it('[B9] restore --table repeats the adds and removals that the cluster has lost, and undoes nothing written since', async () => {
+it.concurrent('[B9] restore --table repeats the adds and removals that the cluster has lost, and undoes nothing written since', async ({
+  cluster,
+}) => {
   const bob = { table: 'favorites', row: 'bob' };
   await cluster.add('alien', 'removed', 'moved-since', 'added-again-since', 'removed-since', 'removed-and-added');
   await cluster.write('only', { kind: 'add', value: new Uint8Array(0) }, bob);
-  for (const film of ['alien', 'brazil', 'contact']) await rate(film, '1');
+  for (const film of ['alien', 'brazil', 'contact']) await rate(cluster, film, '1');
   const staleMs = await cluster.backUp();
   await cluster.add('lost');
   for (const film of ['removed', 'moved-since', 'added-again-since', 'removed-and-added']) await cluster.remove(film);
   await cluster.add('removed-and-added');
   await cluster.write('only', { kind: 'remove' }, bob);
-  for (const film of ['alien', 'brazil', 'contact']) await rate(film, '2');
+  for (const film of ['alien', 'brazil', 'contact']) await rate(cluster, film, '2');
   await cluster.backUp();
 
   // All replicas fall back to the earlier state, as when the only surviving disk is a stale one.
@@ -138,12 +143,12 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
   await cluster.write('moved-since', { kind: 'move', placement: 'first' });
   for (const film of ['added-again-since', 'removed-since']) await cluster.remove(film);
   await cluster.add('added-again-since');
-  await rate('brazil', '3');
+  await rate(cluster, 'brazil', '3');
   await cluster.write('contact', { kind: 'remove' }, RATINGS);
 
   const before = await cluster.list();
   const doubt = 'favorites of ann: lost may have been removed since the backup';
-  expect((await restore('--table', 'favorites', '--dry-run')).toSorted()).toEqual([
+  expect((await restore(cluster, '--table', 'favorites', '--dry-run')).toSorted()).toEqual([
     '2 items would be put back and 2 removed, in 2 lists',
     doubt,
     'favorites of ann: would put back lost',
@@ -152,11 +157,11 @@ it('[B9] restore --table repeats the adds and removals that the cluster has lost
     'favorites of bob: would remove only',
   ]);
   expect(await cluster.list()).toEqual(before);
-  expect(await restore('--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed, in 2 lists']);
+  expect(await restore(cluster, '--table', 'favorites')).toEqual([doubt, '2 items put back and 2 removed, in 2 lists']);
   expect(await cluster.list()).toEqual(['moved-since', 'alien', 'lost', 'removed-and-added', 'new', 'added-again-since']);
   expect(await cluster.list('favorites', 'bob')).toEqual([]);
-  expect(await restore('--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);
-  expect(await restore('--table', 'ratings')).toContain(
+  expect(await restore(cluster, '--table', 'favorites')).toEqual([NOTHING_LOST, '0 items put back, in 0 lists']);
+  expect(await restore(cluster, '--table', 'ratings')).toContain(
     'ratings of ann: skipped contact, which was probably removed since the backup',
   );
   expect((await cluster.list('ratings')).toSorted()).toEqual(['alien=2', 'brazil=3']);

@@ -1,29 +1,32 @@
-/** Restores store nodes one by one, as each does on its own machine. */
+/** Restores store nodes one by one, as each does on its own host. */
 import fs from 'node:fs';
 import { nodeId } from '@app/contracts';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { describe, expect, vi } from 'vitest';
 import { addSystemFiles } from '../../../../test/support/system-files.js';
 import { restoreStore, type RestoredStore } from './restore-store.js';
+import { it as clusterTest } from '../testing/cluster-test.js';
 import { CLUSTER_ID, WireCluster } from '../testing/wire-cluster.js';
 
-describe('a cluster on several machines', () => {
-  let old: WireCluster;
-  let restored: WireCluster;
-  beforeEach(async () => {
-    [old, restored] = await Promise.all([WireCluster.start(), WireCluster.create({ clusterId: 'new' })]);
-    await old.add('alien', 'brazil');
-    for (const { node } of old.members) await has(old, node, 'alien', 'brazil');
-  });
-  afterEach(async () => {
-    await old.end();
-    await restored.end();
-  });
+const it = clusterTest.extend<{ old: WireCluster; restored: WireCluster }>({
+  old: async ({ cluster }, use) => {
+    await cluster.add('alien', 'brazil');
+    for (const { node } of cluster.members) await has(cluster, node, 'alien', 'brazil');
+    await use(cluster);
+  },
+  restored: async ({ onTestFinished }, use) => {
+    const restored = await WireCluster.create({ clusterId: 'new' });
+    onTestFinished(() => restored.end());
+    await use(restored);
+  },
+});
 
-  /** An add is acknowledged once two nodes have it, and this one may be the third. */
-  const has = (cluster: WireCluster, node: string, ...films: string[]) =>
-    expect.poll(() => cluster.filmsOn(node), { timeout: 10_000 }).toEqual(films);
+/** An add is acknowledged once two nodes have it, and this one may be the third. */
+const has = (cluster: WireCluster, node: string, ...films: string[]) =>
+  vi.waitFor(async () => expect(await cluster.filmsOn(node)).toEqual(films), { timeout: 10_000 });
 
-  const restore = (node: string, more: Partial<RestoredStore> = {}): Promise<void> => {
+const restoreFrom =
+  (old: WireCluster, restored: WireCluster) =>
+  (node: string, more: Partial<RestoredStore> = {}): Promise<void> => {
     const store = {
       nodeId: nodeId(node),
       clusterId: 'new',
@@ -36,7 +39,9 @@ describe('a cluster on several machines', () => {
     return restoreStore({ backup: old.in('backup'), atMs: null }, store, restored.output);
   };
 
-  it('is restored node by node, and each then has its rows', async () => {
+describe.concurrent('a production deployment', () => {
+  it('is restored node by node, and each then has its rows', async ({ old, restored }) => {
+    const restore = restoreFrom(old, restored);
     fs.writeFileSync(old.in('secret'), 'key 1\n');
     await old.backUp();
     await old.add('contact');
@@ -54,7 +59,8 @@ describe('a cluster on several machines', () => {
     await has(restored, 'c1', 'alien', 'brazil', 'dune');
   });
 
-  it('is restored, and starts, beside the files that systems leave', async () => {
+  it('is restored, and starts, beside the files that systems leave', async ({ old, restored }) => {
+    const restore = restoreFrom(old, restored);
     await old.backUp();
     const names = addSystemFiles(restored.in('a1'));
     await restore('a1');
@@ -63,7 +69,8 @@ describe('a cluster on several machines', () => {
     expect(fs.readdirSync(restored.in('a1'))).toEqual(expect.arrayContaining(names));
   });
 
-  it('does not start on a directory whose restore was interrupted; the next restore begins anew', async () => {
+  it('does not start on a directory whose restore was interrupted; the next restore starts over', async ({ old, restored }) => {
+    const restore = restoreFrom(old, restored);
     await old.backUp();
     const files = ['b1-000001', 'c1-000001'].map((folder) =>
       old.in('backup', folder, fs.readdirSync(old.in('backup', folder))[0]!),
@@ -84,7 +91,8 @@ describe('a cluster on several machines', () => {
     expect(restored.nodes.get('a1')?.recovery).toMatchObject({ isNew: false, cleanStop: true });
   });
 
-  it('keeps what is there already, and warns of what could go wrong', async () => {
+  it('keeps what is there already, and warns of what could go wrong', async ({ old, restored }) => {
+    const restore = restoreFrom(old, restored);
     fs.writeFileSync(old.in('secret'), 'key 1\n');
     await old.backUp();
     await expect(restore('a1', { dataDirectory: old.in('a1') })).rejects.toThrow(

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { BackupStorage } from './backup-storage.js';
+import { RETRY_POLICY } from './s3/bucket-connection.js';
 import { storageAt } from './storage-at.js';
 import { s3Error, S3Server, type CannedResponse, type Fault } from '../testing/s3-server.js';
 
@@ -49,10 +50,12 @@ const stored = (name: string): Buffer | undefined => server.objects.get(`b/${nam
 
 describe('a backup in a bucket', { timeout: 20_000 }, () => {
   it('retries a stalled upload within seconds, and says so', async () => {
+    expect(RETRY_POLICY.silenceMs).toBeLessThanOrEqual(5_000);
+    vi.spyOn(RETRY_POLICY, 'silenceMs', 'get').mockReturnValue(500);
     failOnce('PUT', 'stall');
     await storage.write('file', bytes);
     expect(stored('file')).toEqual(bytes);
-    expect(warnings).toMatch(/s3:\/\/films: PUT b\/file: the server was silent for 5 s; retrying/);
+    expect(warnings).toMatch(/s3:\/\/films: PUT b\/file: the server was silent for 0.5 s; retrying/);
   });
 
   it('sends the checksum that Object Lock requires, with objects and with parts', async () => {

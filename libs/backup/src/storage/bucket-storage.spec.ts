@@ -4,6 +4,7 @@ import { readClusterFile } from '@app/cluster-admin';
 import { restoreCluster } from '@app/local-cluster';
 import { WireCluster } from '../testing/wire-cluster.js';
 import { S3Server } from '../testing/s3-server.js';
+import { RETRY_POLICY } from './s3/bucket-connection.js';
 
 const BACKUP = 's3://films/nightly';
 let cluster: WireCluster;
@@ -14,6 +15,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   vi.unstubAllEnvs();
+  vi.restoreAllMocks();
   await Promise.all([cluster.end(), server.stop()]);
 });
 
@@ -52,7 +54,7 @@ describe('a backup in a bucket', () => {
     expect(await cluster.films({ backup: cluster.in('nightly'), keyFile: cluster.in('key') })).toEqual(['alien', 'brazil']);
   });
 
-  it('is as it was after a run that failed at any request, and the next run adds the moment', async () => {
+  it('is as it was after a run that failed at any request, and the next run adds the restore point', async () => {
     await cluster.add('alien');
     await backUp();
     // Only the first run writes the id of the key.
@@ -73,6 +75,7 @@ describe('a backup in a bucket', () => {
   });
 
   it('survives throttling and broken connections at every request', async () => {
+    vi.spyOn(RETRY_POLICY, 'firstDelayMs', 'get').mockReturnValue(1);
     const seen = new Map<string, number>();
     server.faultFor = (request) => {
       seen.set(request, (seen.get(request) ?? 0) + 1);
@@ -83,7 +86,7 @@ describe('a backup in a bucket', () => {
     expect(await films()).toEqual(['alien']);
   });
 
-  it('does not let two runs at the same time add the same moment', async () => {
+  it('does not let two runs at the same time add the same restore point', async () => {
     await backUp();
     let isFirst = true;
     server.faultFor = (request) => {

@@ -90,7 +90,7 @@ describe('a restore', () => {
     running = null;
   });
 
-  it('creates a cluster with the lists of the last moment, or of any second since the first, and with the same keys', async () => {
+  it('creates a cluster with the lists of the last restore point, or of any second since the first, and with the same keys', async () => {
     const printed: string[] = [];
     await restore(null, inScratch('new'), (line) => printed.push(line));
     expect(printed[0]).toContain('the lists as of 1970-01-01T02:00:00.000Z');
@@ -159,7 +159,7 @@ describe('a restore', () => {
     await expect(openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false })).rejects.toThrow('was interrupted');
   });
 
-  it('is refused before the first moment, into a directory that is not empty, and from one that is no backup', async () => {
+  it('is rejected before the first restore point, into a directory that is not empty, and from one that is not a backup', async () => {
     await expect(restore(HOUR_MS - 1)).rejects.toThrow('the earliest restore point in');
     await expect(restore(null, inScratch('data'))).rejects.toThrow('a restore needs an empty directory');
     fs.mkdirSync(inScratch('empty'));
@@ -189,7 +189,7 @@ describe('a restore', () => {
     expect(await films()).toEqual(['alien', 'brazil', 'dune']);
   });
 
-  it('reads moments of its own format only, and a backup has one cluster and one writer', async () => {
+  it('reads restore points of its own format only, and a backup has one cluster and one writer', async () => {
     const open = (clusterId: string, to = inScratch('backup')) => Backup.open({ to, clusterId, keyFile: null, warn: () => {} });
     await expect(open('another')).rejects.toThrow('is a backup of another cluster (old)');
     const backup = await open('old');

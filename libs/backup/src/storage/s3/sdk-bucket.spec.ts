@@ -44,7 +44,7 @@ function failFirst(...faults: Fault[]): void {
 }
 
 describe('a file in a bucket', () => {
-  it('goes there and back in parts, though requests are throttled, break off, or lose their answers', async () => {
+  it('goes there and back in parts, though requests are throttled, break off, or lose their responses', async () => {
     failFirst('throttle', 'lose', 'break');
     await bucket.upload('a b/&c', file, {}, 16 * KIB);
     expect(server.objects.get('a b/&c')?.bytes.equals(content)).toBe(true);
