@@ -9,7 +9,7 @@ import { CommandError } from '@app/terminal';
 /** The timeout for a graceful stop. The command does not wait for a node or bucket that hangs. */
 const GRACE_MS = 1_000;
 
-/** Runs `cleanUp` after `work`, or when the process exits before that. */
+/** Runs `cleanUp` after `work`, or when the process exits first. */
 export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
   // Inner cleanups run first, as they would without an exit.
   process.prependListener('exit', cleanUp);
@@ -21,7 +21,7 @@ export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>
   }
 }
 
-/** While `work` runs, a signal first runs `cleanUp`, and then has its usual effect. */
+/** If a signal arrives while `work` runs, calls `cleanUp` before the signal has its usual effect. */
 export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
   const forget = onStop((signal) => {
     forget();
@@ -42,8 +42,8 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
 
 /**
  * Runs work that a signal can abort. If the work has not ended one second after the signal, the process exits.
- * @param shortfall what is left undone if the work ends now; null if nothing
- * @param work `ending` is aborted with a CommandError that names the signal
+ * @param shortfall describes what is left undone if the work ends now; returns null if nothing is
+ * @param work its AbortSignal is aborted with a CommandError that names the signal
  */
 export async function untilStopped<T>(shortfall: () => string | null, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
@@ -61,12 +61,12 @@ export async function untilStopped<T>(shortfall: () => string | null, work: (sig
   } catch (error) {
     throw controller.signal.aborted ? controller.signal.reason : error;
   } finally {
-    // A terminal and npm may both pass on one Ctrl-C, and the second must not replace the exit code.
+    // A terminal and npm may both forward the same Ctrl-C, and the second signal must not change the exit code.
     if (!controller.signal.aborted) forget();
   }
 }
 
-/** @returns a function that removes the listener */
+/** Returns a function that removes the listener. */
 function onStop(listener: (signal: NodeJS.Signals) => void): () => void {
   for (const signal of STOP_SIGNALS) process.on(signal, listener);
   return () => {

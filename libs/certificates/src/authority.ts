@@ -1,7 +1,7 @@
 /**
- * The certificate authority of one cluster: a key that signs a certificate for each process. All certificates have one form, version 3 with
- * ECDSA P-256 (RFC 5280 and 5480), so it is written here: the libraries that can do it bring some twenty packages. RSA was refused, since it
- * makes every handshake several times as expensive.
+ * The certificate authority of a cluster, which signs a certificate for each process. Every certificate is X.509 version 3 with
+ * ECDSA P-256 (RFC 5280 and 5480). That one form is encoded here, because the libraries for it would add about twenty packages.
+ * RSA would make every handshake several times as expensive.
  */
 import {
   createHash,
@@ -16,7 +16,7 @@ import {
 import { certificateUri, type CertifiedName } from '@app/contracts';
 import { bitString, element, numbered, oid, sequence, Tag, time } from './der.js';
 
-/** Both as PEM. */
+/** Both fields are PEM. */
 export interface CertifiedKey {
   readonly certificate: string;
   readonly key: string;
@@ -24,7 +24,7 @@ export interface CertifiedKey {
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const AUTHORITY_DAYS = 3650;
-/** Valid since yesterday, because clocks differ. */
+/** Certificates are backdated to allow for clock skew. */
 const BACKDATED_MS = DAY_MS;
 
 const ECDSA_WITH_SHA256 = sequence(oid('1.2.840.10045.4.3.2'));
@@ -33,11 +33,11 @@ const SERVER_AND_CLIENT = sequence(oid('1.3.6.1.5.5.7.3.1'), oid('1.3.6.1.5.5.7.
 const TRUE = element(Tag.boolean, Buffer.from([0xff]));
 
 export function newAuthority(clusterId: string, nowMs: number): CertifiedKey {
-  // Of its own, so that processes can trust an old and a new authority at a time.
+  // The name is unique, so that processes can trust an old and a new authority at the same time.
   return authorityOf(`Triptych authority ${randomBytes(8).toString('hex')}`, newKeys().privateKey, clusterId, nowMs);
 }
 
-/** The same authority, valid from now on: what it has signed stays valid. */
+/** Reissues the authority's own certificate from the current time. Certificates that it has signed remain valid. */
 export const redatedAuthority = ({ certificate, key }: CertifiedKey, clusterId: string, nowMs: number): CertifiedKey =>
   authorityOf(nameIn(new X509Certificate(certificate)), createPrivateKey(key), clusterId, nowMs);
 
@@ -52,7 +52,7 @@ function authorityOf(name: string, key: KeyObject, clusterId: string, nowMs: num
 
 const nameIn = ({ subject }: X509Certificate): string => subject.replace('CN=', '');
 
-/** A certificate for a new key, with which a process may call others and be called. It never outlives the authority. */
+/** Issues a client and server certificate for a new key. The certificate never outlives the authority. */
 export function certify(authority: CertifiedKey, process: CertifiedName, nowMs: number, days: number): CertifiedKey {
   const issuer = new X509Certificate(authority.certificate);
   const { privateKey, publicKey } = newKeys();
@@ -75,7 +75,7 @@ interface Contents {
 function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): string {
   const extensions = [
     extension('2.5.29.19', isAuthority ? sequence(TRUE, integer(Buffer.from([0]))) : sequence(), { isCritical: true }),
-    // To sign certificates and lists of revoked ones, or to sign handshakes.
+    // Key usage: an authority signs certificates and revocation lists, and a process signs handshakes.
     extension('2.5.29.15', isAuthority ? bitString(Buffer.from([0x06]), 1) : bitString(Buffer.from([0x80]), 7), {
       isCritical: true,
     }),
@@ -86,7 +86,7 @@ function signed({ issuer, subject, nowMs, untilMs, isAuthority }: Contents): str
   ];
   const contents = sequence(
     element(numbered(0, true), integer(Buffer.from([2]))),
-    // Positive, as the standard demands.
+    // The serial number must be positive.
     integer(Buffer.concat([Buffer.from([1]), randomBytes(15)])),
     ECDSA_WITH_SHA256,
     nameOf(issuer.name),
@@ -103,7 +103,7 @@ const nameOf = (commonName: string): Buffer =>
   sequence(element(Tag.set, sequence(oid(COMMON_NAME), element(Tag.utf8String, Buffer.from(commonName)))));
 const extension = (id: string, value: Uint8Array, { isCritical = false } = {}): Buffer =>
   sequence(oid(id), ...(isCritical ? [TRUE] : []), element(Tag.octetString, value));
-/** By which certificates refer to a key. */
+/** Returns the identifier by which certificates refer to a key. */
 const idOf = (key: KeyObject): Buffer =>
   createHash('sha256')
     .update(key.export({ type: 'spki', format: 'der' }))

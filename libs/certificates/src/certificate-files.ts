@@ -1,12 +1,12 @@
 /**
- * Makes and renews the certificates of a cluster in a directory:
+ * Issues and renews the certificates of a cluster in a directory:
  *
  *     ca.key               signs certificates; needed only here
  *     ca.crt               the authority's certificate
- *     store/a1/            all that the store node a1 needs: TRIPTYCH_TLS_DIR points to it, or to a copy
+ *     store/a1/            the files for store node a1; TRIPTYCH_TLS_DIR points to this folder or to a copy
  *       ca.crt tls.crt tls.key
  *
- * The three names are those that Kubernetes and cert-manager give to the files of a TLS secret.
+ * Kubernetes and cert-manager use the same three names for the files of a TLS secret.
  */
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync } from 'node:fs';
@@ -21,20 +21,20 @@ export type ProcessName = Pick<CertifiedName, 'role' | 'name'>;
 export interface CertificatesWanted {
   /** Created if it does not exist. */
   readonly directory: string;
-  /** Default: that of the authority in the directory. */
+  /** Defaults to the cluster of the authority in the directory. */
   readonly clusterId?: string;
-  /** These get a certificate if they have none. Those that have one are always looked after. */
+  /** Processes that need a certificate. Existing certificates are renewed when due, even if they are not listed. */
   readonly processes: readonly ProcessName[];
-  /** Wall time, ms since 1970. */
+  /** The current time, in ms since 1970. */
   readonly nowMs: number;
-  /** How long new certificates are valid; default 365. */
+  /** The validity period of new certificates. Defaults to 365. */
   readonly days?: number;
-  /** Also renews certificates that would last for long; default false. */
+  /** Renews all certificates, even those that are not due. Defaults to false. */
   readonly renewAll?: boolean;
 }
 
 export interface MadeCertificate {
-  /** `store/a1` */
+  /** For example `store/a1`. */
   readonly process: string;
   readonly directory: string;
   readonly validUntil: Date;
@@ -44,12 +44,12 @@ export interface MadeCertificate {
 const DAYS = 365;
 const ROLE = /^[a-z][a-z-]{0,31}$/;
 
-/** Where the files of one process are. */
+/** Returns the folder of one process. */
 export const certificateDirectory = (directory: string, { role, name }: ProcessName): string => path.join(directory, role, name);
 
 /**
- * Renews certificates of which a third of the time or less is left, and those that are not valid yet.
- * @throws CommandError if a name is malformed, or the directory belongs to another cluster or has no authority to sign with
+ * Issues missing certificates, and renews those that are not valid yet or have at most a third of their validity period left.
+ * @throws CommandError if a name is malformed, or the directory belongs to another cluster or has no signing key
  */
 export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] {
   const { directory, nowMs, days = DAYS, renewAll = false } = wanted;
@@ -59,7 +59,7 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
     const own = certificateDirectory(directory, process);
     const existing = certificateIn(own);
     const isKept = existing !== null && !renewAll && !isDue(existing, nowMs);
-    // The authority may have been replaced, or a copy been interrupted.
+    // The authority may have been replaced, or an earlier run interrupted.
     writeIfOther(path.join(own, 'ca.crt'), authority.certificate);
     if (!isKept) {
       const { certificate, key } = certify(authority, { clusterId, ...process }, nowMs, days);
@@ -104,7 +104,7 @@ function authorityIn({ directory, clusterId, nowMs }: CertificatesWanted): { aut
   return { authority: redated, clusterId: own };
 }
 
-/** Those in the directory, then new ones. */
+/** Returns the processes that have a folder, followed by the new ones. */
 function allProcesses({ directory, processes }: CertificatesWanted): ProcessName[] {
   const wrong = processes.find(({ role, name }) => !ROLE.test(role) || !ID_PATTERN.test(name) || /^\.+$/.test(name));
   if (wrong !== undefined)
@@ -128,7 +128,7 @@ function certificateIn(directory: string): X509Certificate | null {
   }
 }
 
-/** Made while the clock was ahead: nobody accepts it yet. */
+/** Whether the certificate was issued while the clock was ahead, so that no peer accepts it yet. */
 const isFromFuture = ({ validFromDate }: X509Certificate, nowMs: number): boolean => validFromDate.getTime() > nowMs;
 
 const isDue = (certificate: X509Certificate, nowMs: number): boolean =>
@@ -137,7 +137,7 @@ const isDue = (certificate: X509Certificate, nowMs: number): boolean =>
 const expiresSoon = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
   validToDate.getTime() - nowMs <= (validToDate.getTime() - validFromDate.getTime()) / 3;
 
-/** Replaces a file as a whole. Readers that meet a key beside the other certificate look again. */
+/** Replaces a file atomically. A reader that finds a mismatched key and certificate tries again. */
 function writeIfOther(file: string, text: string): void {
   if (existsSync(file) && readFileSync(file, 'utf8') === text) return;
   mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });

@@ -1,4 +1,4 @@
-/** Writes DER, the encoding of certificates: each element is a tag, a length and its content (ITU-T X.690). */
+/** Encodes DER, the format of certificates. Each element consists of a tag, a length and its content (ITU-T X.690). */
 
 export const Tag = {
   boolean: 0x01,
@@ -13,7 +13,7 @@ export const Tag = {
   set: 0x31,
 } as const;
 
-/** The tag of a field that the standard numbers. @param isConstructed whether it contains elements */
+/** Returns a context-specific tag. A constructed element contains other elements. */
 export const numbered = (number: number, isConstructed: boolean): number => 0x80 + number + (isConstructed ? 0x20 : 0);
 
 export function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
@@ -30,7 +30,7 @@ function lengthOf(byteCount: number): number[] {
 
 export const sequence = (...content: readonly Uint8Array[]): Buffer => element(Tag.sequence, ...content);
 
-/** @param dotted `1.2.840.10045.2.1` */
+/** Encodes an object identifier such as `1.2.840.10045.2.1`. */
 export function oid(dotted: string): Buffer {
   const [first = 0, second = 0, ...rest] = dotted.split('.').map(Number);
   const digitsOf = (arc: number): number[] => {
@@ -41,11 +41,11 @@ export function oid(dotted: string): Buffer {
   return element(Tag.oid, Buffer.from([first * 40 + second, ...rest.flatMap(digitsOf)]));
 }
 
-/** @param unusedBitCount how many of the last bits do not count */
+/** @param unusedBitCount the number of padding bits at the end */
 export const bitString = (bytes: Uint8Array, unusedBitCount = 0): Buffer =>
   element(Tag.bitString, Buffer.from([unusedBitCount]), bytes);
 
-/** In whole seconds. Years from 2050 on have another form (RFC 5280, 4.1.2.5). */
+/** Encodes a time in whole seconds, as UTCTime before 2050 and as GeneralizedTime from then on (RFC 5280, 4.1.2.5). */
 export function time(date: Date): Buffer {
   const digits = `${date.toISOString().slice(0, 19).replaceAll(/[-:T]/g, '')}Z`;
   const isShort = date.getUTCFullYear() < 2050;

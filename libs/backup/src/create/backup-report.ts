@@ -1,6 +1,6 @@
 /**
- * How the backups of a cluster are doing, in the file `backups.json` of its data directory, where `status` looks. A backup is made by a process
- * of its own, which may have been killed: so the file says until when it promised to be up to date, and the reader compares that with the time.
+ * The state of a cluster's backups. For a local cluster, it is stored in `backups.json` in the data directory, where `triptych
+ * status` reads it. The backup process may have been killed, so readers compare the recorded interval with the current time.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -10,34 +10,34 @@ import type { MetricsText } from '@app/metrics';
 export const BACKUPS_FILE = 'backups.json';
 
 export interface BackupState {
-  /** Everything that was acknowledged by then is in the backup, ms since 1970; null: nothing yet. */
+  /** The backup has every write that was acknowledged before this time, in ms since 1970; null if it has no restore point. */
   readonly coveredMs: number | null;
-  /** A continuous backup covers everything that is older than this, ms; null if nobody asked for one. */
+  /** The interval of a running continuous backup; null if there is none. */
   readonly withinMs: number | null;
-  /** Why the last attempt failed; null if it succeeded. */
+  /** The error of the last run; null if it succeeded. */
   readonly failure: string | null;
 }
 
-/** By where they are. */
+/** Keyed by location. */
 export type BackupReport = Readonly<Record<string, BackupState>>;
 
-/** Time for a run to copy what it found. */
+/** A continuous backup is behind after this many intervals, which leaves a run time to copy. */
 const GRACE = 1.5;
 
-/** Empty if there was no backup yet. */
+/** Returns an empty report if no backup has run yet. */
 export function readReport(dataDirectory: string): BackupReport {
   try {
     return JSON.parse(readFileSync(path.join(dataDirectory, BACKUPS_FILE), 'utf8')) as BackupReport;
   } catch {
-    // Only for display: a damaged file is replaced by the next backup.
+    // The file is only for display, and the next backup replaces a damaged one.
     return {};
   }
 }
 
-/** @param state what has changed */
+/** Merges the changed fields in `state` into the report for one location. */
 export function writeReport(dataDirectory: string, location: string, state: Partial<BackupState>): void {
   const all = readReport(dataDirectory);
-  // A place that never worked was probably mistyped.
+  // A location that never worked was probably mistyped, so it is dropped after any successful backup.
   const report =
     typeof state.coveredMs === 'number'
       ? Object.fromEntries(Object.entries(all).filter(([, { coveredMs }]) => coveredMs !== null))
@@ -50,7 +50,7 @@ export function writeReport(dataDirectory: string, location: string, state: Part
 export const isBehind = ({ coveredMs, withinMs, failure }: BackupState, nowMs: number): boolean =>
   withinMs === null ? failure !== null : nowMs - (coveredMs ?? 0) > GRACE * withinMs;
 
-/** A line for each backup. */
+/** Returns one line for each backup. */
 export function reportLines(report: BackupReport, nowMs: number): string[] {
   return Object.entries(report).map(([location, state]) => {
     const covered =

@@ -1,7 +1,4 @@
-/**
- * The key of an encrypted backup: a file with 64 hexadecimal digits, which the operator keeps away from the backup. Everything in such a
- * backup is encrypted with it. The first run of `backup` creates the file if there is none.
- */
+/** The key of an encrypted backup is a file of 64 hexadecimal digits, which the operator stores apart from the backup. */
 import { randomBytes } from 'node:crypto';
 import { closeSync, existsSync, fsyncSync, mkdirSync, openSync, writeSync } from 'node:fs';
 import path from 'node:path';
@@ -9,7 +6,7 @@ import { clusterSecrets } from '@app/admin-api';
 import { ArchiveCipher } from '@app/store/adapters';
 import { CommandError } from '@app/terminal';
 
-/** @throws CommandError if the file is missing, has something else in it, or may be read by others than its owner */
+/** @throws CommandError if the file is missing, malformed, or readable by anyone but its owner */
 export function readKey(file: string): ArchiveCipher {
   if (!existsSync(file))
     throw new CommandError(`the key file ${file} does not exist: specify the key file that the backup was created with`);
@@ -18,7 +15,7 @@ export function readKey(file: string): ArchiveCipher {
   return new ArchiveCipher(secret.key, secret.id);
 }
 
-/** For a new backup: creates the key if the file does not exist. @throws CommandError */
+/** Like `readKey`, but first creates the file if it does not exist. */
 export function readOrCreateKey(file: string, warn: (line: string) => void): ArchiveCipher {
   if (existsSync(file)) return readKey(file);
   try {

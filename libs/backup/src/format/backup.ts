@@ -1,14 +1,14 @@
 /**
- * A backup. Every run of `backup` adds one moment to which the cluster can be restored:
+ * A backup that is open for writing. Each run adds one restore point. A backup consists of these files:
  *
- *     moment-000001.json   what the run copied, and the mark that it sent; written last, so an interrupted run leaves nothing that counts
- *     a1-000001            the chain of node a1 that began with run 1: a checkpoint and segments of its log, as the node wrote them
- *     cluster.secret       the keys with which gateways sign the tokens of devices
- *     key-000000           the id of its key, if it is encrypted; written first. Named so that earlier releases take it for a chain
- *     index-000000         in a large backup, the range of the numbers of its moments (moment-files.ts)
- *     lock                 held during a run, if this is a directory
+ *     moment-000001.json   a restore point: its mark and the files copied for it; written last, so an interrupted run adds nothing
+ *     a1-000001            the chain that run 1 began for node a1: a checkpoint and log segments, as the node wrote them
+ *     cluster.secret       the keys with which gateways sign session tokens
+ *     key-000000           the id of the encryption key, if any; written first, and named so that earlier releases treat it as a chain
+ *     index-000000         in a large backup, the range of restore point numbers (restore-point-files.ts)
+ *     lock                 held during a run, if the backup is a directory
  *
- * With a key, the content of all these files is encrypted (backup-key.ts).
+ * With a key (backup-key.ts), restore points, chains and cluster.secret are encrypted.
  */
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
@@ -26,14 +26,14 @@ import { storageAt } from '../storage/storage-at.js';
 const SECRET_FILE = 'cluster.secret';
 const KEY_ID_FILE = 'key-000000';
 const CHAIN_FOLDER = /^[\w.~-]+-\d{6,}$/;
-/** A node that has missed more runs begins a new chain, so that a run never reads far back. */
+/** A node that has missed more runs than this gets a new chain, so that a run never has to read far back. */
 const MISSED_RUNS_MAX = 100;
 
 export interface BackupOptions {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly to: string;
   readonly clusterId: string;
-  /** Null if the backup is not encrypted. For a new one, the file is created if it does not exist. */
+  /** Null if the backup is not encrypted. For a new backup, the file is created if it does not exist. */
   readonly keyFile: string | null;
   readonly warn: (line: string) => void;
 }
@@ -55,14 +55,14 @@ export class Backup {
 
   private constructor(
     private readonly storage: BackupStorage,
-    /** Null if it is not encrypted. */
+    /** Null if the backup is not encrypted. */
     readonly cipher: ArchiveCipher | null,
     private readonly files: RestorePointFiles,
   ) {
     this.#readFrom = files.nextNumber;
   }
 
-  /** @throws CommandError if it is in use, needs another key, is of another cluster, or cannot be written */
+  /** @throws CommandError if the backup is in use, needs a different key, belongs to another cluster, or cannot be written */
   static async open({ to, clusterId, keyFile, warn }: BackupOptions): Promise<Backup> {
     if (isBucket(to) && keyFile === null) {
       throw new CommandError(
@@ -90,7 +90,6 @@ export class Backup {
     }
   }
 
-  /** @throws CommandError if it has moments of another one */
   #requireCluster(clusterId: string): void {
     const other = this.points.find((point) => point.clusterId !== clusterId);
     if (other !== undefined)
@@ -99,7 +98,6 @@ export class Backup {
       );
   }
 
-  /** For people. */
   get location(): string {
     return this.storage.location;
   }
@@ -109,7 +107,10 @@ export class Backup {
     return pointsOf(this.#recent);
   }
 
-  /** @returns null if the node has taken no part in the recent runs   @throws CommandError if the backup cannot be read */
+  /**
+   * Returns null if none of the recent runs included the node.
+   * @throws CommandError if the backup cannot be read
+   */
   async lastPartOf(node: string): Promise<LastPart | null> {
     const partIn = ({ nodes }: RestorePoint): ChainPart | undefined => nodes.find((part) => part.node === node);
     const hasPart = (point: RestorePoint): boolean => partIn(point) !== undefined;
@@ -118,7 +119,7 @@ export class Backup {
     return point === undefined ? null : { part: partIn(point)!, sentAtMs: point.mark.sentAtMs };
   }
 
-  /** The size and the beginning of a chain. Earlier releases did not record them in each part. */
+  /** Returns the size and start time of a chain. Earlier releases did not record them in each part. */
   async chainOf({ folder, chainSize, beganAtMs }: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
     const measure = async (): Promise<NonNullable<ChainPart['chainSize']>> => {
       const sizes = [...(await orFail(this.location, () => this.storage.list(`${folder}/`))).values()];
@@ -147,17 +148,16 @@ export class Backup {
     return damaged;
   }
 
-  /** Where the chain goes that a node begins with this run. */
+  /** Returns the folder for a chain that this run begins. */
   newFolder(node: string): string {
     return `${node}-${digitsOf(this.files.nextNumber)}`;
   }
 
-  /** The local directory into which the files of a folder are to be copied. */
   directoryOf(folder: string): string {
     return this.storage.directoryOf(folder);
   }
 
-  /** Takes over what has been copied there. @param source the id of the node's data directory */
+  /** See `BackupStorage.publish`. `source` is the id of the node's data directory. */
   publish(folder: string, source: string): Promise<void> {
     return this.storage.publish(folder, `${source}/${this.cipher?.id ?? 'plain'}`);
   }
@@ -173,15 +173,15 @@ export class Backup {
   }
 
   /**
-   * The first step of a pruning: gives up the moments that are not needed to restore any time since then. The last moment always stays.
-   * Whatever interrupts it, the rest can be restored. After a failure the backup must be opened again, since the write may have had its effect.
-   * @param sinceMs ms since 1970
+   * Performs the first step of pruning: expires the restore points that are not needed to restore any time since `sinceMs` (ms
+   * since 1970). The latest restore point is always kept, and the retained ones remain restorable after any interruption. After a
+   * failure, reopen the backup, because the write may have taken effect.
    */
   async expire(sinceMs: number): Promise<void> {
     const expiry = await findExpired({ storage: this.storage, cipher: this.cipher, numbers: this.files.numbers, sinceMs });
     if (expiry === null) return;
     const oldest = expiry.kept[0]!;
-    // From here on, the earlier ones do not count.
+    // This write invalidates all earlier restore points.
     if (expiry.isRewritten)
       await this.files.write(oldest, this.cipher).catch((error: unknown) => this.#writeWithMoreRoom(expiry, error));
     this.#recent = this.#recent
@@ -201,8 +201,9 @@ export class Backup {
   }
 
   /**
-   * The second step: removes the moments that were given up, and the files that no other needs. If it is interrupted, the next pruning goes on.
-   * @returns how many moments it removed
+   * Performs the second step of pruning: removes the expired restore points and the files that only they need. If it is
+   * interrupted, the next run completes it.
+   * @returns the number of restore points removed
    */
   async removeExpired(): Promise<number> {
     const expiry = this.#expiry;
@@ -216,17 +217,17 @@ export class Backup {
     return pruned.length;
   }
 
-  /** Removes the chains that a failed run has begun. @returns whether it removed any */
+  /** Removes the chains that a failed run began, and returns whether there were any. */
   async removeNewFolders(): Promise<boolean> {
-    // A bucket has no lock, so they may belong to another run.
+    // A bucket has no lock, so the chains may belong to another run.
     if (isBucket(this.location)) return false;
     const names = [...(await this.storage.list('')).keys()];
-    // The run may have failed after it had written its moment.
+    // The run may have failed after writing its restore point.
     if (names.includes(fileOf(this.files.nextNumber))) return false;
     return this.#removeFolders(names.filter((name) => CHAIN_FOLDER.test(name) && runOf(name) === this.files.nextNumber));
   }
 
-  /** @returns whether the folders contained any files */
+  /** Returns whether the folders contained any files. */
   async #removeFolders(folders: readonly string[]): Promise<boolean> {
     let hadFiles = false;
     for (const folder of folders) {
@@ -249,7 +250,7 @@ export class Backup {
     const used = foldersOf(pointsOf([...pruned, ...kept]))
       .add(KEY_ID_FILE)
       .add(INDEX_FOLDER);
-    // Those of later numbers belong to an interrupted run that this one continues, or to another run, which has just begun.
+    // Folders with later numbers belong to an interrupted run that this run resumes, or to another run that has just started.
     return [...top].filter((name) => CHAIN_FOLDER.test(name) && !used.has(name) && runOf(name) < this.files.nextNumber);
   }
 
@@ -260,7 +261,10 @@ export class Backup {
 
 const pointsOf = (numbered: readonly NumberedPoint[]): RestorePoint[] => numbered.map(({ point }) => point);
 
-/** The keys that sign the tokens of devices; null if the backup never got any. @throws CommandError if they are missing or damaged */
+/**
+ * Returns the keys that sign session tokens; null if the backup was made without them.
+ * @throws CommandError if the keys are missing or damaged
+ */
 export async function readSecret(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
@@ -274,7 +278,10 @@ export async function readSecret(
   );
 }
 
-/** Two first runs may begin at the same time, each with a key of its own. @throws CommandError if another one was faster */
+/**
+ * Records the key of a new backup. Two first runs may start at the same time with different keys.
+ * @throws CommandError if another run recorded its key first
+ */
 async function claim(storage: BackupStorage, { id }: ArchiveCipher): Promise<void> {
   try {
     await orFail(storage.location, () => storage.write(KEY_ID_FILE, Buffer.from(id), { isNew: true }));

@@ -1,4 +1,4 @@
-/** Determines what pruning removes (pruning.ts), reading only as many of the oldest restore points as necessary. */
+/** Determines what pruning removes (retention.ts), reading only as many of the oldest restore points as necessary. */
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
 import type { BackupReader } from '../storage/backup-storage.js';
@@ -33,7 +33,10 @@ export interface ExpiryRequest {
   readonly sinceMs: number;
 }
 
-/** @returns null if the backup has no restore point   @throws CommandError if it cannot be read */
+/**
+ * Returns null if the backup has no restore point.
+ * @throws CommandError if the backup cannot be read
+ */
 export async function findExpired({ storage, cipher, numbers, sinceMs }: ExpiryRequest): Promise<Expiry | null> {
   const read: NumberedPoint[] = [];
   const damaged: DamagedPoint[] = [];
@@ -79,7 +82,7 @@ async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omi
   const nodes: string[] = [];
   for (const { node, folder, files } of lastParts.values()) {
     const stored = [...(await storage.list(`${folder}/`)).keys()];
-    // Segments sort in the order of the log, and after checkpoints.
+    // Segment names sort in log order, and after checkpoint names.
     if (stored.some((name) => path.posix.basename(name) > (files.at(-1)?.name ?? ''))) nodes.push(node);
   }
   return nodes;

@@ -1,6 +1,6 @@
 /**
- * Reads the moments of a backup. A damaged one is passed over. It also named the files that its run had copied, but later moments go on from them.
- * The files are still in their folders, so the next moment takes them over.
+ * Reads the restore points of a backup, skipping damaged ones. Later restore points still depend on the files that a damaged one
+ * listed, so those files are found in the chain's folder and attributed to the next restore point.
  */
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -9,10 +9,10 @@ import { orFail, type BackupReader } from '../storage/backup-storage.js';
 import { decodeRestorePoint, RestorePointDamaged, type ChainPart, type RestorePoint } from './restore-point.js';
 
 const POINT_FILE = /^moment-(\d{6,})\.json$/;
-/** Files of moments that are read at the same time. */
+/** The number of restore point files that are read concurrently. */
 export const READS_AT_ONCE = 16;
 
-/** With the number in its file name. */
+/** A restore point with the number in its file name. */
 export interface NumberedPoint {
   readonly number: number;
   readonly point: RestorePoint;
@@ -24,7 +24,7 @@ export interface DamagedPoint {
 }
 
 export interface FoundPoints {
-  /** Oldest first, as all of these. */
+  /** Both lists are sorted oldest first. */
   readonly all: readonly NumberedPoint[];
   readonly damaged: readonly DamagedPoint[];
 }
@@ -32,14 +32,17 @@ export interface FoundPoints {
 export const digitsOf = (number: number): string => String(number).padStart(6, '0');
 export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
 
-/** The index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
+/** Returns the index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
 export const oldestIn = (all: readonly NumberedPoint[]): number =>
   Math.max(
     0,
     all.findLastIndex(({ point }) => point.isOldest),
   );
 
-/** The numbers of all restore points, ascending. @throws CommandError if the backup cannot be listed */
+/**
+ * Lists the numbers of all restore points, in ascending order.
+ * @throws CommandError if the backup cannot be listed
+ */
 export async function listPointNumbers(backup: BackupReader): Promise<number[]> {
   const files = await orFail(backup.location, () => backup.list('moment-'));
   return [...files.keys()]
@@ -52,7 +55,7 @@ export async function listPointNumbers(backup: BackupReader): Promise<number[]> 
  * Reads all valid restore points, oldest first.
  * @param cipher null for a backup that is not encrypted
  * @param onDamaged called for each unreadable restore point; `isLast` is true if no later one is readable
- * @throws as readNumbered; CommandError if all are damaged
+ * @throws CommandError if all restore points are damaged, or for the same reasons as `readNumbered`
  */
 export async function readRestorePoints(
   backup: BackupReader,
@@ -66,8 +69,8 @@ export async function readRestorePoints(
 }
 
 /**
- * Reads some restore points as they were written.
- * @throws CommandError if the backup cannot be read, needs another key or none, or has restore points of a newer format
+ * Reads the given restore points as they were written.
+ * @throws CommandError if the backup cannot be read, does not match the key, or has a newer format
  */
 export async function readNumbered(
   backup: BackupReader,
@@ -77,11 +80,11 @@ export async function readNumbered(
   const all: NumberedPoint[] = [];
   const damaged: DamagedPoint[] = [];
   for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
-    await nextTurn(); // for signals
+    await nextTurn(); // Lets signal handlers run.
     const some = numbers.slice(i, i + READS_AT_ONCE).map(async (number) => {
       const file = `${backup.location}/${fileOf(number)}`;
       const bytes = await orFail(file, () => backup.read(fileOf(number)));
-      // A pruning that runs at the same time may have removed it.
+      // A concurrent run may have pruned the file.
       return bytes === null ? null : { number, found: decodedOrDamage(file, Buffer.from(bytes).toString(), cipher) };
     });
     for (const read of await Promise.all(some)) {
@@ -103,7 +106,7 @@ function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | nul
   }
 }
 
-/** Gives each chain the files that damaged moments had added to it. */
+/** Adds to each chain the files that damaged restore points had listed. */
 export async function withLostFiles(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
@@ -111,14 +114,14 @@ export async function withLostFiles(
   damaged: readonly DamagedPoint[],
 ): Promise<readonly NumberedPoint[]> {
   if (damaged.length === 0) return all;
-  /** By folder: the last moment with a part of it, and the last file. */
+  /** For each folder, the last restore point that used it, and its last file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
   const repaired: NumberedPoint[] = [];
   for (const { number, point } of all) {
     const nodes: ChainPart[] = [];
     for (const part of point.nodes) {
       const before = latest.get(part.folder) ?? { number: runOf(part.folder) - 1, name: '' };
-      // The oldest moment lists all that its chains have.
+      // The oldest restore point lists all files of its chains.
       const isLacking = point.isOldest !== true && damaged.some((one) => one.number > before.number && one.number < number);
       const files = isLacking ? [...(await filesBetween(backup, cipher, part, before.name)), ...part.files] : part.files;
       latest.set(part.folder, { number, name: files.at(-1)?.name ?? before.name });
@@ -129,7 +132,10 @@ export async function withLostFiles(
   return repaired;
 }
 
-/** The files of a chain before those of a part. @param after the name of the last one that is known; empty if the beginning is not */
+/**
+ * Lists the files of a chain that precede a part.
+ * @param after the name of the last known file; empty to list from the start of the chain
+ */
 async function filesBetween(
   backup: BackupReader,
   cipher: ArchiveCipher | null,
@@ -150,5 +156,5 @@ async function filesBetween(
   return checkpoint === undefined ? segments : [checkpoint, ...segments];
 }
 
-/** The number of the run that began a chain. */
+/** Returns the number of the run that began a chain. */
 export const runOf = (folder: string): number => Number(/\d+$/.exec(folder)?.[0] ?? 0);

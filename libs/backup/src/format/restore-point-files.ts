@@ -33,7 +33,7 @@ export class RestorePointFiles {
     return new RestorePointFiles(storage, indexed ?? (await listPointNumbers(storage)), indexed !== null);
   }
 
-  /** Ascending. The file of a number may be missing if somebody has deleted it. */
+  /** In ascending order. The file for a number may have been deleted by hand. */
   get numbers(): readonly number[] {
     return this.numbersNow;
   }
@@ -42,7 +42,7 @@ export class RestorePointFiles {
     return (this.numbers.at(-1) ?? 0) + 1;
   }
 
-  /** Adds the next restore point, or replaces an earlier one. @throws as BackupStorage.write */
+  /** Adds the next restore point, or replaces an earlier one. Throws the errors of `BackupStorage.write`. */
   async write({ number, point }: NumberedPoint, cipher: ArchiveCipher | null): Promise<void> {
     const isNew = number === this.nextNumber;
     await this.storage.write(fileOf(number), Buffer.from(encodeRestorePoint(fileOf(number), point, cipher)), { isNew });
@@ -69,15 +69,12 @@ export class RestorePointFiles {
   }
 }
 
-/**
- * Like `MomentFiles.numbers`, for read-only access to a backup.
- * @throws CommandError
- */
+/** Like `RestorePointFiles.numbers`, for read-only access to a backup. */
 export async function pointNumbersOf(backup: BackupReader): Promise<readonly number[]> {
   return (await orFail(backup.location, () => indexedNumbers(backup))) ?? listPointNumbers(backup);
 }
 
-/** Null if there is no index, or if it is out of date. */
+/** Returns null if the index is missing or out of date. */
 async function indexedNumbers(storage: BackupReader): Promise<number[] | null> {
   const range = rangeIn(await storage.read(RANGE_FILE));
   if (range === null) return null;

@@ -1,4 +1,4 @@
-/** What a run of `backup` adds to a backup: a mark that the cluster can be restored to, and the files copied for it. */
+/** A restore point: a mark to which the cluster can be restored, and the files that one run copied for it. */
 import path from 'node:path';
 import { TLS_MODES } from '@app/environment';
 import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
@@ -8,7 +8,7 @@ import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 
 const FORMAT = 1;
-/** A moment of format 1, encrypted. */
+/** An encrypted restore point of format 1. */
 const ENCRYPTED_FORMAT = 2;
 
 const name = z.string().regex(ID_PATTERN);
@@ -17,17 +17,17 @@ const chainPart = z.object({
   /** The id of the node's data directory. */
   directory: z.string(),
   folder: name,
-  /** When the chain began, as `sentAtMs`. */
+  /** The `sentAtMs` of the chain's first mark. */
   beganAtMs: z.int().optional(),
-  /** What this run added to the folder, in the order of a replay. In the oldest moment: all that it has. */
+  /** The files that this run added, in replay order. The oldest restore point lists all files of the chain. */
   files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
   /** Totals for the chain's files so far, so that the next run need not add them up. Earlier releases omit it. */
   chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
-  /** The chain shows the node as it was at any time after this batch. */
+  /** The chain can reproduce the node as of any time after this batch. */
   sinceLsn: z.int(),
-  /** Whether the node had everything that it had acknowledged: else others must have the mark too. */
+  /** Whether the node had every write that it had acknowledged. If not, other nodes must have the mark too. */
   isComplete: z.boolean(),
 });
 const member = z.object({
@@ -43,21 +43,21 @@ const restorePointSchema = z.object({
   format: z.literal(FORMAT),
   clusterId: name,
   release: z.string().nullable(),
-  /** `sentAtMs` by the clock of the machine that made the backup. */
+  /** `sentAtMs` is by the clock of the host that made the backup. */
   mark: z.object({ id: z.string(), sentAtMs: z.int() }),
   zones: z.int().min(1),
   nodesPerZone: z.int().min(1),
   epoch: z.int(),
   replicationFactor: z.int().min(1),
-  /** Of processes among themselves; absent if it was off. */
+  /** The TLS mode between processes; absent if TLS was off. */
   tls: z.enum(TLS_MODES).optional(),
-  /** The content of auth.key, of a cluster that served only requests with a token (local-issuer.ts). It must not be open after a restore. */
+  /** The content of auth.key (local-issuer.ts), so that a cluster with access control still has it after a restore. */
   authKey: z.string().optional(),
-  /** The backup did not get the keys that sign the tokens of devices. An earlier run may have left some. */
+  /** This run had no access to the keys that sign session tokens. An earlier run may have stored them. */
   withoutKeys: z.boolean().optional(),
-  /** The `--every` of the continuous backup that added it, ms. */
+  /** The `--every` of the continuous backup that added this restore point. */
   everyMs: z.int().optional(),
-  /** Earlier moments were pruned. If they are still there, they do not count. */
+  /** Earlier restore points were pruned. Any that still exist are ignored. */
   isOldest: z.boolean().optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
@@ -72,7 +72,7 @@ const encryptedSchema = z.object({
   moment: z.string(),
 });
 
-/** Its file cannot be read, as opposed to needing another key or release. */
+/** The file of a restore point is unreadable, rather than in need of another key or release. */
 export class RestorePointDamaged extends CommandError {}
 
 export type ChainPart = Readonly<z.infer<typeof chainPart>>;
@@ -91,8 +91,9 @@ export function missingReplicas(ring: { readonly members: readonly RingMember[];
 }
 
 /**
- * @param file its path, for messages, too   @param cipher null for a backup that is not encrypted
- * @throws MomentDamaged; CommandError if it needs another key or none, or has a newer format
+ * @param file the path of the file that `text` was read from
+ * @param cipher null for a backup that is not encrypted
+ * @throws RestorePointDamaged, or CommandError if the file does not match the key or has a newer format
  */
 export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCipher | null): RestorePoint {
   const content = jsonIn(file, text);
@@ -104,7 +105,7 @@ export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCi
   }
   if (format === ENCRYPTED_FORMAT)
     return parsed(restorePointSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
-  // Or somebody without the key could exchange the lists.
+  // Accepting plaintext would let someone without the key replace the lists.
   if (cipher !== null)
     throw new CommandError(
       `${path.dirname(file)} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`,
@@ -144,7 +145,7 @@ function parsed<T>(schema: z.ZodType<T>, file: string, content: unknown): T {
   throw new RestorePointDamaged(`${file} is damaged: ${error?.issues[0]?.path.join('.')}: ${error?.issues[0]?.message}`);
 }
 
-/** @param name of its file */
+/** @param name the file name, to which the ciphertext is bound */
 export function encodeRestorePoint(name: string, point: RestorePoint, cipher: ArchiveCipher | null): string {
   if (cipher === null) return textOf(point);
   const encrypted = cipher.encryptWhole(name, Buffer.from(JSON.stringify(point)));

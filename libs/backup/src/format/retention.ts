@@ -1,17 +1,22 @@
 /**
- * Which moments of a backup are older than needed. The last one from before the given time is kept, so that every second since then can be
- * restored. It becomes the oldest, and takes over the files that earlier moments had listed: chains of log files go on from moment to moment.
+ * Decides which restore points have expired. The last one before the retention period is kept, so that any time in the period can
+ * be restored. It becomes the oldest restore point and takes over the files that earlier ones listed, because chains span several
+ * restore points.
  */
 import type { ChainPart, RestorePoint } from './restore-point.js';
 
 export interface Pruning {
-  /** Of the moment that becomes the oldest, >= 1. */
+  /** The index of the restore point that becomes the oldest, at least 1. */
   readonly index: number;
-  /** Replaces it. */
+  /** The new content of that restore point. */
   readonly oldest: RestorePoint;
 }
 
-/** Null if there is nothing to remove. @param moments oldest first   @param sinceMs ms since 1970 */
+/**
+ * Returns null if nothing has expired.
+ * @param points oldest first
+ * @param sinceMs the start of the retention period, in ms since 1970
+ */
 export function planPruning(points: readonly RestorePoint[], sinceMs: number): Pruning | null {
   const firstNeeded = points.findIndex(({ mark }) => mark.sentAtMs > sinceMs);
   let index = (firstNeeded < 0 ? points.length : firstNeeded) - 1;
@@ -26,20 +31,22 @@ export function planPruning(points: readonly RestorePoint[], sinceMs: number): P
   return { index, oldest: { ...point, isOldest: true, nodes: point.nodes.map(wholeChain) } };
 }
 
-/** The folders that `removed` moments used and `kept` ones do not. */
+/** Returns the folders that only the removed restore points use. */
 export function unusedFolders(removed: readonly RestorePoint[], kept: readonly RestorePoint[]): string[] {
   const used = foldersOf(kept);
   return [...foldersOf(removed)].filter((folder) => !used.has(folder));
 }
 
-/** The unused folders that no later run can continue, because their node has begun a newer chain. @param removed and `kept`: oldest first */
+/**
+ * Returns the unused folders that no later run can continue, because their node has a newer chain. Both lists are oldest first.
+ */
 export function replacedFolders(removed: readonly RestorePoint[], kept: readonly RestorePoint[]): string[] {
   const latest = new Map([...removed, ...kept].flatMap(({ nodes }) => nodes.map(({ node, folder }) => [node, folder] as const)));
   const continuable = new Set(latest.values());
   return unusedFolders(removed, kept).filter((folder) => !continuable.has(folder));
 }
 
-/** Whether a moment has a part of every chain that began before it and goes on after it. A node that was down may have missed it. */
+/** Whether a restore point includes every chain that spans it. A node that was down may have missed the mark. */
 function hasAllContinued(points: readonly RestorePoint[], index: number): boolean {
   const [own, later] = [foldersOf([points[index]!]), foldersOf(points.slice(index + 1))];
   return [...foldersOf(points.slice(0, index))].every((folder) => own.has(folder) || !later.has(folder));

@@ -1,6 +1,6 @@
 /**
- * Chooses what to restore. Every run of `backup` has left a moment. A time between two of them can be restored too, if enough nodes took part
- * in both: then their logs say what was written until that time (core/backup/time-cut.ts in libs/store).
+ * Chooses what to restore. Each run of a backup adds a restore point. A time between two restore points can also be restored if
+ * enough nodes are in both, because their logs show what was written until then (core/backup/time-cut.ts in libs/store).
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -14,10 +14,10 @@ import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
   readonly point: RestorePoint;
-  /** By the clock of the machine that made the backups. */
+  /** By the clock of the host that made the backup. */
   readonly atMs: number;
   readonly chains: readonly ArchivedChain[];
-  /** Whether every acknowledged write is there without the chains in these folders. */
+  /** Whether the remaining chains have every acknowledged write if these folders are skipped. */
   readonly canLack: (folders: ReadonlySet<string>) => boolean;
 }
 
@@ -25,16 +25,13 @@ type ChainFiles = Pick<ArchivedChain, 'folder' | 'names'>;
 
 export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly files: BackupReader;
-  /** The chains, ready to be read. @param scratch where those of a bucket are put while they are read, one at a time */
+  /** Returns the chains, ready to be read. Chains in a bucket are downloaded into `scratch`, one at a time. */
   readonly chainsIn: (scratch: string) => ArchivedChain[];
-  /**
-   * Prepares any files of a folder for reading.
-   * @param scratch see `chainsIn`
-   */
+  /** Like `chainsIn`, for any files of one folder. */
   readonly place: <Chain extends ChainFiles>(chain: Chain, scratch: string) => Chain & Omit<ArchivedChain, 'mark'>;
-  /** To be called for a chain that turns out to be damaged. Throws the damage if the others may lack some of its rows. */
+  /** Skips a chain that turns out to be damaged. Throws `damage` if the other chains may lack some of its rows. */
   readonly leaveOut: (chain: Pick<ArchivedChain, 'folder'>, damage: Error) => void;
-  /** Null if it is not encrypted. */
+  /** Null if the backup is not encrypted. */
   readonly cipher: ArchiveCipher | null;
   /** All restore points, oldest first. */
   readonly points: readonly RestorePoint[];
@@ -55,9 +52,9 @@ export interface BackupSource {
 }
 
 /**
- * Chooses, and finds the files.
- * @param atMs null for the last moment   @param keyFile null if the backup is not encrypted   @param warn receives what is damaged, but not needed
- * @throws CommandError if the backup lacks that time, or a file that is needed, or needs another key
+ * Chooses what to restore, and checks that the files exist.
+ * @param warn receives warnings about damaged files that are not needed
+ * @throws CommandError if the backup does not cover the time, lacks a required file, or needs a different key
  */
 export async function openBackup(source: BackupSource, warn: (line: string) => void): Promise<OpenedBackup> {
   const { backup, atMs, keyFile = null } = source;
@@ -67,7 +64,7 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
   const points = await readRestorePoints(files, cipher, ({ damage }, isLast) => damaged.push({ damage, isLast }));
   const lastMs = points.at(-1)?.mark.sentAtMs ?? 0;
   for (const { damage, isLast } of damaged) {
-    // Nobody knows its time, so it may be the one that is wanted.
+    // The time of a damaged restore point is unknown, so it may be the requested one.
     if (isLast && (atMs === null || atMs > lastMs)) {
       const advice = `The latest readable restore point is ${timeOf(lastMs)}: select it with --at`;
       throw new CommandError(`${damage.message}. ${advice}`, { cause: damage });
@@ -99,10 +96,13 @@ function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scr
   return { ...chain, folder, fetch };
 }
 
-/** A time this close after a moment means that moment. */
+/** A time this soon after a restore point selects that restore point. */
 const SAME_MS = 1_000;
 
-/** @param atMs null for the last moment   @throws CommandError, naming the moments that can be restored, if that time cannot */
+/**
+ * @param atMs null for the latest restore point
+ * @throws CommandError if that time cannot be restored; the message names times that can
+ */
 export function chooseRestorePoint(
   points: readonly RestorePoint[],
   atMs: number | null,
@@ -113,7 +113,7 @@ export function chooseRestorePoint(
   if (atMs === null) return whole(points, points.at(-1)!);
   const same = pointAt(points, atMs);
   if (same?.mark.sentAtMs === atMs) return whole(points, same);
-  // What was written after the last restore point is unknown, however soon after it.
+  // Nothing is known about writes after the last restore point, however soon after it.
   if (same === undefined || same === points.at(-1)) return cutAt(points, atMs, backup);
   try {
     if (isExact) return cutAt(points, atMs, backup);
@@ -128,10 +128,7 @@ function whole(points: readonly RestorePoint[], point: RestorePoint): Choice {
   return { point, atMs: point.mark.sentAtMs, chains: chainsAt(points, point), canLack: withoutFolders(point, complete) };
 }
 
-/**
- * Handles a time between two restore points.
- * @throws the same errors as `chooseMoment`
- */
+/** Like `chooseRestorePoint`, for a time between two restore points. */
 function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): Choice {
   const [pair, ...morePairs] = pairsAround(points, atMs);
   if (pair === undefined) {
@@ -156,7 +153,7 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): C
   const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(point, part.node)));
   const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(point, node)?.isComplete === true;
   const complete = cuttable.filter(wasComplete);
-  // If a membership change ended in between, writes before its end are on the old replicas, and later ones on the new.
+  // If a membership change ended in between, earlier writes are on the old replicas, and later writes on the new ones.
   const coverages = [withoutFolders(point, complete), withoutFolders(next, complete)];
   const canLack: Choice['canLack'] = (folders) => coverages.every((covers) => covers(folders));
   // An entire membership change can fit into two epochs, so neither restore point may have recorded it.
@@ -186,13 +183,13 @@ const afterLast = (backup: string, lastMs: number, atMs: number): CommandError =
     `${backup} can be restored up to ${timeOf(lastMs)}, but not to ${timeOf(atMs)}: choose an earlier time, or run a backup first`,
   );
 
-/** @param complete the nodes that had everything at that time */
+/** @param complete the nodes that had all their acknowledged writes at that time */
 function withoutFolders(point: RestorePoint, complete: readonly ChainPart[]): Choice['canLack'] {
   const missing = missingReplicas(point);
   return (folders) => missing(complete.filter(({ folder }) => !folders.has(folder))) === null;
 }
 
-/** The moment that a time means, if any. */
+/** Returns the restore point that a time selects, if any. */
 function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | undefined {
   const close = points.filter(({ mark }) => mark.sentAtMs <= atMs && atMs - mark.sentAtMs < SAME_MS);
   const sentAtMs = close.reduce((latest, { mark }) => Math.max(latest, mark.sentAtMs), -Infinity);
@@ -200,8 +197,9 @@ function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | 
 }
 
 /**
- * The neighbouring moments between which a time can lie, in the order of the runs; without a second one after the last. There is more than one pair
- * if the clock went back. How far it had got before that is unknown: at most to the next moment that is later than the first of the pair.
+ * Returns the pairs of consecutive restore points that can enclose a time; the last restore point is paired with undefined. There
+ * are several pairs if the clock went backwards. How far it had advanced by then is unknown, but at most to the next restore
+ * point that is later than the first of the pair.
  */
 function pairsAround(points: readonly RestorePoint[], atMs: number): (readonly [RestorePoint, RestorePoint | undefined])[] {
   const timeAt = (index: number): number => points[index]?.mark.sentAtMs ?? Infinity;
@@ -215,7 +213,7 @@ function pairsAround(points: readonly RestorePoint[], atMs: number): (readonly [
   });
 }
 
-/** The chain of each store node of that moment. Of a node that missed the mark, as it was at its mark before. */
+/** Returns the chain of each member at a restore point. For a node that missed the mark, the chain ends at its previous mark. */
 export function chainsAt(points: readonly RestorePoint[], at: RestorePoint): ArchivedChain[] {
   const until = points.slice(0, points.indexOf(at) + 1);
   return at.members.flatMap(({ node }) => {
@@ -230,7 +228,7 @@ interface Expected extends Pick<OpenedBackup, 'cipher' | 'leaveOut'> {
   readonly points: readonly RestorePoint[];
 }
 
-/** Finds missing and cut files at once, and not after an hour. What they contain is checked when they are read. @throws CommandError */
+/** Detects missing and truncated files before a long restore starts. Their content is verified when they are read. */
 async function checkFiles(
   files: BackupReader,
   chains: readonly ArchivedChain[],

@@ -9,7 +9,7 @@ import { lastValueFrom } from 'rxjs';
 
 const PAGE = 500;
 const LISTS_AT_ONCE = 8;
-/** Errors of one list, which say nothing about others. */
+/** These errors affect only one list. */
 const HAS_NO_ROOM: ReadonlySet<string> = new Set(['LIST_FULL', 'POSITION_EXHAUSTED']);
 const CALL_TIMEOUT_MS = 10_000;
 
@@ -23,13 +23,13 @@ export interface ChangeOptions {
   /** Reports the changes without making them. */
   readonly isDryRun: boolean;
   readonly onChange: (change: Change) => void;
-  /** Receives a line about an item whose right state cannot be determined. */
+  /** Receives a warning about an item whose correct state cannot be determined. */
   readonly warn: (line: string) => void;
 }
 
 export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
 
-/** One restore. A dry run prints each change instead of making it. */
+/** The changes of one restore. A dry run prints each change instead of making it. */
 export class ListChanges {
   readonly #counts = { 'put back': 0, remove: 0, lists: 0 };
   #fullLists = 0;
@@ -39,7 +39,7 @@ export class ListChanges {
     private readonly output: Output,
   ) {}
 
-  /** The lists that had no room for everything. */
+  /** The number of lists that had no room for all their items. */
   get fullLists(): number {
     return this.#fullLists;
   }
@@ -90,7 +90,7 @@ export class ListChanges {
   }
 }
 
-/** Reads a whole row from a quorum: its items by name, and `seen` of the first page. */
+/** Reads a whole row from a quorum. Returns its items by name, and `seen` of the first page. */
 export async function readList(
   store: Pick<ListStore, 'list'>,
   key: RowKey,

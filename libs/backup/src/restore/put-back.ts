@@ -1,9 +1,9 @@
 /**
- * Puts items of a backup back into a running cluster, even if they were removed since: for `restore` with --undo-removals, --user, and
- * --table --with-removed.
+ * Puts items from a backup back into a running cluster, even if they were removed since. This serves `triptych restore` with
+ * --undo-removals, --user, or --table --with-removed.
  *
- * These are ordinary writes, which all replicas take. Nothing is removed or overwritten: only what is missing now is added, each item with
- * its date and at its former place among those that are there.
+ * It makes ordinary writes, and never removes or overwrites anything. Each missing item is added with its original date, at its
+ * former position among the items that are present.
  */
 import { lastValueFrom } from 'rxjs';
 import { TriptychError, type Item, type Placement, type RowKey } from '@app/contracts';
@@ -11,14 +11,13 @@ import type { ListStore } from '@app/list-store';
 import type { RestoredRows } from '@app/store/adapters';
 import { callContext, readList, type ChangeOptions } from './list-changes.js';
 
-/** Those that belong to users. */
 export const USER_TABLES = ['favorites', 'bookmarks', 'ratings'] as const;
 
 export interface RowToFill {
   readonly key: RowKey;
-  /** As it was, in order. */
+  /** The row in the backup, in order. */
   readonly items: readonly Item[];
-  /** Which of them to put back if they are missing. */
+  /** The items to put back if they are missing. */
   readonly wanted: ReadonlySet<string>;
 }
 

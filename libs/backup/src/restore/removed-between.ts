@@ -13,7 +13,7 @@ import { readNumbered } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
 export interface RemovalWindow extends Pick<BackupSource, 'backup' | 'keyFile'> {
-  /** ms since 1970. */
+  /** In ms since 1970. */
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -31,7 +31,7 @@ export interface Removals {
 const WAIT_MAX_MS = 120_000;
 const POLL_MS = 500;
 
-/** @throws CommandError if the backup cannot be read at one of the times; whatever `use` throws */
+/** @throws CommandError if the backup cannot be read at one of the times; any error from `use` */
 export async function withRemovals(
   window: RemovalWindow,
   output: Output,
@@ -65,7 +65,7 @@ async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, o
   while (performance.now() < untilMs && isLacking(await readLast()));
 }
 
-/** Searches what the nodes wrote between the two times. @returns as Removals.gap */
+/** Searches the nodes' logs between the two times, and returns `Removals.gap`. */
 async function searchLogs(
   written: RemovedItems,
   first: RestorePoint,
@@ -78,7 +78,7 @@ async function searchLogs(
     points.findIndex(({ mark }) => mark.id === first.mark.id),
   );
   const to = points.indexOf(point) + (atMs > point.mark.sentAtMs ? 1 : 0);
-  // The segment that has a mark may also have later writes.
+  // The segment that contains a mark may also contain later writes.
   const parts = points[from]!.nodes.map((part) => ({ ...part, files: part.files.slice(-1) })).concat(
     points.slice(from + 1, to + 1).flatMap(({ nodes }) => nodes),
   );
@@ -93,7 +93,7 @@ async function searchLogs(
   return firstGap(points, from, to, unreadable);
 }
 
-/** The first period between two restore points in which too few nodes have their whole log in the backup. */
+/** Describes the first period between two restore points for which the backup has the whole log of too few nodes. */
 function firstGap(points: readonly RestorePoint[], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
   const lastParts = new Map<string, ChainPart>();
   for (const [index, point] of points.slice(0, to + 1).entries()) {

@@ -1,4 +1,4 @@
-/** Where a backup is kept. Its files have names such as `moment-000001.json` and `a1-000001/log-0000000000000083`. */
+/** The storage of a backup. Its files have names such as `moment-000001.json` and `a1-000001/log-0000000000000083`. */
 import { CommandError } from '@app/terminal';
 
 /** Another run is writing to the same backup. */
@@ -11,31 +11,34 @@ export class BackupBusy extends CommandError {
 export interface BackupReader {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly location: string;
-  /** The sizes in bytes of all files whose names begin with a prefix, by name. */
+  /** Returns the size in bytes of each file whose name starts with `prefix`. */
   list(prefix: string): Promise<ReadonlyMap<string, number>>;
-  /** A small file; null if there is none. */
+  /** Reads a small file; returns null if it does not exist. */
   read(name: string): Promise<Uint8Array | null>;
-  /** Copies files of a folder into a local directory. Absent if they are local. */
+  /** Downloads files of a folder into a local directory. Absent if the backup is local. */
   fetch?(folder: string, names: readonly string[], directory: string): Promise<void>;
 }
 
 export interface BackupStorage extends BackupReader {
   /**
-   * Durable, all or nothing. Replaces a file of that name.
-   * @throws CommandError if it `isNew` and there is one already: another run is writing to this backup
+   * Creates or replaces a file, atomically and durably.
+   * @throws BackupBusy if `isNew` is set and another run has created the file
    */
   write(name: string, bytes: Uint8Array, options?: { readonly isNew?: boolean }): Promise<void>;
-  /** Removes those that exist, in this order. */
+  /** Removes files in the given order, and ignores missing ones. */
   remove(names: readonly string[]): Promise<void>;
-  /** The local directory into which the files of a folder are to be copied. */
+  /** Returns the local directory into which a run copies the files of a folder. */
   directoryOf(folder: string): string;
-  /** Takes over what has been copied there. @param source tells whether a file of that name from an interrupted run is the same one */
+  /**
+   * Stores the files that were copied into `directoryOf(folder)`.
+   * @param source identifies their origin, so that files that an interrupted run stored can be recognized
+   */
   publish(folder: string, source: string): Promise<void>;
-  /** Ends the use. Idempotent. */
+  /** Releases the storage. Idempotent. */
   close(): void;
 }
 
-/** Names what failed. */
+/** Runs `action`, and converts any error into a CommandError that names `what`. */
 export async function orFail<T>(what: string, action: () => T | Promise<T>): Promise<T> {
   try {
     return await action();

@@ -3,7 +3,7 @@ import { CommandError } from '@app/terminal';
 
 export interface BucketPlace {
   readonly bucket: string;
-  /** What the names of all its objects begin with: empty, or with a slash at the end. */
+  /** The common prefix of the backup's objects. It is empty, or ends with a slash. */
   readonly prefix: string;
 }
 
@@ -11,7 +11,7 @@ const LOCATION = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/;
 
 export const isBucket = (location: string): boolean => location.startsWith('s3://');
 
-/** @param location s3://BUCKET or s3://BUCKET/PREFIX   @throws CommandError */
+/** @throws CommandError unless the location is s3://BUCKET or s3://BUCKET/PREFIX */
 export function bucketPlace(location: string): BucketPlace {
   const [, bucket, path = ''] = LOCATION.exec(location) ?? [];
   const parts = path.split('/').filter((part) => part !== '');

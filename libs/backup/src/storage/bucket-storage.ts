@@ -1,6 +1,6 @@
 /**
- * A backup in a bucket. It has the same files as one in a directory, so either can be copied to the other. Files of nodes are first copied and
- * verified in a temporary directory (TMPDIR), one at a time, and then uploaded.
+ * A backup in a bucket. It has the same files as a backup in a directory, so either can be copied to the other. Each file of a
+ * node is copied to a temporary directory (TMPDIR) and verified before it is uploaded.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ import { eachAtMost } from './each-at-most.js';
 import type { SdkBucket } from './s3/sdk-bucket.js';
 
 const REQUESTS_AT_ONCE = 16;
-/** Of smaller files, a second upload is cheaper than the question whether the first one was complete. */
+/** For a smaller file, uploading it again is cheaper than checking whether it is already stored. */
 const LARGE_BYTES = 1024 * 1024;
 
 export class BucketStorage implements BackupStorage {
@@ -101,7 +101,7 @@ export class BucketStorage implements BackupStorage {
     return (this.#opening ??= import('./s3/sdk-bucket.js').then((bundle) => bundle.SdkBucket.open(this.#name, warn)));
   }
 
-  /** Whether an interrupted run has already uploaded this file. Files of a node never change once they are complete. */
+  /** Whether an interrupted run has already uploaded this file. A node's files never change once they are complete. */
   async #has(key: string, size: number, source: string): Promise<boolean> {
     if (size < LARGE_BYTES) return false;
     const found = await (await this.#bucket()).head(key);

@@ -1,4 +1,4 @@
-/** A backup in a directory. Reading one changes nothing in it, so it may be read-only then. */
+/** A backup in a directory. Reading never changes it, so a restore also works from a read-only directory. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { isSystemFile } from '@app/contracts';
@@ -16,7 +16,10 @@ export class DirectoryStorage implements BackupStorage {
     private readonly lockFile: { release(): void } | null = null,
   ) {}
 
-  /** Creates the directory if needed. @throws CommandError if another run has it, or if it has something else in it; the system's error */
+  /**
+   * Locks the directory, and creates it if needed.
+   * @throws BackupBusy if another run holds the lock; CommandError if it contains other files; any system error
+   */
   static lock(directory: string): DirectoryStorage {
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     const foreign = namesIn(directory).find((file) => !OWN_FILE.test(file));
@@ -30,7 +33,7 @@ export class DirectoryStorage implements BackupStorage {
   async list(prefix: string): Promise<ReadonlyMap<string, number>> {
     const folder = path.posix.dirname(`${prefix}x`);
     const directory = path.join(this.location, folder);
-    // A backup that is missing must not look like an empty one.
+    // A missing folder is empty, but a missing backup must be an error.
     if (folder !== '.' && !fs.existsSync(directory)) return new Map();
     const names = namesIn(directory).map((name) => path.posix.join(folder, name));
     return new Map(
@@ -61,7 +64,7 @@ export class DirectoryStorage implements BackupStorage {
   }
 
   async publish(): Promise<void> {
-    // They were copied to their place.
+    // The files are already in place.
   }
 
   close(): void {

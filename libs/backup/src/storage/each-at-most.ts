@@ -1,4 +1,4 @@
-/** Calls `run` for 0 to count - 1, some at a time, and stops at the first error. Returns the results in order. */
+/** Calls `run` for 0 to count - 1 with limited concurrency, and stops at the first error. Returns the results in order. */
 export async function eachAtMost<T>(atOnce: number, count: number, run: (index: number) => Promise<T>): Promise<T[]> {
   const results: T[] = [];
   let next = 0;

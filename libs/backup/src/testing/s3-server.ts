@@ -1,4 +1,4 @@
-/** A server that speaks as much S3 as backups need, on 127.0.0.1 and in memory. It can throttle, refuse, break off, and lose its answers. */
+/** An in-memory server on 127.0.0.1 that implements the part of S3 that backups use, with fault injection. */
 import { createHash, randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
@@ -13,12 +13,13 @@ export interface CannedResponse {
 }
 
 /**
- * `throttle`: 503 SlowDown. `refuse`: 403. `stall`: no response. A canned response replaces the request. With the others, the request takes
- * effect, and the connection is closed before the response (`lose`), or is closed (`break`) or goes silent (`trail-off`) in its middle.
+ * `throttle` responds with 503 SlowDown, `refuse` with 403, and `stall` not at all. A canned response replaces the request. With
+ * the other faults, the request takes effect: `lose` closes the connection before the response, `break` closes it halfway through
+ * the response, and `trail-off` goes silent halfway.
  */
 export type Fault = 'throttle' | 'refuse' | 'stall' | 'break' | 'lose' | 'trail-off' | CannedResponse;
 
-/** @param more further XML elements */
+/** @param more additional XML elements */
 export const s3Error = (
   status: number,
   code: string,
@@ -29,7 +30,7 @@ export const s3Error = (
   body: `<?xml version="1.0"?><Error><Code>${code}</Code><Message>${message}</Message>${more}</Error>`,
 });
 
-/** Keeps the SDK away from the credentials of this machine, from its metadata service, and from AWS. */
+/** Keeps the SDK from using this host's credentials, its metadata service, or AWS. */
 export const isolatedAwsEnvironment = (endpoint: string): Record<string, string> => ({
   ...Object.fromEntries(Object.keys(process.env).flatMap((name) => (name.startsWith('AWS_') ? [[name, '']] : []))),
   AWS_ENDPOINT_URL: endpoint,
@@ -40,7 +41,7 @@ export const isolatedAwsEnvironment = (endpoint: string): Record<string, string>
 
 interface StoredObject {
   readonly bytes: Buffer;
-  /** Headers that begin with x-amz-meta-. */
+  /** The x-amz-meta-* headers. */
   readonly metadata: Readonly<Record<string, string>>;
 }
 
@@ -50,7 +51,7 @@ interface Upload {
   readonly parts: Map<number, Buffer>;
 }
 
-/** Small, so that tests see more than one page. */
+/** The page size of a listing. It is small so that tests see several pages. */
 const LISTED_AT_ONCE = 3;
 
 const escaped = (text: string): string => text.replaceAll('&', '&amp;');
@@ -58,9 +59,9 @@ const escaped = (text: string): string => text.replaceAll('&', '&amp;');
 export class S3Server {
   readonly objects = new Map<string, StoredObject>();
   readonly uploads = new Map<string, Upload>();
-  /** `PUT a1-000001/log-1` and so on. */
+  /** The requests so far, such as `PUT a1-000001/log-1`. */
   readonly requests: string[] = [];
-  /** Decides about each request, given as in `requests`. */
+  /** Chooses the fault for each request, which is described as in `requests`. */
   faultFor: (request: string, headers: IncomingHttpHeaders) => Fault | null = () => null;
 
   private constructor(private readonly server: Server) {}
@@ -73,7 +74,7 @@ export class S3Server {
     return s3;
   }
 
-  /** The variables that lead to it. */
+  /** The variables that point the SDK at this server. */
   get environment(): Record<string, string> {
     const { port } = this.server.address() as AddressInfo;
     const isolated = isolatedAwsEnvironment(`http://127.0.0.1:${port}`);

@@ -28,14 +28,14 @@ export interface WireClusterOptions {
 }
 
 export class WireCluster {
-  /** What `backup` printed. */
+  /** The lines written to `output`. */
   readonly printed: string[] = [];
   readonly output = plainOutput((line) => this.printed.push(line));
   readonly nodes = new Map<string, RunningNode>();
   #joiner: RingMember | null = null;
 
   private constructor(
-    /** Removed at the end. The data of node a1 is in `a1`. */
+    /** Removed by `end`. The data of node a1 is in `a1`. */
     private readonly scratch: string,
     readonly members: readonly RingMember[],
     private readonly options: Required<WireClusterOptions>,
@@ -54,7 +54,7 @@ export class WireCluster {
     return cluster;
   }
 
-  /** Creates a cluster without starting its nodes. */
+  /** Reads ann's favorites from one node only. */
   static async create(given: WireClusterOptions = {}): Promise<WireCluster> {
     const options = { clusterId: CLUSTER_ID, zones: ['a', 'b', 'c'], networkOf: () => tcpNetwork(), ...given };
     const port = await freePortBlock(HOST, options.zones.length);
@@ -105,14 +105,14 @@ export class WireCluster {
     return this.write(film, { kind: 'remove' });
   }
 
-  /** Default: to ann's favorites. */
+  /** Writes to ann's favorites by default. */
   async write(item: string, operation: Operation, row = { table: 'favorites', row: 'ann' }): Promise<void> {
     const [{ node, context }] = this.nodes.values() as unknown as [RunningNode];
     const { delta } = await firstValueFrom(node.prepare({ ...row, item, operation }, context()));
     await firstValueFrom(node.commit({ ...row, delta: delta! }, context()));
   }
 
-  /** A row as a quorum has it: `item`, or `item=value` if it has a value. */
+  /** Reads a row from a quorum. Each entry is `item`, or `item=value` if the item has a value. */
   async list(table = 'favorites', row = 'ann'): Promise<string[]> {
     const [{ node, context }] = this.nodes.values() as unknown as [RunningNode];
     const { items } = await firstValueFrom(node.list({ table, row, limit: 100, level: 'QUORUM' }, context()));

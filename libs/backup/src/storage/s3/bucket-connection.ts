@@ -32,7 +32,9 @@ const STALLS_MAX = 3;
 const CONNECT_TIMEOUT_MS = 5_000;
 const RETRY_WARNING_INTERVAL_MS = 10_000;
 
-/** The stall timeout multiplier for an upload. On a slow link, a large upload appears idle while the send buffers drain. */
+/**
+ * Returns the stall timeout multiplier for an upload. On a slow link, a large upload appears idle while the send buffers drain.
+ */
 export const patienceFor = (bytes: Uint8Array): number => Math.min(3, 1 + Math.floor(bytes.length / (4 * 1024 * 1024)));
 
 export class BucketConnection {
@@ -90,7 +92,7 @@ export class BucketConnection {
       } catch (error) {
         const failure = failureOf(error, silenceMs);
         this.#hasResponded ||= failure.details.status !== undefined;
-        // Limited, in case a server names another region every time.
+        // The number of switches is limited, in case a server names a different region every time.
         if (tried.size <= 2 && this.#adapt(failure, tried)) continue;
         const waitMs = Math.min(firstDelayMs * 2 ** failures++, maxDelayMs) * (0.5 + Math.random() / 2);
         const limitMs = this.#hasResponded && !failure.isConflict ? giveUpAfterMs : giveUpEarlyMs;

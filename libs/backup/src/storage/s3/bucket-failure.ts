@@ -68,7 +68,7 @@ export class BucketFailure extends Error {
 export const notS3 = (what: string, details?: FailureDetails): BucketFailure =>
   new BucketFailure(`the server sent ${what}, which is not an S3 response: check AWS_ENDPOINT_URL and any proxy`, details);
 
-/** For `catch`: null if the object or upload does not exist; any other failure is thrown again. */
+/** A `catch` handler that returns null if the object or upload does not exist, and rethrows any other failure. */
 export function unlessNotFound(failure: unknown): null {
   if (failure instanceof BucketFailure && failure.isNotFound) return null;
   throw failure;

@@ -23,7 +23,7 @@ export interface BucketSettings {
 const DEFAULT_REGION = 'us-east-1';
 export const REGION = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/i;
 
-/** Reads `process.env`, as the SDK does. @throws an Error that names the variable that is missing or invalid */
+/** Reads `process.env`, as the SDK does. Throws an Error that names a missing or invalid variable. */
 export async function bucketSettings(): Promise<BucketSettings> {
   const endpoint =
     matching(['AWS_ENDPOINT_URL_S3', 'AWS_ENDPOINT_URL'], isHttpUrl, 'a URL such as https://s3.example')?.replace(/\/+$/, '') ??
@@ -59,7 +59,7 @@ function staticCredentials(): StaticCredentials | null {
   return { accessKeyId, secretAccessKey, ...(sessionToken !== undefined && { sessionToken }) };
 }
 
-/** The value of the first variable that is set. */
+/** Returns the value of the first variable that is set. */
 function matching(names: readonly string[], isValid: (text: string) => boolean, expected: string): string | undefined {
   for (const name of names) {
     const value = variable(name);
@@ -70,7 +70,7 @@ function matching(names: readonly string[], isValid: (text: string) => boolean, 
   return undefined;
 }
 
-/** Trimmed, because a secret that was created from a file often ends in a newline. The error omits the value. */
+/** Trims the value, because a secret that was created from a file often ends in a newline. The error omits the value. */
 function variable(name: string): string | undefined {
   const value = process.env[name]?.trim();
   if (value && /\p{Cc}/u.test(value)) throw new Error(`${name} contains a line break or another control character`);

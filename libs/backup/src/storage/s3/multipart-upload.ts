@@ -15,19 +15,22 @@ export type Metadata = Readonly<Record<string, string>>;
 
 export interface Parts {
   readonly count: number;
-  /** @param index from 0 */
+  /** Reads a part by its zero-based index. */
   read(index: number): Promise<Uint8Array>;
 }
 
-/** Each needs the memory of a part. */
+/** Each concurrent transfer holds one part in memory. */
 export const PARTS_AT_ONCE = 3;
-/** Some servers are silent while they join the parts. */
+/** The stall timeout multiplier for completing an upload. Some servers send nothing while they join the parts. */
 const COMPLETION_PATIENCE = 6;
 
 /** A bucket with Object Lock rejects uploads without a Content-MD5 header. */
 export const contentMd5 = (bytes: Uint8Array): string => createHash('md5').update(bytes).digest('base64');
 
-/** The caller must check what is stored afterwards, since a lost upload looks like one that an earlier attempt completed. */
+/**
+ * Uploads the parts. The caller must then check the stored object, because a lost upload is indistinguishable from one that an
+ * earlier attempt completed.
+ */
 export async function uploadParts(connection: BucketConnection, key: string, parts: Parts, metadata: Metadata): Promise<void> {
   const object = { Bucket: connection.bucket, Key: key };
   const start = new CreateMultipartUploadCommand({ ...object, Metadata: metadata });
@@ -52,11 +55,11 @@ export async function uploadParts(connection: BucketConnection, key: string, par
     await abort(connection, key, UploadId).catch(() => {});
     throw error;
   }
-  // Not before: overlapping runs would abort each other's uploads, and none might ever finish.
+  // This comes last, because overlapping runs would otherwise abort each other's uploads, and none might ever finish.
   await abortUnfinished(connection, key);
 }
 
-/** Removes what an interrupted run has left, where the server allows it. A lifecycle rule removes the rest. */
+/** Aborts the uploads of interrupted runs, if the server allows it. Otherwise, a lifecycle rule must remove them. */
 async function abortUnfinished(connection: BucketConnection, key: string): Promise<void> {
   try {
     const command = new ListMultipartUploadsCommand({ Bucket: connection.bucket, Prefix: key });

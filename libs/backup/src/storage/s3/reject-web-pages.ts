@@ -40,7 +40,7 @@ export function rejectWebPages(client: S3Client): void {
   );
 }
 
-/** The content type alone proves nothing: some S3 servers send text/html with everything. */
+/** The content type alone is not enough, because some S3 servers declare every response as text/html. */
 function isWebPage({ headers }: RawResponse, start: string): boolean {
   const isDeclared = headers['content-type']?.startsWith('text/html') === true && headers['etag'] === undefined;
   return HTML.test(start) || (isDeclared && start.trim() !== '' && !/^\s*<(\?xml|[A-Z][a-z])/.test(start));

@@ -42,7 +42,7 @@ export class SdkBucket {
     return new SdkBucket(connection);
   }
 
-  /** The sizes in bytes of all objects whose keys begin with a prefix, by key. */
+  /** Returns the size in bytes of each object whose key starts with `prefix`. */
   async list(prefix: string): Promise<Map<string, number>> {
     const sizes = new Map<string, number>();
     for (let token: string | undefined; ;) {
@@ -58,14 +58,14 @@ export class SdkBucket {
     }
   }
 
-  /** Null if there is no such object. */
+  /** Returns null if the object does not exist. */
   async head(key: string): Promise<ObjectHead | null> {
     const command = new HeadObjectCommand(this.#object(key));
     const found = await this.connection.send(`HEAD ${key}`, (client) => client.send(command)).catch(unlessNotFound);
     return found && { sizeBytes: found.ContentLength, metadata: found.Metadata ?? {} };
   }
 
-  /** Null if there is no such object. @param range as in the Range header; default: the whole object */
+  /** Returns null if the object does not exist. `range` is a Range header, and defaults to the whole object. */
   get(key: string, range?: string): Promise<Buffer | null> {
     const command = new GetObjectCommand({ ...this.#object(key), Range: range });
     return this.connection
@@ -78,7 +78,7 @@ export class SdkBucket {
     return this.#put(key, bytes, {});
   }
 
-  /** Creates an object. @returns false if it exists with other content */
+  /** Creates an object. Returns false if it already exists with different content. */
   async create(key: string, bytes: Uint8Array): Promise<boolean> {
     if (this.#hasConditionalWrites) {
       try {
@@ -104,10 +104,7 @@ export class SdkBucket {
     await this.connection.send(`DELETE ${key}`, (client) => client.send(command)).catch(unlessNotFound);
   }
 
-  /**
-   * Stores a file atomically.
-   * @param metadata stored with the object
-   */
+  /** Stores a file atomically. */
   async upload(key: string, file: string, metadata: Metadata = {}, leastPartBytes: number = PART_BYTES): Promise<void> {
     const source = await open(file, 'r');
     try {
@@ -131,7 +128,7 @@ export class SdkBucket {
     }
   }
 
-  /** Copies an object into a file, in parts. @param sizeBytes of the object, as listed */
+  /** Downloads an object of a known size into a file, in parts. */
   async download(key: string, sizeBytes: number, file: string, partBytes: number = PART_BYTES): Promise<void> {
     const target = await open(file, 'w', 0o600);
     try {
@@ -159,7 +156,7 @@ export class SdkBucket {
   ): Promise<void> {
     const command = new PutObjectCommand({ ...this.#object(key), ...options, Body: bytes, ContentMD5: contentMd5(bytes) });
     const { ETag } = await this.connection.send(`PUT ${key}`, (client) => client.send(command), patienceFor(bytes));
-    // Any web server can respond with 200. Without the ETag of S3, only the object itself proves that it was stored.
+    // Any web server can respond with 200. Without an ETag, only reading the object back proves that it was stored.
     if (ETag === undefined && (await this.get(key))?.equals(bytes) !== true) {
       throw notS3(`a success status without storing ${key}`);
     }
