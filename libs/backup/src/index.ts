@@ -1,12 +1,5 @@
-export {
-  backupMetrics,
-  type BackupReport,
-  BACKUPS_FILE,
-  isBehind,
-  readReport,
-  reportLines,
-  writeReport,
-} from './create/backup-report.js';
+export { backupMetrics, BACKUPS_FILE, isBehind, readReport, reportLines, writeReport } from './create/backup-report.js';
+export type { BackupReport } from './create/backup-report.js';
 export { runBackup } from './create/run-backup.js';
 export { Backup, readSecret } from './format/backup.js';
 export { type BackupSource, openBackup } from './restore/choose-restore-point.js';

@@ -67,12 +67,8 @@ export function makeCertificates(wanted: CertificatesWanted): MadeCertificate[] 
       writeIfOther(path.join(own, 'tls.crt'), certificate);
     }
     const { validToDate: validUntil } = certificateIn(own)!;
-    made.push({
-      process: `${process.role}/${process.name}`,
-      directory: own,
-      validUntil,
-      change: isKept ? 'kept' : existing === null ? 'made' : 'renewed',
-    });
+    const change = isKept ? 'kept' : existing === null ? 'made' : 'renewed';
+    made.push({ process: `${process.role}/${process.name}`, directory: own, validUntil, change });
   }
   return made;
 }
@@ -131,11 +127,10 @@ function certificateIn(directory: string): X509Certificate | null {
 /** Whether the certificate was issued while the clock was ahead, so that no peer accepts it yet. */
 const isFromFuture = ({ validFromDate }: X509Certificate, nowMs: number): boolean => validFromDate.getTime() > nowMs;
 
-const isDue = (certificate: X509Certificate, nowMs: number): boolean =>
-  isFromFuture(certificate, nowMs) || expiresSoon(certificate, nowMs);
-
-const expiresSoon = ({ validFromDate, validToDate }: X509Certificate, nowMs: number): boolean =>
-  validToDate.getTime() - nowMs <= (validToDate.getTime() - validFromDate.getTime()) / 3;
+function isDue(certificate: X509Certificate, nowMs: number): boolean {
+  const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  return isFromFuture(certificate, nowMs) || toMs - nowMs <= (toMs - fromMs) / 3;
+}
 
 /** Replaces a file atomically. A reader that finds a mismatched key and certificate tries again. */
 function writeIfOther(file: string, text: string): void {

@@ -1,12 +1,14 @@
 import { Command, Option } from '@commander-js/extra-typings';
 import { restoreLists, restoreStore, type RestoreScope } from '@app/backup';
 import { ID_PATTERN } from '@app/contracts';
-import { storeConfiguration } from '@app/environment';
+import { startConfiguration, storeConfiguration } from '@app/environment';
 import { restoreCluster } from '@app/local-cluster';
 import { commandTo, UsageError } from '@app/terminal';
 import type { Context } from '../context.js';
 import { dataOption } from '../options.js';
 import { atOption, clusterOf, fromOption, keyFileOf, keyFileOption, readTable, timeOf } from './backup-options.js';
+
+const NOT_WITH_UNDO = ['user', 'table', 'at'];
 
 export const restore = (context: Context) =>
   new Command('restore')
@@ -18,18 +20,10 @@ export const restore = (context: Context) =>
     .addOption(fromOption())
     .addOption(atOption())
     .addOption(keyFileOption())
-    .addOption(
-      new Option('--user <user>', 'put back the items that the lists of this user had').argParser(readUser).conflicts('table'),
-    )
+    .addOption(new Option('--user <user>', "put back the items of this user's lists").argParser(readUser).conflicts('table'))
     .option('--table <table>', 'replay the adds and removals that this table has lost', readTable)
     .option('--with-removed', 'with --table: put back every item that the table had, even if it was removed since')
-    .addOption(
-      new Option('--undo-removals <times...>', 'put back the items that were removed between two times').conflicts([
-        'user',
-        'table',
-        'at',
-      ]),
-    )
+    .addOption(new Option('--undo-removals <times...>', 'put back the items removed between two times').conflicts(NOT_WITH_UNDO))
     .option('--dry-run', 'list the changes to a running cluster without making them')
     .addOption(dataOption())
     .option('--zones <n>', 'zones of a new local cluster, 1 to 9 (default: as in the backup)')
@@ -51,15 +45,11 @@ export const restore = (context: Context) =>
       if (scope) return restoreLists(connection, { ...source, scope, isDryRun: dryRun }, output);
       if (dataDirectory === null) return restoreStore(source, storeConfiguration(environment), output);
 
-      const zones = countOf('--zones', options.zones ?? (environment['TRIPTYCH_ZONES'] || undefined));
-      const nodesPerZone = countOf(
-        '--nodes-per-zone',
-        options.nodesPerZone ?? (environment['TRIPTYCH_NODES_PER_ZONE'] || undefined),
-      );
-      await restoreCluster(
-        { ...source, dataDirectory, layout: { ...(zones && { zones }), ...(nodesPerZone && { nodesPerZone }) } },
-        output,
-      );
+      const { TRIPTYCH_ZONES, TRIPTYCH_NODES_PER_ZONE } = environment;
+      const given = { zones: options.zones, 'nodes-per-zone': options.nodesPerZone };
+      const { zones, nodesPerZone, isGiven } = startConfiguration(given, { TRIPTYCH_ZONES, TRIPTYCH_NODES_PER_ZONE });
+      const layout = { ...(isGiven.zones && { zones }), ...(isGiven.nodesPerZone && { nodesPerZone }) };
+      await restoreCluster({ ...source, dataDirectory, layout }, output);
       const flags =
         data === undefined ? [] : ['--data', /^[\w./-]+$/.test(data) ? data : `'${dataDirectory.replaceAll("'", "'\\''")}'`];
       output.print(`The cluster is restored. Start it with: ${commandTo('start', ...flags)}`);
@@ -76,10 +66,4 @@ function removalsBetween(times: readonly string[]): RestoreScope {
 function readUser(text: string): string {
   if (ID_PATTERN.test(text)) return text;
   throw new UsageError(`--user is ${JSON.stringify(text)}: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -`);
-}
-
-function countOf(option: string, text: string | undefined): number | undefined {
-  if (text === undefined) return undefined;
-  if (/^[1-9]$/.test(text)) return Number(text);
-  throw new UsageError(`${option} is ${JSON.stringify(text)}: expected a whole number from 1 to 9`);
 }

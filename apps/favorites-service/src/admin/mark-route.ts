@@ -1,5 +1,6 @@
 /**
- * The admin calls that `triptych backup` makes to a local cluster. They mirror libs/store/src/core/backup/backup-messages.ts.
+ * The admin calls with which earlier releases back up a local cluster. They mirror
+ * libs/store/src/core/backup/backup-messages.ts.
  *
  *     GET  /admin/backup-standing   ->  {"isComplete": true, "epoch": 2, "phase": "stable", "members": [...], ...}
  *     POST /admin/marks             {"id": "5f1c...", "sentAtMs": 1789000000000}
@@ -21,13 +22,14 @@ const Request = z.strictObject({
 });
 
 export function markRoutes(running: MarkedNode): AdminRoute[] {
-  const post = (path: string, handle: AdminRoute<Mark>['handle']): AdminRoute =>
-    ({ method: 'POST', path, body: Request, handle }) as AdminRoute;
   return [
     { method: 'GET', path: 'backup-standing', handle: () => backupStanding(running.node) },
-    post('marks', (mark) => firstValueFrom(answerMark(running, mark))),
-    post('completed-marks', ({ sentAtMs }) =>
-      firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({})))),
-    ),
+    { method: 'POST', path: 'marks', body: Request, handle: (mark: Mark) => firstValueFrom(answerMark(running, mark)) },
+    {
+      method: 'POST',
+      path: 'completed-marks',
+      body: Request,
+      handle: ({ sentAtMs }: Mark) => firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({})))),
+    },
   ];
 }

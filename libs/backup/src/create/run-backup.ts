@@ -22,7 +22,7 @@ export async function runBackup(
   const { to, everyMs } = request;
   const { dataDirectory } = connection;
   let state: BackupState = { coveredMs: null, withinMs: everyMs, failure: null };
-  let published: BackupReport = {};
+  let published: BackupReport = {}; // Empty until the first run ends, so that a long first run raises no alert.
   const report = (change: Partial<BackupState>): BackupState => {
     state = { ...state, ...change };
     published = { [to]: state };

@@ -20,8 +20,7 @@ import type { ChainPart, RestorePoint } from './restore-point.js';
 import { INDEX_FOLDER, RestorePointFiles } from './restore-point-files.js';
 import { foldersOf, replacedFolders, unusedFolders } from './retention.js';
 import { digitsOf, fileOf, readNumbered, runOf, type DamagedPoint, type NumberedPoint } from './read-restore-points.js';
-import { isBucket } from '../storage/bucket-location.js';
-import { storageAt } from '../storage/storage-at.js';
+import { isBucket, storageAt } from '../storage/storage-at.js';
 
 const SECRET_FILE = 'cluster.secret';
 const KEY_ID_FILE = 'key-000000';
@@ -64,11 +63,8 @@ export class Backup {
 
   /** @throws CommandError if the backup is in use, needs a different key, belongs to another cluster, or cannot be written */
   static async open({ to, clusterId, keyFile, warn }: BackupOptions): Promise<Backup> {
-    if (isBucket(to) && keyFile === null) {
-      throw new CommandError(
-        `a backup in a bucket is always encrypted: add --key-file FILE (a new key is created if the file does not exist)`,
-      );
-    }
+    if (isBucket(to) && keyFile === null)
+      throw new CommandError('a backup in a bucket is always encrypted: add --key-file FILE, which is created if necessary');
     if (keyFile !== null && !isBucket(to) && !path.relative(to, keyFile).startsWith('..')) {
       throw new CommandError(`${keyFile} is inside the backup: keep the key elsewhere, or anyone with the backup can decrypt it`);
     }
@@ -76,26 +72,19 @@ export class Backup {
     try {
       const files = await RestorePointFiles.find(storage);
       const isNew = files.numbers.length === 0;
-      const cipher = keyFile === null ? null : isNew ? readOrCreateKey(keyFile, warn) : readKey(keyFile);
+      const cipher = keyFile === null ? null : await (isNew ? readOrCreateKey(keyFile, warn) : readKey(keyFile));
       if (isNew && cipher !== null) await claim(storage, cipher);
       const backup = new Backup(storage, cipher, files);
       const damaged = await backup.#readBackUntil(() => true, Infinity);
       if (backup.points.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
       for (const { damage } of damaged) warn(`${damage.message}; skipping this restore point`);
-      backup.#requireCluster(clusterId);
-      return backup;
+      const other = backup.points.find((point) => point.clusterId !== clusterId)?.clusterId;
+      if (other === undefined) return backup;
+      throw new CommandError(`${to} is a backup of another cluster (${other}): choose another location with --to`);
     } catch (error) {
       storage.close();
       throw error;
     }
-  }
-
-  #requireCluster(clusterId: string): void {
-    const other = this.points.find((point) => point.clusterId !== clusterId);
-    if (other !== undefined)
-      throw new CommandError(
-        `${this.location} is a backup of another cluster (${other.clusterId}): choose another location with --to`,
-      );
   }
 
   get location(): string {

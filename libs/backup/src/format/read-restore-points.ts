@@ -33,39 +33,18 @@ export const digitsOf = (number: number): string => String(number).padStart(6, '
 export const fileOf = (number: number): string => `moment-${digitsOf(number)}.json`;
 
 /** Returns the index of the oldest valid restore point. Earlier ones were left by an interrupted pruning. */
-export const oldestIn = (all: readonly NumberedPoint[]): number =>
-  Math.max(
-    0,
-    all.findLastIndex(({ point }) => point.isOldest),
-  );
+export function oldestIn(all: readonly NumberedPoint[]): number {
+  const index = all.findLastIndex(({ point }) => point.isOldest);
+  return Math.max(0, index);
+}
 
-/**
- * Lists the numbers of all restore points, in ascending order.
- * @throws CommandError if the backup cannot be listed
- */
+/** Lists the numbers of all restore points, in ascending order. Throws a CommandError if the backup cannot be listed. */
 export async function listPointNumbers(backup: BackupReader): Promise<number[]> {
   const files = await orFail(backup.location, () => backup.list('moment-'));
   return [...files.keys()]
     .flatMap((name) => POINT_FILE.exec(name)?.[1] ?? [])
     .map(Number)
     .sort((a, b) => a - b);
-}
-
-/**
- * Reads all valid restore points, oldest first.
- * @param cipher null for a backup that is not encrypted
- * @param onDamaged called for each unreadable restore point; `isLast` is true if no later one is readable
- * @throws CommandError if all restore points are damaged, or for the same reasons as `readNumbered`
- */
-export async function readRestorePoints(
-  backup: BackupReader,
-  cipher: ArchiveCipher | null,
-  onDamaged: (one: DamagedPoint, isLast: boolean) => void = () => {},
-): Promise<RestorePoint[]> {
-  const { all, damaged } = await readNumbered(backup, cipher, await listPointNumbers(backup));
-  if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
-  for (const one of damaged) onDamaged(one, one.number > all.at(-1)!.number);
-  return (await withLostFiles(backup, cipher, all, damaged)).slice(oldestIn(all)).map(({ point }) => point);
 }
 
 /**
@@ -81,29 +60,20 @@ export async function readNumbered(
   const damaged: DamagedPoint[] = [];
   for (let i = 0; i < numbers.length; i += READS_AT_ONCE) {
     await nextTurn(); // Lets signal handlers run.
-    const some = numbers.slice(i, i + READS_AT_ONCE).map(async (number) => {
-      const file = `${backup.location}/${fileOf(number)}`;
-      const bytes = await orFail(file, () => backup.read(fileOf(number)));
-      // A concurrent run may have pruned the file.
-      return bytes === null ? null : { number, found: decodedOrDamage(file, Buffer.from(bytes).toString(), cipher) };
-    });
-    for (const read of await Promise.all(some)) {
-      if (read === null) continue;
-      const { number, found } = read;
-      if (found instanceof RestorePointDamaged) damaged.push({ number, damage: found });
-      else all.push({ number, point: found });
+    const some = numbers.slice(i, i + READS_AT_ONCE).map((number) => ({ number, file: `${backup.location}/${fileOf(number)}` }));
+    const contents = await Promise.all(some.map(({ number, file }) => orFail(file, () => backup.read(fileOf(number)))));
+    for (const [index, { number, file }] of some.entries()) {
+      const bytes = contents[index];
+      try {
+        // A concurrent run may have pruned the file.
+        if (bytes) all.push({ number, point: decodeRestorePoint(file, Buffer.from(bytes).toString(), cipher) });
+      } catch (error) {
+        if (!(error instanceof RestorePointDamaged)) throw error;
+        damaged.push({ number, damage: error });
+      }
     }
   }
   return { all, damaged };
-}
-
-function decodedOrDamage(file: string, text: string, cipher: ArchiveCipher | null): RestorePoint | RestorePointDamaged {
-  try {
-    return decodeRestorePoint(file, text, cipher);
-  } catch (error) {
-    if (error instanceof RestorePointDamaged) return error;
-    throw error;
-  }
 }
 
 /** Adds to each chain the files that damaged restore points had listed. */

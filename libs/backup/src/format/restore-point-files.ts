@@ -23,7 +23,8 @@ const rangeSchema = z.object({ first: z.int().min(1), last: z.int().min(1) });
 export class RestorePointFiles {
   private constructor(
     private readonly storage: BackupStorage,
-    private numbersNow: readonly number[],
+    /** In ascending order. The file for a number may have been deleted by hand. */
+    public numbers: readonly number[],
     private isIndexed: boolean,
   ) {}
 
@@ -31,11 +32,6 @@ export class RestorePointFiles {
   static async find(storage: BackupStorage): Promise<RestorePointFiles> {
     const indexed = await orFail(storage.location, () => indexedNumbers(storage));
     return new RestorePointFiles(storage, indexed ?? (await listPointNumbers(storage)), indexed !== null);
-  }
-
-  /** In ascending order. The file for a number may have been deleted by hand. */
-  get numbers(): readonly number[] {
-    return this.numbersNow;
   }
 
   get nextNumber(): number {
@@ -57,7 +53,7 @@ export class RestorePointFiles {
   }
 
   async #change(numbers: readonly number[]): Promise<void> {
-    this.numbersNow = numbers;
+    this.numbers = numbers;
     this.isIndexed ||= numbers.length >= INDEXED_MIN;
     if (!this.isIndexed) return;
     try {

@@ -96,53 +96,39 @@ export function missingReplicas(ring: { readonly members: readonly RingMember[];
  * @throws RestorePointDamaged, or CommandError if the file does not match the key or has a newer format
  */
 export function decodeRestorePoint(file: string, text: string, cipher: ArchiveCipher | null): RestorePoint {
-  const content = jsonIn(file, text);
+  const content: unknown = decoded(file, () => JSON.parse(text));
   const { format } = (content ?? {}) as { format?: unknown };
+  const backup = path.dirname(file);
   if (typeof format === 'number' && format > ENCRYPTED_FORMAT) {
-    throw new CommandError(
-      `${file} was written by a newer release (format ${format}; this release reads ${ENCRYPTED_FORMAT}): use that release`,
-    );
+    const formats = `format ${format}; this release reads ${ENCRYPTED_FORMAT}`;
+    throw new CommandError(`${file} was written by a newer release (${formats}): use that release`);
   }
-  if (format === ENCRYPTED_FORMAT)
-    return parsed(restorePointSchema, file, decrypted(file, parsed(encryptedSchema, file, content), cipher));
-  // Accepting plaintext would let someone without the key replace the lists.
-  if (cipher !== null)
-    throw new CommandError(
-      `${path.dirname(file)} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`,
-    );
-  return parsed(restorePointSchema, file, content);
-}
-
-function decrypted(file: string, { key, moment }: z.infer<typeof encryptedSchema>, cipher: ArchiveCipher | null): unknown {
-  const directory = path.dirname(file);
-  if (cipher === null) throw new CommandError(`${directory} is encrypted: specify its key with --key-file`);
+  if (format !== ENCRYPTED_FORMAT) {
+    if (cipher === null) return decoded(file, () => restorePointSchema.parse(content));
+    // Accepting plaintext would let someone without the key replace the lists.
+    throw new CommandError(`${backup} is not encrypted: omit --key-file and TRIPTYCH_BACKUP_KEY, or choose another location`);
+  }
+  const { key, moment } = decoded(file, () => encryptedSchema.parse(content));
+  if (cipher === null) throw new CommandError(`${backup} is encrypted: specify its key with --key-file`);
   if (cipher.id !== key)
     throw new CommandError(
-      `${directory} is encrypted with a different key (${key}, not ${cipher.id}): specify the right key with --key-file`,
+      `${backup} is encrypted with a different key (${key}, not ${cipher.id}): specify the right key with --key-file`,
     );
-  return jsonIn(file, decryptedText(file, cipher, Buffer.from(moment, 'base64')));
+  const plain = () => Buffer.from(cipher.decryptWhole(path.basename(file), Buffer.from(moment, 'base64')));
+  return decoded(file, () => restorePointSchema.parse(JSON.parse(plain().toString())));
 }
 
-function decryptedText(file: string, cipher: ArchiveCipher, bytes: Uint8Array): string {
+/** Reports any error from `decode` as damage. */
+function decoded<T>(file: string, decode: () => T): T {
   try {
-    return Buffer.from(cipher.decryptWhole(path.basename(file), bytes)).toString();
+    return decode();
   } catch (error) {
-    throw new RestorePointDamaged(`${file} is damaged: ${(error as Error).message}`, { cause: error });
+    const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
+    const reason = issue ? `${issue.path.join('.')}: ${issue.message}` : (error as Error).message;
+    throw new RestorePointDamaged(`${file} is damaged: ${error instanceof SyntaxError ? 'it is not JSON' : reason}`, {
+      cause: error,
+    });
   }
-}
-
-function jsonIn(file: string, text: string): unknown {
-  try {
-    return JSON.parse(text) as unknown;
-  } catch {
-    throw new RestorePointDamaged(`${file} is damaged: it is not JSON`);
-  }
-}
-
-function parsed<T>(schema: z.ZodType<T>, file: string, content: unknown): T {
-  const { data, error } = schema.safeParse(content);
-  if (data !== undefined) return data;
-  throw new RestorePointDamaged(`${file} is damaged: ${error?.issues[0]?.path.join('.')}: ${error?.issues[0]?.message}`);
 }
 
 /** @param name the file name, to which the ciphertext is bound */

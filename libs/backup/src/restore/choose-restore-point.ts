@@ -9,7 +9,7 @@ import { CommandError } from '@app/terminal';
 import { readKey } from '../format/backup-key.js';
 import type { BackupReader } from '../storage/backup-storage.js';
 import { goesBackTo, missingReplicas, timeOf, type ChainPart, type RestorePoint } from '../format/restore-point.js';
-import { readRestorePoints } from '../format/read-restore-points.js';
+import { listPointNumbers, oldestIn, readNumbered, withLostFiles } from '../format/read-restore-points.js';
 import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
@@ -21,6 +21,7 @@ export interface Choice {
   readonly canLack: (folders: ReadonlySet<string>) => boolean;
 }
 
+type Pair = readonly [RestorePoint, RestorePoint | undefined];
 type ChainFiles = Pick<ArchivedChain, 'folder' | 'names'>;
 
 export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
@@ -58,14 +59,15 @@ export interface BackupSource {
  */
 export async function openBackup(source: BackupSource, warn: (line: string) => void): Promise<OpenedBackup> {
   const { backup, atMs, keyFile = null } = source;
-  const cipher = keyFile === null ? null : readKey(keyFile);
+  const cipher = keyFile === null ? null : await readKey(keyFile);
   const files = readerOf(backup);
-  const damaged: { readonly damage: Error; readonly isLast: boolean }[] = [];
-  const points = await readRestorePoints(files, cipher, ({ damage }, isLast) => damaged.push({ damage, isLast }));
+  const { all, damaged } = await readNumbered(files, cipher, await listPointNumbers(files));
+  if (all.length === 0 && damaged.length > 0) throw damaged[0]!.damage;
+  const points = (await withLostFiles(files, cipher, all, damaged)).slice(oldestIn(all)).map(({ point }) => point);
   const lastMs = points.at(-1)?.mark.sentAtMs ?? 0;
-  for (const { damage, isLast } of damaged) {
+  for (const { damage, number } of damaged) {
     // The time of a damaged restore point is unknown, so it may be the requested one.
-    if (isLast && (atMs === null || atMs > lastMs)) {
+    if (number > all.at(-1)!.number && (atMs === null || atMs > lastMs)) {
       const advice = `The latest readable restore point is ${timeOf(lastMs)}: select it with --at`;
       throw new CommandError(`${damage.message}. ${advice}`, { cause: damage });
     }
@@ -79,7 +81,7 @@ export async function openBackup(source: BackupSource, warn: (line: string) => v
     if (!canLack(lost)) throw damage;
     warn(`skipping ${folder}, because other nodes have the same lists: ${damage.message}`);
   };
-  await checkFiles(files, chains, { points, cipher, leaveOut });
+  await checkFiles(chains, { files, points, cipher, leaveOut });
   const place: OpenedBackup['place'] = (chain, scratch) => ({ ...placed(files, chain, scratch), cipher });
   const chainsIn = (scratch: string): ArchivedChain[] =>
     chains.filter(({ folder }) => !lost.has(folder)).map((chain) => place(chain, scratch));
@@ -130,25 +132,22 @@ function whole(points: readonly RestorePoint[], point: RestorePoint): Choice {
 
 /** Like `chooseRestorePoint`, for a time between two restore points. */
 function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): Choice {
-  const [pair, ...morePairs] = pairsAround(points, atMs);
-  if (pair === undefined) {
+  const timeAt = ({ mark }: RestorePoint): string => timeOf(mark.sentAtMs);
+  const periodOf = ([from, to]: Pair): string => (to ? `between ${timeAt(from)} and ${timeAt(to)}` : `after ${timeAt(from)}`);
+  const pairs = pairsAround(points, atMs);
+  if (pairs.length === 0)
     throw new CommandError(
-      `the earliest restore point in ${backup} is ${timeOf(points[0]!.mark.sentAtMs)}: ` +
-        'choose that time or a later one with --at',
+      `the earliest restore point in ${backup} is ${timeAt(points[0]!)}: choose that or a later time with --at`,
     );
+  if (pairs.length > 1) {
+    const ambiguity = `the clock of the backup host went backwards, so ${timeOf(atMs)} can be ${pairs.map(periodOf).join(', or ')}`;
+    throw new CommandError(`${ambiguity}: choose one of these restore points with --at`);
   }
-  if (morePairs.length > 0) {
-    const names = [pair, ...morePairs].map(([from, to]) =>
-      to === undefined
-        ? `after ${timeOf(from.mark.sentAtMs)}`
-        : `between ${timeOf(from.mark.sentAtMs)} and ${timeOf(to.mark.sentAtMs)}`,
-    );
-    throw new CommandError(
-      `the clock of the backup host went backwards, so ${timeOf(atMs)} can be ${names.join(', or ')}: choose one of these restore points with --at`,
-    );
+  const [point, next] = pairs[0]!;
+  if (next === undefined) {
+    const range = `${backup} can be restored up to ${timeAt(point)}, but not to ${timeOf(atMs)}`;
+    throw new CommandError(`${range}: choose an earlier time, or run a backup first`);
   }
-  const [point, next] = pair;
-  if (next === undefined) throw afterLast(backup, point.mark.sentAtMs, atMs);
 
   const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(point, part.node)));
   const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(point, node)?.isComplete === true;
@@ -166,9 +165,7 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): C
       : withoutFolders(next, wereUp)(new Set())
         ? 'nodes trimmed their logs before they were backed up (back up more often)'
         : 'too few nodes stayed available and up to date';
-    throw new CommandError(
-      `between ${timeOf(point.mark.sentAtMs)} and ${timeOf(next.mark.sentAtMs)}, ${why}: choose one of these two times with --at`,
-    );
+    throw new CommandError(`${periodOf([point, next])}, ${why}: choose one of these two times with --at`);
   }
   const cut = { after: point.mark, before: next.mark, atMs };
   const cutChains = chainsAt(points, next)
@@ -177,11 +174,6 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): C
   const others = chainsAt(points, point).filter(({ folder }) => !cuttable.some(({ node }) => nodeOf(points, folder) === node));
   return { point, atMs, chains: [...cutChains, ...others], canLack };
 }
-
-const afterLast = (backup: string, lastMs: number, atMs: number): CommandError =>
-  new CommandError(
-    `${backup} can be restored up to ${timeOf(lastMs)}, but not to ${timeOf(atMs)}: choose an earlier time, or run a backup first`,
-  );
 
 /** @param complete the nodes that had all their acknowledged writes at that time */
 function withoutFolders(point: RestorePoint, complete: readonly ChainPart[]): Choice['canLack'] {
@@ -201,7 +193,7 @@ function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | 
  * are several pairs if the clock went backwards. How far it had advanced by then is unknown, but at most to the next restore
  * point that is later than the first of the pair.
  */
-function pairsAround(points: readonly RestorePoint[], atMs: number): (readonly [RestorePoint, RestorePoint | undefined])[] {
+function pairsAround(points: readonly RestorePoint[], atMs: number): Pair[] {
   const timeAt = (index: number): number => points[index]?.mark.sentAtMs ?? Infinity;
   return points.flatMap((point, index) => {
     const [fromMs, toMs] = [timeAt(index), timeAt(index + 1)];
@@ -224,16 +216,9 @@ export function chainsAt(points: readonly RestorePoint[], at: RestorePoint): Arc
   });
 }
 
-interface Expected extends Pick<OpenedBackup, 'cipher' | 'leaveOut'> {
-  readonly points: readonly RestorePoint[];
-}
-
 /** Detects missing and truncated files before a long restore starts. Their content is verified when they are read. */
-async function checkFiles(
-  files: BackupReader,
-  chains: readonly ArchivedChain[],
-  { points, cipher, leaveOut }: Expected,
-): Promise<void> {
+async function checkFiles(chains: readonly ArchivedChain[], backup: Omit<OpenedBackup, keyof Choice | 'chainsIn' | 'place'>) {
+  const { files, points, cipher, leaveOut } = backup;
   const storedBytes = (sizeBytes: number): number => cipher?.storedBytes(sizeBytes) ?? sizeBytes;
   const sizes = new Map(
     points.flatMap(({ nodes }) =>

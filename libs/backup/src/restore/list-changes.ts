@@ -32,23 +32,18 @@ export type Rows<Row> = Generator<Row> | AsyncGenerator<Row>;
 /** The changes of one restore. A dry run prints each change instead of making it. */
 export class ListChanges {
   readonly #counts = { 'put back': 0, remove: 0, lists: 0 };
-  #fullLists = 0;
+  /** The number of lists that had no room for all their items. */
+  fullLists = 0;
 
   constructor(
     private readonly isDryRun: boolean,
     private readonly output: Output,
   ) {}
 
-  /** The number of lists that had no room for all their items. */
-  get fullLists(): number {
-    return this.#fullLists;
-  }
-
   get isEmpty(): boolean {
-    return this.#counts.lists === 0 && this.#fullLists === 0;
+    return this.#counts.lists === 0 && this.fullLists === 0;
   }
 
-  /** A summary of the changes so far. */
   get summary(): string {
     const { 'put back': items, remove: removed, lists } = this.#counts;
     const what = `${this.isDryRun ? 'would be ' : ''}put back${removed === 0 ? '' : ` and ${removed} removed`}`;
@@ -69,7 +64,7 @@ export class ListChanges {
           await change(row, { isDryRun: this.isDryRun, onChange: this.#counterOfOneList(), warn: this.output.warn });
         } catch (error) {
           if (!(error instanceof TriptychError && HAS_NO_ROOM.has(error.code))) throw error;
-          this.#fullLists++;
+          this.fullLists++;
           this.output.warn(`${row.key.table} of ${row.key.row}: could not restore all items: ${error.message}`);
         }
       }

@@ -49,7 +49,7 @@ export async function withRemovals(
 
 /** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
 async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, output: Output): Promise<void> {
-  const [files, cipher] = [readerOf(backup), keyFile ? readKey(keyFile) : null];
+  const [files, cipher] = [readerOf(backup), keyFile ? await readKey(keyFile) : null];
   const readLast = async (): Promise<RestorePoint | undefined> =>
     (await readNumbered(files, cipher, (await pointNumbersOf(files)).slice(-1))).all[0]?.point;
   const isLacking = (last: RestorePoint | undefined): boolean => last !== undefined && last.mark.sentAtMs < toMs;

@@ -48,6 +48,21 @@ async function publishLargeFile(): Promise<void> {
 
 const stored = (name: string): Buffer | undefined => server.objects.get(`b/${name}`)?.bytes;
 
+it('a location names a bucket and a prefix', async () => {
+  for (const location of ['s3://films//a/b/', 's3://films']) {
+    const other = await storageAt(location);
+    await other.write('file', bytes).finally(() => other.close());
+  }
+  expect([...server.objects.keys()]).toEqual(['a/b/file', 'file']);
+});
+
+it.each(['s3://', 's3:///films', 's3://UPPER/x', 's3://films/../x', 's3://host:9000/films'])(
+  '%s is rejected',
+  async (location) => {
+    await expect(storageAt(location)).rejects.toThrow('expected s3://BUCKET/PREFIX');
+  },
+);
+
 describe('a backup in a bucket', { timeout: 20_000 }, () => {
   it('retries a stalled upload within seconds, and says so', async () => {
     expect(RETRY_POLICY.silenceMs).toBeLessThanOrEqual(5_000);

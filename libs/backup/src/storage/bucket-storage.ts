@@ -6,11 +6,12 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { isSystemFile } from '@app/contracts';
+import { CommandError } from '@app/terminal';
 import { BackupBusy, type BackupStorage } from './backup-storage.js';
-import { bucketPlace } from './bucket-location.js';
 import { eachAtMost } from './each-at-most.js';
 import type { SdkBucket } from './s3/sdk-bucket.js';
 
+const LOCATION = /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/(.*))?$/;
 const REQUESTS_AT_ONCE = 16;
 /** For a smaller file, uploading it again is cheaper than checking whether it is already stored. */
 const LARGE_BYTES = 1024 * 1024;
@@ -26,7 +27,12 @@ export class BucketStorage implements BackupStorage {
    * @throws CommandError if the location is not s3://BUCKET/PREFIX
    */
   constructor(readonly location: string) {
-    ({ bucket: this.#name, prefix: this.#prefix } = bucketPlace(location));
+    const [, name, prefix = ''] = LOCATION.exec(location) ?? [];
+    const folders = prefix.split('/').filter((folder) => folder !== '');
+    if (name === undefined || folders.includes('.') || folders.includes('..'))
+      throw new CommandError(`${location} is not a valid bucket location: expected s3://BUCKET/PREFIX`);
+    this.#name = name;
+    this.#prefix = folders.map((folder) => `${folder}/`).join('');
   }
 
   async list(prefix: string): Promise<ReadonlyMap<string, number>> {

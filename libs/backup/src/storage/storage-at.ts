@@ -1,9 +1,10 @@
 /** Selects the type of storage by the location of a backup. */
 import path from 'node:path';
 import type { BackupReader, BackupStorage } from './backup-storage.js';
-import { isBucket } from './bucket-location.js';
 import { BucketStorage } from './bucket-storage.js';
 import { DirectoryStorage } from './directory-storage.js';
+
+export const isBucket = (location: string): boolean => location.startsWith('s3://');
 
 /** @throws CommandError if the location starts with s3:// but names no bucket */
 export const readerOf = (location: string): BackupReader =>

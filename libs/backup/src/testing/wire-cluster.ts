@@ -54,7 +54,7 @@ export class WireCluster {
     return cluster;
   }
 
-  /** Reads ann's favorites from one node only. */
+  /** Creates a cluster without starting its nodes. */
   static async create(given: WireClusterOptions = {}): Promise<WireCluster> {
     const options = { clusterId: CLUSTER_ID, zones: ['a', 'b', 'c'], networkOf: () => tcpNetwork(), ...given };
     const port = await freePortBlock(HOST, options.zones.length);
@@ -101,9 +101,8 @@ export class WireCluster {
     await eventually('the checkpoint is complete', () => engine.stats().checkpoints > before, 30_000);
   }
 
-  remove(film: string): Promise<void> {
-    return this.write(film, { kind: 'remove' });
-  }
+  readonly remove = (film: string): Promise<void> => this.write(film, { kind: 'remove' });
+  readonly filmsOn = (node: string): Promise<string[]> => this.list('favorites', 'ann', node);
 
   /** Writes to ann's favorites by default. */
   async write(item: string, operation: Operation, row = { table: 'favorites', row: 'ann' }): Promise<void> {
@@ -112,14 +111,14 @@ export class WireCluster {
     await firstValueFrom(node.commit({ ...row, delta: delta! }, context()));
   }
 
-  /** Reads a row from a quorum. Each entry is `item`, or `item=value` if the item has a value. */
-  async list(table = 'favorites', row = 'ann'): Promise<string[]> {
-    const [{ node, context }] = this.nodes.values() as unknown as [RunningNode];
-    const { items } = await firstValueFrom(node.list({ table, row, limit: 100, level: 'QUORUM' }, context()));
+  /** Reads a row from a quorum, or from `only` that node. Each entry is `item`, or `item=value` if the item has a value. */
+  async list(table = 'favorites', row = 'ann', only?: string): Promise<string[]> {
+    const { node, context } = only === undefined ? [...this.nodes.values()][0]! : this.nodes.get(only)!;
+    const { items } = await firstValueFrom(node.list({ table, row, limit: 100, level: only ? 'ONE' : 'QUORUM' }, context()));
     return items.map(({ item, value }) => (value.length === 0 ? item : `${item}=${Buffer.from(value).toString()}`));
   }
 
-  /** Starts node c2 and has it join. It stops before it has fetched its rows, so the change stays open until it is started again. */
+  /** Makes node c2 join, and stops it before it has fetched its rows. The change remains open until c2 is started again. */
   async beginJoin(): Promise<void> {
     this.#joiner = memberOf('c2', 'c', await freePortBlock(HOST, 1));
     const change = { kind: 'join', member: this.#joiner } as const;
@@ -140,7 +139,7 @@ export class WireCluster {
     await eventually(`all nodes are in a ${phase} epoch`, isReached, 60_000);
   }
 
-  /** Replaces the data of all nodes, which must be stopped, with the lists of that time in the backup. */
+  /** Replaces the data of all nodes, which must be stopped, with the backup's lists as of `atMs`. */
   async restoreNodes(atMs: number): Promise<void> {
     const { chainsIn } = await openBackup({ backup: this.in('backup'), atMs }, this.output.warn);
     const nodes = this.members.map((member) => ({ member, directory: this.in(member.node) }));
@@ -156,13 +155,6 @@ export class WireCluster {
       TRIPTYCH_SEEDS: this.members.map(({ host, port }) => `${host}:${port}`).join(),
       ...(fs.existsSync(this.in('secret')) && { TRIPTYCH_SECRET_FILE: this.in('secret') }),
     };
-  }
-
-  /** What one node has of the list by itself. */
-  async filmsOn(node: string): Promise<string[]> {
-    const { node: store, context } = this.nodes.get(node)!;
-    const { items } = await firstValueFrom(store.list({ table: 'favorites', row: 'ann', limit: 100, level: 'ONE' }, context()));
-    return items.map(({ item }) => item);
   }
 
   backedUp(variables: Environment = {}): Promise<BackedUpCluster> {
