@@ -39,7 +39,9 @@ async function backupOf(
   const bytesOf = (number: number): Uint8Array => {
     const mark = { ...first.mark, sentAtMs: first.mark.sentAtMs - (count - number) * MINUTE_MS };
     const nodes = number === 1 ? first.nodes : withoutFiles;
-    return Buffer.from(JSON.stringify(change({ ...first, mark, nodes }, number)));
+    // Only the members of the restore points near either end are used, and validating the others would take seconds.
+    const members = number > 500 && number < count - 500 ? [] : first.members;
+    return Buffer.from(JSON.stringify(change({ ...first, mark, members, nodes }, number)));
   };
   const note = (bytes: number): void => void (work = { calls: work.calls + 1, bytes: work.bytes + bytes });
   work = { calls: 0, bytes: 0 };
