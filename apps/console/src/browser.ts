@@ -1,4 +1,4 @@
-/** The browser APIs that the page uses and Node lacks. TypeScript's `dom` library would make `document` known to every file. */
+/** Types for the browser APIs that the page uses. TypeScript's `dom` library would declare them for the server code too. */
 const browser = globalThis as unknown as {
   readonly document: { getElementById(id: string): object | null };
   readonly location: { readonly hash: string; readonly pathname: string; reload(): void };
@@ -10,7 +10,7 @@ const browser = globalThis as unknown as {
 
 export const { document, location, history, sessionStorage, FormData } = browser;
 
-/** Called when the fragment of the address changes, which reloads nothing by itself. */
+/** Calls `listener` when the URL fragment changes. Such a change does not reload the page. */
 export const onFragment = (listener: () => void): void => browser.addEventListener('hashchange', listener);
 
 export interface Submission {

@@ -1,4 +1,4 @@
-/** The actions of the page. Each returns one line that reports its outcome. */
+/** The user's actions. Each returns a one-line description of its outcome. */
 import type { ActionAnswer, WriteAnswer, ZoneAction } from '@app/contracts';
 import { milliseconds } from './quantities.js';
 
@@ -11,7 +11,7 @@ export interface ConsoleActions {
 async function call<T>(token: string, method: string, url: string): Promise<T> {
   const response = await fetch(url, { method, headers: { authorization: `Bearer ${token}` } });
   const answer = (await response.json()) as T & { readonly detail?: string };
-  if (!response.ok) throw new Error(answer.detail ?? `the console answered ${response.status}`);
+  if (!response.ok) throw new Error(answer.detail ?? `the console responded with status ${response.status}`);
   return answer;
 }
 

@@ -4,12 +4,12 @@ import { SAMPLES_KEPT } from './sparkline.js';
 import { describeZones } from './zone-status.js';
 
 export interface ConsoleModel {
-  /** `refused`: the page has no token, or a wrong one. */
+  /** `refused` means that the token is missing or invalid. */
   readonly connection: 'connecting' | 'live' | 'lost' | 'refused';
   /** The last known state; null before the first event. */
   readonly state: ConsoleState | null;
   readonly user: string;
-  /** The last minute, by zone, oldest first. */
+  /** Samples of the last minute by zone, oldest first. */
   readonly samples: Readonly<Record<string, readonly ZoneSample[]>>;
   /** The outcome of the last action, also read out by screen readers. */
   readonly notice: string;
@@ -23,7 +23,7 @@ export const initialModel = (user: string): ConsoleModel => ({
   notice: '',
 });
 
-/** Applies an event of the stream: a whole state, or the parts that changed. */
+/** Applies a server event, which carries either the whole state or the parts that changed. */
 export function withEvent(model: ConsoleModel, event: string, data: string): ConsoleModel {
   if (event !== 'state' && event !== 'changed') return model;
   const parts = JSON.parse(data) as Partial<ConsoleState>;
@@ -37,10 +37,10 @@ export function withEvent(model: ConsoleModel, event: string, data: string): Con
   };
 }
 
-/** The status of all zones in one line, which screen readers read out when it changes. */
+/** Returns the status of all zones as one line, which screen readers announce when it changes. */
 export function summaryOf({ connection, state }: ConsoleModel): string {
   if (state === null) return '';
-  return connection === 'live' ? describeZones(state) : 'The connection is lost. Below is the last known state.';
+  return connection === 'live' ? describeZones(state) : 'Connection lost. Showing the last known state.';
 }
 
 function samplesWith(samples: ConsoleModel['samples'], zones: ConsoleState['zones']): ConsoleModel['samples'] {

@@ -1,4 +1,4 @@
-/** Draws the whole page from the model. */
+/** Renders the whole page from the model. */
 import { h, type JSX } from './preact.js';
 import type { ConsoleActions } from './console-actions.js';
 import { summaryOf, type ConsoleModel } from './console-model.js';
@@ -12,7 +12,7 @@ const CONNECTIONS: Readonly<Record<ConsoleModel['connection'], string>> = {
   connecting: 'connecting …',
   live: 'live',
   lost: 'connection lost, reconnecting …',
-  refused: 'not allowed',
+  refused: 'access denied',
 };
 
 export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.Element {
@@ -27,7 +27,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
         : h(
             'p',
             { class: 'quiet' },
-            `cluster ${state.cluster.clusterId.slice(0, 8)}, ${state.cluster.epoch === null ? 'membership not known yet' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} copies`,
+            `cluster ${state.cluster.clusterId.slice(0, 8)}, ${state.cluster.epoch === null ? 'membership unknown' : `epoch ${state.cluster.epoch}`}${state.cluster.phase === 'joint' ? ', membership changing' : ''}, ${state.cluster.replicationFactor} replicas`,
           ),
       h('p', { class: 'connection', role: 'status' }, CONNECTIONS[connection]),
     ]),
@@ -37,7 +37,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
       ? h(
           'p',
           { class: 'notice' },
-          'Open the URL that the cluster printed when it started (its command `status` shows it again). It contains the token that this page needs.',
+          'This page needs a token. Open the URL that the cluster printed at startup; `triptych status` shows it again.',
         )
       : null,
     state === null
@@ -50,7 +50,7 @@ export function consoleView(model: ConsoleModel, actions: ConsoleActions): JSX.E
               h(
                 'p',
                 { class: 'legend quiet' },
-                `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if it does not answer. Red arcs join nodes that cannot reach each other.`,
+                `Lines from the centre lead to the replicas of ${user}'s list: solid if they agree, dashed if one differs, dotted if one does not respond. Red arcs join nodes that cannot reach each other.`,
               ),
             ]),
             h('section', { class: 'zones', 'aria-labelledby': 'zones-title' }, [

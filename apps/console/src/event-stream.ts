@@ -1,7 +1,7 @@
-/** Server-sent events over fetch. EventSource cannot send headers, so the token would end up in the URL, and from there in logs. */
+/** Reads server-sent events with fetch. EventSource cannot send headers, and a token in the URL would end up in logs. */
 import { eventParser } from '@app/client/core';
 
-/** Settles when the stream ends; rejects when it breaks or cannot be opened. @throws TokenRefused */
+/** Resolves when the stream ends. Rejects if the connection fails, with TokenRefused if the token is invalid. */
 export async function readEvents(
   url: string,
   token: string,
@@ -14,7 +14,7 @@ export async function readEvents(
     signal,
   });
   if (response.status === 401) throw new TokenRefused();
-  if (!response.ok || response.body === null) throw new Error(`the console answered ${response.status}`);
+  if (!response.ok || response.body === null) throw new Error(`the console responded with status ${response.status}`);
   const parse = eventParser();
   const reader = response.body.getReader();
   const decoder = new TextDecoder();

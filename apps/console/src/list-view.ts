@@ -6,7 +6,7 @@ import type { ConsoleActions } from './console-actions.js';
 import { shortDot, timeOfDay } from './quantities.js';
 import { replicaTable, summarize, type FilmCell, type ReplicaColumn } from './replica-table.js';
 
-/** A user or film id; '.' and '..' would be lost in a path. */
+/** Pattern of a user or film id. It excludes '.' and '..', which URL normalization would remove. */
 const NAME = '(?!\\.{1,2}$)[A-Za-z0-9._~\\-]{1,128}';
 /** Suggestions; any other film id can be typed. */
 const FILMS = [
@@ -28,7 +28,7 @@ export interface ListPanel {
 
 export function listView({ user, list, zones }: ListPanel, actions: ConsoleActions): JSX.Element {
   return h('section', { class: 'panel list', 'aria-labelledby': 'list-title' }, [
-    h('h2', { id: 'list-title' }, 'One list on each of its replicas'),
+    h('h2', { id: 'list-title' }, 'Replicas of a list'),
     h('div', { class: 'forms' }, [watchForm(user, actions), writeForm(user, zones, actions)]),
     list === null ? null : replicas(list),
   ]);
@@ -39,7 +39,7 @@ function watchForm(user: string, actions: ConsoleActions): JSX.Element {
     event.preventDefault();
     actions.watch(field(event, 'user'));
   };
-  return h('form', { onSubmit, 'aria-label': 'Whose list' }, [
+  return h('form', { onSubmit, 'aria-label': 'Select a user' }, [
     h('label', {}, [
       'User',
       h('input', { name: 'user', defaultValue: user, required: true, pattern: NAME, autocomplete: 'off', spellcheck: false }),
@@ -106,7 +106,7 @@ function replicas(list: ConsoleList): JSX.Element {
                 h(
                   'td',
                   { key: columns[i]!.node },
-                  columns[i]!.status === 'silent' ? h('span', { class: 'quiet' }, 'no answer') : cell(versions),
+                  columns[i]!.status === 'silent' ? h('span', { class: 'quiet' }, 'no response') : cell(versions),
                 ),
               ),
             ]),
@@ -124,7 +124,7 @@ function replicas(list: ConsoleList): JSX.Element {
           ),
           footing('digest', columns, ({ digest }) => (digest === null ? '–' : h('code', {}, digest.slice(0, 8)))),
           footing('operations applied', columns, ({ applied }) => (applied === null ? '–' : String(applied))),
-          footing('counts for a quorum', columns, ({ vote, status }) => (status === 'silent' ? '–' : vote ? 'yes' : 'no')),
+          footing('counts towards a quorum', columns, ({ vote, status }) => (status === 'silent' ? '–' : vote ? 'yes' : 'no')),
         ]),
       ]),
     ),
@@ -141,7 +141,7 @@ const footing = (
 ): JSX.Element =>
   h('tr', {}, [h('th', { scope: 'row' }, name), ...columns.map((column) => h('td', { key: column.node }, shown(column)))]);
 
-/** A version, shown by its dot; all of it on hover and for screen readers. */
+/** Shows each version as its dot, with the details in a tooltip that screen readers can also read. */
 function cell(versions: FilmCell): JSX.Element {
   if (versions === 'absent') return h('span', { class: 'missing' }, 'missing');
   if (versions === 'unknown') return h('span', { class: 'quiet' }, 'unknown');

@@ -1,4 +1,4 @@
-/** Starts the page: takes the token from the address, follows the stream, and draws the model whenever it changes. */
+/** Entry point: takes the token from the URL, subscribes to the event stream, and renders the model on every change. */
 import { render } from './preact.js';
 import { document, history, location, onFragment, sessionStorage } from './browser.js';
 import { actOnZone, type ConsoleActions, writeFavorite } from './console-actions.js';
@@ -9,7 +9,7 @@ import { readEvents, TokenRefused } from './event-stream.js';
 const RETRY_MS = 1_000;
 const TOKEN_KEY = 'triptych-console-token';
 
-/** Keeps the token for this tab, so that a reload works, and removes it from the address, and so from history and bookmarks. */
+/** Moves the token from the URL to session storage, so that it survives a reload but stays out of history and bookmarks. */
 function takeToken(): string | null {
   const given = new URLSearchParams(location.hash.slice(1)).get('token');
   if (given !== null) {
@@ -29,7 +29,7 @@ function start(root: object): void {
     model = next;
     if (isDue) return;
     isDue = true;
-    // Not requestAnimationFrame: a tab in the background gets no frames, and changes would pile up.
+    // Background tabs get no animation frames, so changes would pile up with requestAnimationFrame.
     setTimeout(() => {
       isDue = false;
       render(consoleView(model, actions), root);
@@ -72,6 +72,6 @@ function start(root: object): void {
   void follow();
 }
 
-// Somebody without a token pastes the address that contains it into this tab.
+// Pasting the URL with the token into an open tab changes only the fragment.
 onFragment(() => location.reload());
 start(document.getElementById('console')!);

@@ -1,4 +1,4 @@
-/** The part of preact that the page uses. Its own types pull in TypeScript's `dom` library, which would affect every other file. */
+/** The subset of preact that the page uses. Preact's own types would load TypeScript's `dom` library for every file. */
 export namespace JSX {
   interface Element {
     readonly type: unknown;
@@ -7,5 +7,5 @@ export namespace JSX {
 }
 export type ComponentChildren = JSX.Element | string | number | boolean | null | undefined | readonly ComponentChildren[];
 export function h(name: string, attributes: Readonly<Record<string, unknown>>, children?: ComponentChildren): JSX.Element;
-/** @param into an element of the document */
+/** @param into a DOM element */
 export function render(drawn: JSX.Element, into: object): void;

@@ -1,4 +1,4 @@
-/** Compares one list across its replicas: a line for each film that any of them holds. */
+/** Compares one list across its replicas, with a line for each film that any replica holds. */
 import type { ConsoleList, HeldRow, HeldVersion } from '@app/contracts';
 import { plural } from './quantities.js';
 
@@ -11,30 +11,30 @@ export interface ReplicaTable {
 export interface ReplicaColumn {
   readonly node: string;
   readonly zone: string;
-  /** 'different': its row is not the one that most of the replicas that answered hold, or there is no majority. */
+  /** 'different' if the row differs from that of the majority of responding replicas, or if there is no majority. */
   readonly status: 'equal' | 'different' | 'silent';
   readonly digest: string | null;
   readonly applied: number | null;
   readonly vote: boolean;
-  /** How many films it holds, and how many of them it sent: only the first ones of a long list. Null if it did not answer. */
+  /** The number of films that the replica holds, and the number it sent (long lists are truncated). Null without a response. */
   readonly films: { readonly held: number; readonly told: number } | null;
 }
 
-/** 'unknown' if a replica did not answer, is damaged, or sent only a part of its list. */
+/** 'unknown' if the replica did not respond, is damaged, or sent only part of its list. */
 export type FilmCell = readonly HeldVersion[] | 'absent' | 'unknown';
 
 export interface FilmLine {
   readonly film: string;
   /** In the order of the replicas. */
   readonly cells: readonly FilmCell[];
-  /** Whether all replicas hold the same versions of it, as far as known. */
+  /** Whether all replicas with a known state hold the same versions of the film. */
   readonly isEqual: boolean;
 }
 
 export function replicaTable({ replicas }: ConsoleList): ReplicaTable {
   const digests = replicas.flatMap(({ row }) => (row === null ? [] : [row.digest]));
   const common = majorityDigest(digests);
-  // In the order of the longest list, followed by the films that it lacks.
+  // Use the order of the longest list, and append the films that are missing from it.
   const longestFirst = replicas.flatMap(({ row }) => (row === null ? [] : [row.items])).toSorted((a, b) => b.length - a.length);
   const films = [...new Set(longestFirst.flat().map(({ item }) => item))];
   return {
@@ -79,11 +79,11 @@ export function summarize({ replicas, isEqual }: ReplicaTable): {
 } {
   const silent = replicas.filter(({ status }) => status === 'silent').map(({ node }) => node);
   const answered = replicas.length - silent.length;
-  if (replicas.length === 0) return { text: 'No replica has answered yet.', tone: 'quiet' };
-  if (answered === 0) return { text: 'No replica answers.', tone: 'bad' };
+  if (replicas.length === 0) return { text: 'No replica has responded yet.', tone: 'quiet' };
+  if (answered === 0) return { text: 'No replica is responding.', tone: 'bad' };
   if (!isEqual) return { text: 'The replicas differ.', tone: 'bad' };
   if (replicas.length === 1) return { text: 'There is only one replica.', tone: 'quiet' };
   if (silent.length === 0) return { text: `All ${answered} replicas agree.`, tone: 'alike' };
-  const missing = `${silent.join(', ')} ${silent.length === 1 ? 'does' : 'do'} not answer`;
-  return { text: `${plural(answered, 'replica')} ${answered === 1 ? 'has' : 'have'} this; ${missing}.`, tone: 'alike' };
+  const missing = `${silent.join(', ')} ${silent.length === 1 ? 'is' : 'are'} not responding`;
+  return { text: `${plural(answered, 'replica')} ${answered === 1 ? 'has' : 'have'} this list; ${missing}.`, tone: 'alike' };
 }

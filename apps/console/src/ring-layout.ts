@@ -1,4 +1,4 @@
-/** Places each zone in a sector of the ring. The real slots of a node, in some 2,000 ranges, would only look like noise. */
+/** Gives each zone one sector of the ring. A node's real slots, about 2,000 ranges, would look like noise. */
 export interface RingLayout {
   readonly zones: readonly { readonly zone: string; readonly index: number; readonly arc: string; readonly label: Point }[];
   readonly nodes: readonly ({ readonly node: string; readonly zone: string; readonly index: number } & Point)[];
@@ -9,10 +9,10 @@ export interface Point {
   readonly y: number;
 }
 
-/** The gap between two zones, radians. */
+/** Gap between two zones, in radians. */
 const GAP = 0.16;
 
-/** @param members in any order   @param radius of the ring   @param centre both coordinates of the centre */
+/** @param centre the x and y coordinate of the centre */
 export function ringLayout(
   members: readonly { readonly node: string; readonly zone: string }[],
   radius: number,

@@ -10,7 +10,7 @@ const SIZE = 420;
 const CENTRE = SIZE / 2;
 const RADIUS = 142;
 const NODE_RADIUS = 21;
-/** For the names of zones at the sides. */
+/** Horizontal margin for zone labels. */
 const NAME_ROOM = 24;
 
 export function ringView(state: ConsoleState, list: ReplicaTable | null, user: string): JSX.Element {
@@ -79,7 +79,7 @@ export function ringView(state: ConsoleState, list: ReplicaTable | null, user: s
   );
 }
 
-/** Names grow away from the ring, or they would lie below the nodes. */
+/** Labels extend away from the ring, so that nodes do not cover them. */
 const anchorAt = (x: number): string => (Math.abs(x - CENTRE) < NODE_RADIUS ? 'middle' : x > CENTRE ? 'start' : 'end');
 
 const cssName = (status: string): string => status.replace(' ', '-');

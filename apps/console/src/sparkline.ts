@@ -6,13 +6,13 @@ export interface Sparkline {
   readonly line: string;
   readonly area: string;
   readonly errors: readonly { readonly x: number; readonly height: number }[];
-  /** Requests a second at the top of the plot. */
+  /** Requests per second at the top of the plot. */
   readonly top: number;
 }
 
 export const SAMPLES_KEPT = 60;
 const SHOWN_MS = 60_000;
-/** Samples come once a second; a longer pause leaves a gap in the line. */
+/** Samples arrive once per second. An interval longer than this leaves a gap in the line. */
 const GAP_MS = 2_500;
 
 /** @param nowMs the time at the right edge */
@@ -44,7 +44,7 @@ export function sparkline(samples: readonly ZoneSample[], nowMs: number, width: 
   };
 }
 
-/** 1, 2 or 5 times a power of ten, at least 1, so that the scale seldom changes. */
+/** Rounds up to 1, 2 or 5 times a power of ten (at least 1), so that the scale rarely changes. */
 export function niceTop(highest: number): number {
   if (highest <= 1) return 1;
   const power = 10 ** Math.floor(Math.log10(highest));

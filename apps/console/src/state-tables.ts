@@ -51,7 +51,7 @@ function nodeLine({ node, zone, share, told }: ConsoleNode, state: string): JSX.
     h('th', { scope: 'row' }, [node, ' ', h('span', { class: 'quiet' }, zone)]),
     figure(
       'state',
-      told === null && state === 'running' ? 'no answer' : state === 'exited' ? 'dead' : state,
+      told === null && state === 'running' ? 'no response' : state === 'exited' ? 'dead' : state,
       state !== 'running' || told === null,
     ),
     figure('share', share === null ? 'not a member' : percent(share)),
@@ -66,10 +66,10 @@ function nodeLine({ node, zone, share, told }: ConsoleNode, state: string): JSX.
   ]);
 }
 
-/** Merkle trees are compared every few seconds. After so long without a match they differ, or the peer cannot be reached. */
+/** Merkle trees are compared every few seconds. No match for this long means that they differ or the peer is unreachable. */
 const AGREED_WITHIN_MS = 60_000;
 
-/** The peer whose tree matched longest ago. */
+/** Describes the peer whose Merkle tree has gone longest without a match. */
 function agreement(told: ConsoleNode['told']): string | undefined {
   if (told === null) return undefined;
   if (told.leastAgreed === null) return 'no peer';
@@ -118,12 +118,12 @@ export function circuitTable({ circuits }: ConsoleState): JSX.Element {
   ]);
 }
 
-/** Newest first. */
+/** Lists the events, newest first. */
 export function timeline({ events }: ConsoleState): JSX.Element {
   return h('section', { class: 'panel', 'aria-labelledby': 'timeline-title' }, [
     h('h2', { id: 'timeline-title' }, 'Events'),
     events.length === 0
-      ? h('p', { class: 'quiet' }, 'Nothing has happened since the cluster started.')
+      ? h('p', { class: 'quiet' }, 'No events since the cluster started.')
       : h(
           'ol',
           { class: 'timeline', tabIndex: 0, 'aria-labelledby': 'timeline-title' },

@@ -1,4 +1,4 @@
-/** The card of a zone: its status, what its gateway serves, and the buttons that act on it. */
+/** A zone's card: its status, its gateway's traffic, and the fault buttons. */
 import { h, type JSX } from './preact.js';
 import type { ConsoleState, ZoneAction, ZoneSample } from '@app/contracts';
 import type { ConsoleActions } from './console-actions.js';
@@ -11,15 +11,15 @@ const HEIGHT = 44;
 const HARMS: readonly [ZoneAction, string, string][] = [
   ['kill', 'Kill', 'Send SIGKILL to all its processes'],
   ['pause', 'Pause', 'Send SIGSTOP to all its processes'],
-  ['slow', 'Slow', 'Delay everything it sends by 40 ms'],
-  ['cut', 'Cut', 'Hold everything it sends and receives'],
+  ['slow', 'Slow', 'Delay its outgoing traffic by 40 ms'],
+  ['cut', 'Cut', 'Block all traffic to and from the zone'],
 ];
 
 export interface ZoneCard {
   readonly zone: string;
   readonly index: number;
   readonly samples: readonly ZoneSample[];
-  /** The newest sample of any zone. */
+  /** Time of the newest sample from any zone. */
   readonly nowMs: number;
 }
 
@@ -48,7 +48,7 @@ export function zoneCard(state: ConsoleState, { zone, index, samples, nowMs }: Z
           viewBox: `0 0 ${WIDTH} ${HEIGHT}`,
           preserveAspectRatio: 'none',
           role: 'img',
-          'aria-label': `Requests of ${zone} in the last minute, up to ${rate(top)} a second`,
+          'aria-label': `Requests to ${zone} in the last minute, up to ${rate(top)} per second`,
         },
         [
           h('path', { class: 'area', d: area }),

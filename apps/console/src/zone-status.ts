@@ -1,4 +1,4 @@
-/** The status of a zone, as a word and a mark. Its processes come first: a dead zone is neither slow nor cut off. */
+/** A zone's status. Process states take precedence over network faults: a dead zone is never shown as slow or cut off. */
 import type { ConsoleProcess, ConsoleState } from '@app/contracts';
 
 export type ZoneStatus = 'up' | 'partly up' | 'starting' | 'paused' | 'dead' | 'slow' | 'cut off';
@@ -25,11 +25,11 @@ export function zoneStatus({ processes, zones }: Pick<ConsoleState, 'processes' 
   return harm === 'cut' ? 'cut off' : (harm ?? 'up');
 }
 
-/** `zone-a up, zone-b dead` */
+/** Returns, for example, `zone-a up, zone-b dead`. */
 export const describeZones = (state: Pick<ConsoleState, 'processes' | 'zones'>): string =>
   state.zones.map(({ zone }) => `${zone} ${zoneStatus(state, zone)}`).join(', ');
 
-/** Pairs of running nodes of which at least one considers the other down: they are cut off, not dead. */
+/** Returns the pairs of running nodes in which at least one node considers the other down, which indicates a partition. */
 export function cutLinks({ processes, nodes }: Pick<ConsoleState, 'processes' | 'nodes'>): [string, string][] {
   const isRunning = (name: string): boolean => processes.some((process) => process.name === name && process.state === 'running');
   const pairs = nodes.flatMap(({ node, told }) =>

@@ -1,4 +1,4 @@
-/** Calls `act` for each item, at most `atOnce` at a time. Rejects with the first failure; calls already under way go on. */
+/** Calls `act` for each item, at most `atOnce` at a time. Rejects on the first failure, without cancelling the other calls. */
 export async function concurrently<T>(
   items: readonly T[],
   atOnce: number,

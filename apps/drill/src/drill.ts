@@ -1,4 +1,4 @@
-/** Runs one drill: load and faults side by side, then recovery and reading every list back. Returns the evidence for the judge. */
+/** Runs one drill: injects faults under load, waits for recovery, reads every list back, and returns the evidence. */
 import { unlessAborted } from '@app/runtime';
 import { type DrillPorts, inPhase } from './drill-ports.js';
 import { FaultInjector } from './faults/fault-injector.js';
@@ -21,7 +21,7 @@ const CONVERGE_WITHIN_MS = 45_000;
 const CONVERGE_POLL_MS = 500;
 const COMPARED_MAX = 1_000;
 
-/** @throws the reason of `signal`. Faults may then still be in place; no call to the cluster is under way any more */
+/** @throws the reason of `signal`. Faults may still be active at that point, but no injection is in flight. */
 export async function runDrill(
   script: DrillScript,
   load: Load,
@@ -81,13 +81,13 @@ export async function runDrill(
     };
   } finally {
     injector?.close();
-    // A call still under way at the supervisor could bring a fault back after it was undone.
+    // A supervisor call that is still in flight could reapply a fault after it has been undone.
     await injecting?.catch(() => {});
     generator.end();
   }
 }
 
-/** Runs each step at its time, independently of the others. Settles when all are undone; a step that cannot begin aborts them all. */
+/** Runs each step on its own schedule, and resolves when all are undone. If a step fails to start, all steps are aborted. */
 async function carryOutScript({ steps }: DrillScript, injector: FaultInjector, signal: AbortSignal): Promise<void> {
   const startMs = clock.monotonicMs();
   const failure = new AbortController();

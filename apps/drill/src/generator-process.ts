@@ -1,4 +1,4 @@
-/** The drill's handle on the load generator process: each call is answered with a promise, and live figures arrive in between. */
+/** Starts the load generator process, and exposes its calls as promises and its live measurements as a callback. */
 import { fork } from 'node:child_process';
 import path from 'node:path';
 import type { FromGenerator, GeneratorCalls, ToGenerator } from './load/generator-calls.js';
@@ -28,7 +28,7 @@ export function startGenerator(build: string, token: string | undefined): Genera
     else resolve(message.answer);
   });
   child.on('exit', (code, signal) => {
-    for (const { reject } of pending.values()) reject(new Error(`the generator ended: ${signal ?? `code ${code}`}`));
+    for (const { reject } of pending.values()) reject(new Error(`the load generator exited: ${signal ?? `code ${code}`}`));
     pending.clear();
   });
   const call = <T>(name: keyof GeneratorCalls, argument?: unknown): Promise<T> =>

@@ -1,4 +1,4 @@
-/** The load generator process; load/generator-calls.ts lists its calls. It exits with its parent. */
+/** The load generator process. It serves the calls in load/generator-calls.ts, and exits with its parent. */
 import { writeFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
 import { HistoryRecorder, type Level, type Operation } from '@app/history';
@@ -22,7 +22,7 @@ const LIVE_EVERY_MS = 1_000;
 const AT_ONCE = 32;
 const READ_WITHIN_MS = 10_000;
 const READ_PAUSE_MS = 150;
-/** Not part of the plan, which reports show. */
+/** The token is kept out of the plan, because the plan appears in reports. */
 const TOKEN = process.env['TRIPTYCH_TOKEN'];
 
 class Generator implements GeneratorCalls {
@@ -125,7 +125,9 @@ class Generator implements GeneratorCalls {
     return Promise.resolve(this.#recorder.operations);
   }
 
-  /** Reads at QUORUM are recorded in the history, where a missing film counts as lost. LINEARIZABLE lists are read at that level. */
+  /**
+   * QUORUM reads are recorded in the history, where a missing film counts as lost. Linearizable lists use LINEARIZABLE instead.
+   */
   async #readList(user: string, gateway: number, level: 'QUORUM' | 'ONE'): Promise<readonly string[] | null> {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
     const untilMs = clock.monotonicMs() + READ_WITHIN_MS;
@@ -171,8 +173,8 @@ class Generator implements GeneratorCalls {
 
 const send = (message: FromGenerator): void => void process.send?.(message);
 
-// The generator stands for remote devices, which the cluster under test cannot slow down. Without permission it keeps its normal priority.
-// Linux shares the processor between sessions first, and then between the processes of each. The generator has a session of its own.
+// Raise the priority, if permitted: the generator simulates remote devices, which the cluster could not starve of CPU. Linux
+// divides CPU time between sessions before processes, so the priority of the generator's session (autogroup) is raised too.
 try {
   setPriority(PRIORITY);
   writeFileSync('/proc/self/autogroup', String(PRIORITY));

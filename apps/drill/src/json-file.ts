@@ -12,7 +12,7 @@ export function readUserFile(file: string): Buffer {
   }
 }
 
-/** Parses and checks a JSON file of the user. @throws CommandError with one line per mistake, each naming its place in the file */
+/** Parses and validates a user's JSON file. Throws a CommandError with one line, including the JSON path, for each problem. */
 export function parseJsonFile<T>(content: Uint8Array, name: string, schema: z.ZodType<T>): T {
   let json: unknown;
   try {

@@ -1,9 +1,12 @@
-/** Sends the figures of a drill to a Prometheus Pushgateway, so that runs can be followed over months. */
+/** Sends a drill's measurements to a Prometheus Pushgateway, for tracking them over time. */
 import type { DrillReport } from './report/drill-report.js';
 
 const PUSH_TIMEOUT_MS = 10_000;
 
-/** @param gateway its URL   @throws Error if it does not take them */
+/**
+ * @param gateway URL of the Pushgateway
+ * @throws Error if the push fails
+ */
 export async function pushFigures(gateway: string, report: DrillReport): Promise<void> {
   const url = `${gateway.replace(/\/+$/, '')}/metrics/job/triptych_drill/drill@base64/${Buffer.from(report.drill).toString('base64url')}`;
   const response = await fetch(url, {
@@ -12,16 +15,16 @@ export async function pushFigures(gateway: string, report: DrillReport): Promise
     body: metricsOf(report),
     signal: AbortSignal.timeout(PUSH_TIMEOUT_MS),
   });
-  if (!response.ok) throw new Error(`${url} answered ${response.status}: ${(await response.text()).slice(0, 300)}`);
+  if (!response.ok) throw new Error(`${url} responded with status ${response.status}: ${(await response.text()).slice(0, 300)}`);
 }
 
-/** In the Prometheus text format. Figures without a value are left out. */
+/** Returns the measurements in the Prometheus text format, omitting those without a value. */
 export function metricsOf({ figures, answers, goals, environment }: DrillReport): string {
   const gauges: [name: string, help: string, value: number][] = [
-    ['promises_kept', 'Whether all consistency promises were checked and kept', Number(answers.promises === 'kept')],
+    ['promises_kept', 'Whether all consistency guarantees were checked and held', Number(answers.promises === 'kept')],
     ['service_good', 'Whether all other goals were measured and met', Number(answers.service === 'good')],
-    ['goals_missed', 'Goals that were missed or not measured', goals.filter(({ passed }) => !passed).length],
-    ['started_timestamp_seconds', 'When the drill began', Date.parse(environment.date) / 1_000],
+    ['goals_missed', 'Number of goals that were missed or not measured', goals.filter(({ passed }) => !passed).length],
+    ['started_timestamp_seconds', 'Start time of the drill', Date.parse(environment.date) / 1_000],
     ...Object.entries(figures).flatMap(([name, value]): typeof gauges =>
       value === null || !Number.isFinite(value) ? [] : [gaugeOf(name, value)],
     ),
@@ -34,10 +37,10 @@ export function metricsOf({ figures, answers, goals, environment }: DrillReport)
     .join('');
 }
 
-/** `device.slowestMs` becomes device_slowest_seconds, and a share a ratio: Prometheus wants base units. */
+/** Converts to Prometheus base units: `device.slowestMs` becomes device_slowest_seconds, and a share becomes a ratio. */
 function gaugeOf(figure: string, value: number): [name: string, help: string, value: number] {
   const name = figure.replace(/\./g, '_').replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-  const help = `The figure ${figure}`;
+  const help = `Drill measurement ${figure}`;
   if (name.endsWith('_ms')) return [name.replace(/_ms$/, '_seconds'), help, value / 1_000];
   return [name.replace(/_share$/, '_ratio'), help, value];
 }

@@ -1,4 +1,4 @@
-/** The commands that run no drill, but work on the reports of earlier ones: `compare` and `results`. */
+/** `triptych drill compare` and `triptych drill results`, which work on the reports of earlier runs. */
 import { writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { CommandError, type Output } from '@app/terminal';
@@ -10,7 +10,7 @@ import { lastRuns, readOwnReports, readReports, rewriteReport } from './report/r
 import { pageOf } from './report/report-page.js';
 import { linesOfOther } from './report/report-table.js';
 
-/** `compare A B`, or `compare` alone for the last two runs. Prints them beside each other, and writes a page next to the second. */
+/** Prints two runs side by side (by default the last two), and writes an HTML page next to the second report. */
 export function compareRuns(files: readonly string[], directory: string, { print }: Output): object {
   if (files.length !== 0 && files.length !== 2)
     throw new CommandError('compare takes two reports, or none for the last two runs');
@@ -25,7 +25,7 @@ export function compareRuns(files: readonly string[], directory: string, { print
   return { a, b, page, drills: comparisons.map(({ drill, conditions, figures }) => ({ drill, conditions, figures })) };
 }
 
-/** `results FILE [REPORT]`: adds what another load tool measured to the report of the last run, or of the one named. */
+/** Adds another load tool's results to the `named` report, or to the report of the last run. */
 export async function addResults(
   results: string,
   named: string | undefined,
@@ -36,8 +36,7 @@ export async function addResults(
   const stored = readOwnReports(file);
   const reports = [stored].flat() as DrillReport[];
   const runs = reports.map(timeOfRun).filter((run) => run !== null);
-  if (runs.length === 0)
-    throw new CommandError(`${file} is of an earlier release, and does not say when the load began: run the drill again`);
+  if (runs.length === 0) throw new CommandError(`${file} is from an earlier release and has no start time: run the drill again`);
   const isInRun = ({ startMs }: OtherRequest): boolean => runs.some(({ fromMs, toMs }) => startMs >= fromMs && startMs < toMs);
   const requests = await readResults(results, isInRun);
   if (requests.length === 0) {
@@ -45,7 +44,7 @@ export async function addResults(
       .map(({ fromMs, toMs }) => `${new Date(fromMs).toISOString()} to ${new Date(toMs).toISOString()}`)
       .join(', ');
     throw new CommandError(
-      `${results} has no request from the time of the drill (${times}): was it another run, or is a clock wrong?`,
+      `${results} has no requests from the time of the drill (${times}): check that it is from the same run and that the clocks agree`,
     );
   }
   const name = path.basename(results);

@@ -1,7 +1,7 @@
-/** The browser APIs that the page uses and Node lacks, with no more members than Chromium 68 has. */
+/** Types for the browser APIs that the page uses, limited to what Chromium 68 supports. */
 export interface Element {
   readonly dataset: Readonly<Record<string, string | undefined>>;
-  /** Of a field. */
+  /** Present on input fields. */
   readonly value?: string;
   readonly offsetTop: number;
   readonly offsetHeight: number;
@@ -20,7 +20,7 @@ export interface Element {
 
 export interface BrowserEvent {
   readonly target: Element;
-  /** Of a click: 0 if it came from a keyboard or a screen reader. */
+  /** For a click, 0 if it came from a keyboard or a screen reader. */
   readonly detail: number;
   readonly key: string;
   readonly keyCode: number;

@@ -1,8 +1,10 @@
-/** What the keys of remote controls and keyboards mean. TVs name the same key in different ways, and old ones only number it. */
+/**
+ * Maps remote control and keyboard keys to actions. TVs use different names for the same key, and old ones send only a key code.
+ */
 export type Press =
   | { readonly type: 'go'; readonly to: Direction }
   | { readonly type: 'enter' | 'back' | 'play' }
-  /** A digit: the zone with this number, from 0. */
+  /** A digit key selects a zone. `index` is zero-based. */
   | { readonly type: 'zone'; readonly index: number };
 export type Direction = 'left' | 'right' | 'up' | 'down' | 'start' | 'end' | 'page-left' | 'page-right';
 
@@ -29,7 +31,7 @@ const OTHERS: Readonly<Record<string, 'enter' | 'back' | 'play'>> = {
   MediaPlay: 'play',
   MediaPause: 'play',
 };
-/** webOS, Tizen, and their play and pause keys. */
+/** Key codes of Back on webOS and Tizen, and of their play and pause keys. */
 const NUMBERED: Readonly<Record<number, 'back' | 'play'>> = {
   461: 'back',
   10009: 'back',
@@ -46,7 +48,7 @@ export interface Key {
   readonly metaKey: boolean;
 }
 
-/** In the search field most keys write. @param text that it has */
+/** Like `pressOf`, but for the search field, where most keys edit `text`. */
 export function pressInField(key: Key, text: string): Press | null {
   const press = pressOf(key);
   if (press === null || press.type === 'zone' || (press.type === 'back' && key.key === 'Backspace' && text !== '')) return null;
@@ -54,11 +56,11 @@ export function pressInField(key: Key, text: string): Press | null {
   return press.to === 'down' || (press.to === 'right' && text === '') ? press : null;
 }
 
-/** Whether the key writes a letter, which begins a search. Digits are zones. */
+/** Whether the key types a character that starts a search. Digits select zones instead. */
 export const isLetter = ({ key, altKey, ctrlKey, metaKey }: Key): boolean =>
   key.length === 1 && /[^\s\d]/.test(key) && !(altKey || ctrlKey || metaKey);
 
-/** Null: the browser's own business. */
+/** Returns null for keys that are left to the browser. */
 export function pressOf({ key, keyCode, altKey, ctrlKey, metaKey }: Key): Press | null {
   if (altKey || ctrlKey || metaKey) return null;
   const to = GO[key];

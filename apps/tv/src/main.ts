@@ -1,4 +1,4 @@
-/** Starts the TV: draws what it showed last time, asks the cluster, and follows the list. */
+/** Entry point: renders the cached screen, loads fresh data from the cluster, and follows the list. */
 import { type BrowserEvent, page } from './browser.js';
 import { isLetter, pressInField, pressOf } from './keys.js';
 import { readSetup } from './setup.js';
@@ -10,7 +10,7 @@ const { document } = page;
 document.addEventListener('keydown', (event) => {
   const { value } = event.target;
   const press = value !== undefined && event.target.dataset['search'] !== undefined ? pressInField(event, value) : pressOf(event);
-  // The field gets the focus before the letter is written.
+  // Focus the search field before the browser inserts the letter.
   if (press === null && isLetter(event)) tv.beginSearch();
   if (press === null) return;
   event.preventDefault();
@@ -26,12 +26,12 @@ document.addEventListener('click', (event) => {
   else if (zone !== undefined) tv.press({ type: 'zone', index: Number(zone) });
   else if (film !== undefined && row !== undefined) {
     tv.choose(row, film);
-    // A screen reader clicks to open.
+    // A click from a screen reader opens the film as well as selecting it.
     if (event.detail === 0) tv.press({ type: 'enter' });
   }
 });
 document.addEventListener('input', ({ target }) => tv.searchFor(target.value || ''));
-/** Tab moves the browser's focus by itself. */
+/** The browser moves the focus on Tab, so the model has to follow. */
 document.addEventListener('focusin', ({ target }: BrowserEvent) => tv.focused(target.dataset));
 page.addEventListener('resize', () => tv.resized());
 document.addEventListener('visibilitychange', () => {

@@ -1,4 +1,4 @@
-/** What the TV showed last time, so that it has something to show before anybody has answered. */
+/** Caches the last screen in local storage, so that the TV has something to show before the first response arrives. */
 import type { Favorite } from '@app/client';
 import { page } from './browser.js';
 import type { Row } from './rows.js';
@@ -29,7 +29,7 @@ export function load(user: string): Partial<TvModel> {
       begun: new Map(begun),
     };
   } catch {
-    // Nothing stored, or storage is forbidden.
+    // Nothing is stored, or storage is disabled.
     return {};
   }
 }
@@ -48,6 +48,6 @@ export function save(user: string, { films, home, list, begun }: TvModel): void 
   try {
     page.localStorage.setItem(keyOf(user), JSON.stringify(memory));
   } catch {
-    // Full or forbidden: the next start begins with an empty screen.
+    // Storage is full or disabled, so the next start shows an empty screen.
   }
 }

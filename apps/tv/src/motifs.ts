@@ -1,4 +1,4 @@
-/** Drawings of flat shapes, as film posters had them in the sixties. Each fills a box of 200 x 190. */
+/** Flat geometric drawings in the style of 1960s film posters. Each fills a 200 x 190 box. */
 import type { Palette } from './palettes.js';
 
 /** An SVG element. */
@@ -111,7 +111,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
       ),
     ];
   },
-  /** Two circles and what they share. */
+  /** Two overlapping circles. */
   lovers(draw, { shapes: [a, b, c] }) {
     const r = between(draw, 46, 58);
     const apart = r * between(draw, 0.5, 0.68);
@@ -158,7 +158,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
       circle(between(draw, 70, 130), 100, 9, c),
     ];
   },
-  /** Quarters of circles in a grid, each turned at random. */
+  /** A grid of randomly rotated quarter circles. */
   tiles(draw, { shapes }) {
     const size = 50;
     return times(16, (index) => {
@@ -186,7 +186,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
         : circle(x, y, small, (index % columns) + Math.floor(index / columns) === 4 ? c : a);
     }).sort((one, other) => Number(one[1]['r']) - Number(other[1]['r']));
   },
-  /** Half circles that have slipped. */
+  /** Two offset half circles. */
   halves(draw, { shapes: [a, b, c] }) {
     const r = between(draw, 52, 68);
     const slip = oneOf(draw, [-1, 1]) * between(draw, 18, 34);
@@ -217,7 +217,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
       return path(`M${x} ${y}${swings}V${HEIGHT + 40}H${x}Z`, shapes[index % 3]!);
     });
   },
-  /** Light falls through an open door. */
+  /** Light falling through an open door. */
   doorway(draw, { shapes: [a, b, c] }) {
     const x = between(draw, 70, 110);
     const width = between(draw, 26, 40);

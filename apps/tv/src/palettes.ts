@@ -1,14 +1,13 @@
-/** The colours of posters. */
 export interface Palette {
   readonly ground: string;
-  /** Of the text on the ground. */
+  /** Text colour. */
   readonly ink: string;
   readonly shapes: readonly [string, string, string];
 }
 
 const palette = (ground: string, ink: string, ...shapes: [string, string, string]): Palette => ({ ground, ink, shapes });
 
-/** From the colours of old posters to those of today. */
+/** Ordered from vintage to modern. */
 export const PALETTES: readonly Palette[] = [
   palette('#15181d', '#efe9dc', '#d8d1bf', '#9c2a25', '#5d636d'),
   palette('#e6dcc6', '#1d2328', '#c2412d', '#22384a', '#d99c3c'),
@@ -26,5 +25,5 @@ export const PALETTES: readonly Palette[] = [
   palette('#deb3a4', '#2a1a20', '#8b2f39', '#2b3a55', '#f6ead9'),
 ];
 
-/** Of a film that is not known yet. */
+/** The palette of a film whose details have not loaded yet. */
 export const UNKNOWN: Palette = palette('#23272f', '#eceae4', '#23272f', '#23272f', '#23272f');

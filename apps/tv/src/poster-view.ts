@@ -1,4 +1,4 @@
-/** A film as a card with the poster that was made for it. */
+/** Renders a film as a card with a generated poster. */
 import { h, type JSX } from './preact.js';
 import { posterOf, type Poster } from './poster.js';
 import { factsOf, type TvFilm } from './tv-film.js';
@@ -20,7 +20,7 @@ export interface Card {
   readonly isChosen: boolean;
   readonly isInList: boolean;
   readonly isUnsure: boolean;
-  /** 0 to 1; null if it was not begun. */
+  /** Fraction watched, 0 to 1. Null if the film has not been started. */
   readonly watched: number | null;
 }
 
@@ -54,7 +54,7 @@ export function cardView({ film, row, column, isChosen, isInList, isUnsure, watc
   );
 }
 
-/** @param fills whether it covers all of its box, and so loses its edges */
+/** @param fills whether to crop the drawing so that it covers its whole box */
 export const drawing = (film: TvFilm, fills = false): JSX.Element =>
   h(
     'svg',

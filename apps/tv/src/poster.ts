@@ -1,7 +1,4 @@
-/**
- * The look of a film without a picture: colours from its year, a composition from its genre, and everything else from its title. The same
- * film looks the same on every TV.
- */
+/** Generates a poster deterministically: the year selects the colours, the genre the motif, and the title everything else. */
 import { MOTIFS, type Motif, type Shape } from './motifs.js';
 import { type Palette, PALETTES, UNKNOWN } from './palettes.js';
 import type { TvFilm } from './tv-film.js';
@@ -9,13 +6,13 @@ import type { TvFilm } from './tv-film.js';
 export interface Poster {
   readonly palette: Palette;
   readonly shapes: readonly Shape[];
-  /** Where the title stands; the drawing has the rest. */
+  /** Position of the title. The drawing takes the remaining space. */
   readonly titleAt: 'top' | 'bottom';
   /** Size of the title, in 200ths of the poster's width. */
   readonly titleSize: number;
 }
 
-/** How many neighbouring palettes the films of a decade share. */
+/** Number of adjacent palettes that the films of one decade share. */
 const PALETTES_OF_DECADE = 8;
 
 const ANY: readonly Motif[] = ['sun', 'halves', 'tiles', 'rings', 'waves'];
@@ -45,7 +42,7 @@ export function posterOf({ title, year, genre, isGuess }: Pick<TvFilm, 'title' |
   return { palette, shapes: MOTIFS[motif](draw, palette), titleAt, titleSize: titleSizeOf(title) };
 }
 
-/** Numbers in [0, 1) that depend on the text alone: FNV-1a, then xorshift. */
+/** Returns a generator of numbers in [0, 1): xorshift, seeded with the FNV-1a hash of `text`. */
 export function drawsFrom(text: string): () => number {
   let state = 0x811c9dc5;
   for (let at = 0; at < text.length; at++) state = Math.imul(state ^ text.charCodeAt(at), 0x01000193);
@@ -57,19 +54,19 @@ export function drawsFrom(text: string): () => number {
     state >>>= 0;
     return state / 2 ** 32;
   };
-  // The first numbers of similar texts are similar.
+  // Skip the first numbers, which are similar for similar texts.
   for (let skipped = 0; skipped < 4; skipped++) next();
   return next;
 }
 
 const SIZES = [60, 52, 44, 38, 33, 29, 25, 22, 19, 16];
-/** In 200ths of the width. */
+/** In 200ths of the poster's width. */
 const TEXT_WIDTH = 170;
 const TEXT_HEIGHT = 90;
-/** Of the font, in its size. */
+/** Average letter width, as a fraction of the font size. */
 const LETTER_WIDTH = 0.46;
 
-/** The largest size at which the title fits without breaking a word. */
+/** Returns the largest size at which the title fits without breaking a word. */
 export function titleSizeOf(title: string): number {
   // A line may also break after a hyphen.
   const words = title.replace(/-/g, '- ').split(/\s+/);

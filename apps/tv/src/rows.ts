@@ -1,11 +1,11 @@
-/** The rows of the screen: my list, what was begun, and those of the home page. */
+/** The rows on the screen: the user's list, partly watched films, and the rows of the home page. */
 import type { HomePage } from '@app/client';
 import type { TvFilm } from './tv-film.js';
 
 export interface Row {
   readonly id: string;
   readonly title: string;
-  /** Ids. */
+  /** Film ids. */
   readonly films: readonly string[];
 }
 
@@ -15,15 +15,15 @@ export const CONTINUE = 'continue';
 
 export interface HomeRows {
   readonly rows: readonly Row[];
-  /** Whether films or their data were late. */
+  /** Whether any films or film details are missing because they arrived too late. */
   readonly isPartial: boolean;
 }
 
 export const NO_HOME: HomeRows = { rows: [], isPartial: true };
 
 /**
- * Adds a fresh page to what is on the screen. Rows and films that are there stay where they are, and new ones follow them: a page that
- * arrives while somebody looks for a film must not move it. So a failed row keeps its films, too.
+ * Merges a new home page into the screen. Existing rows and films keep their positions and new ones follow them, so that nothing
+ * moves while the user is browsing. A row that failed to load keeps its films for the same reason.
  */
 export function withHome(shown: HomeRows, page: HomePage): HomeRows {
   const fresh = page.rows.map(({ id, title, cells }): Row => ({
@@ -46,7 +46,7 @@ export function withHome(shown: HomeRows, page: HomePage): HomeRows {
   return { rows, isPartial: isLate || rows.length === 0 || rows.some(({ films }) => films.length === 0) };
 }
 
-/** A cell whose film the catalog lacks is left out; one whose data is late is not. */
+/** Omits a film that is not in the catalog, but keeps a film whose details are only late. */
 const isKnown = ({ film, degraded }: HomePage['rows'][number]['cells'][number]): boolean =>
   film !== null || degraded.indexOf('film') >= 0;
 

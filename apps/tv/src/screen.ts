@@ -1,17 +1,17 @@
-/** Draws the model, then moves the browser's focus and scrolls to where the model has them. */
+/** Renders the model, then synchronizes the browser's focus and scroll positions with it. */
 import { type Element, page } from './browser.js';
 import { h, render, type JSX } from './preact.js';
 import type { TvModel } from './tv-model.js';
 
-/** A card and its gap, in widths of the card; tv.css has the same. */
+/** Width of a card plus its gap, in card widths. Must match tv.css. */
 const STEP = 1.1;
-/** After the last scroll event. */
+/** Scrolling counts as finished this long after the last scroll event. */
 const SCROLL_ENDS_MS = 160;
 
 export interface Seen {
-  /** Index of the first and the last row on the screen. */
+  /** Indexes of the first and last visible rows. */
   readonly rows: readonly [number, number];
-  /** Index of the leftmost film of each row, while it scrolls. */
+  /** Index of the leftmost visible film of each row, updated during scrolling. */
   readonly columns: Readonly<Record<string, number>>;
 }
 
@@ -21,18 +21,21 @@ const element = (selector: string): Element | null => page.document.getElementBy
 const behavior = (): 'smooth' | 'auto' => (page.matchMedia('(prefers-reduced-motion: reduce)').matches ? 'auto' : 'smooth');
 
 export class Screen {
-  /** Only read by others. */
+  /** Read-only outside this class. */
   seen: Seen = { rows: [0, 3], columns: {} };
-  /** Where the rows are, or are on the way to. */
+  /** The current or target scroll position of each row. */
   private scrolled: Record<string, number> = {};
   private top = 0;
-  /** Measured once for each size of the screen. */
+  /** Measured once per screen size. */
   private fit: number | null = null;
   private step = 1;
   private row: string | null = null;
   private ends: Readonly<Record<string, unknown>> = {};
 
-  /** @param onSeen called when other films have come into view   @param onScrolled when somebody has scrolled a row by hand */
+  /**
+   * @param onSeen called when different films become visible
+   * @param onScrolled called when the user has scrolled a row manually
+   */
   constructor(
     private readonly onSeen: () => void,
     private readonly onScrolled: (row: string, column: number) => void,
@@ -40,7 +43,7 @@ export class Screen {
     page.document.addEventListener('scroll', ({ target }) => this.hasScrolled(target), true);
   }
 
-  /** How many films fit beside each other; null before there is one. */
+  /** Number of films that fit side by side. Null until a card has been rendered. */
   get columns(): number | null {
     const [track, card] = [element('.track'), element('.card')];
     if (this.fit === null && track && card) {
@@ -51,7 +54,7 @@ export class Screen {
     return this.fit;
   }
 
-  /** Call it when the size of the screen has changed. */
+  /** Call this when the screen size changes. */
   resized(): void {
     this.fit = null;
     this.scrolled = {};
@@ -63,7 +66,7 @@ export class Screen {
     render(drawn, page.document.getElementById('tv')!);
     const after = this.placeOfChosen();
     const [rows, chosen] = [element('#rows'), element('.row.chosen')];
-    // A row that has appeared above must not push the chosen one away. Once it is there, the screen may show it.
+    // Keep the selected row in place when a new row appears above it, unless the screen is scrolled to the top.
     if (rows && chosen && this.row === model.row && this.top > 0 && before !== after) {
       this.top += (after - before) * chosen.offsetHeight;
       rows.scrollTop = this.top;
@@ -148,5 +151,5 @@ export class Screen {
   }
 }
 
-/** Has the width of the space beside the rows, so that it can be measured. */
+/** An invisible element as wide as the margin beside the rows, used to measure that margin. */
 export const edgeRuler = (): JSX.Element => h('i', { key: 'edge', class: 'edge', 'aria-hidden': 'true' });

@@ -1,27 +1,27 @@
 /**
- * My list as the TV shows it: what the cluster last said, and on top of it what this TV has asked for since. So a film is there at once,
- * and stays while the answer is on its way.
+ * The favorites list with optimistic updates: the last state from the cluster, plus this TV's pending edits. An edit shows
+ * immediately, and stays visible while its response is outstanding.
  */
 import type { Change, Favorite } from '@app/client';
 
 export type Place = 'first' | { readonly before: string } | { readonly after: string };
 
-/** A change that this TV has asked for. */
+/** An edit made on this TV that the cluster's list may not reflect yet. */
 export interface Wish {
   readonly id: number;
   readonly film: string;
   readonly type: 'add' | 'move' | 'remove';
   readonly to: Place;
-  /** `unsure`: no gateway has answered in time, and it is tried again. */
+  /** `unsure` means that no gateway responded in time, and the edit is being retried. */
   readonly state: 'sent' | 'unsure' | 'done';
-  /** When its state last changed, monotonic, ms. */
+  /** Monotonic time of the last change of `state`. */
   readonly sinceMs: number;
-  /** Whether the list has shown it since. */
+  /** Whether the cluster's list has reflected the edit. */
   readonly isSeen: boolean;
 }
 
 export interface ShownList {
-  /** Null until the cluster has answered. */
+  /** Null until the cluster has responded. */
   readonly items: readonly Favorite[] | null;
   readonly wishes: readonly Wish[];
 }
@@ -30,7 +30,7 @@ export const EMPTY: ShownList = { items: null, wishes: [] };
 
 const known = new WeakMap<ShownList, readonly string[]>();
 
-/** Ids in order. The same array for the same list, since a draw asks often and a list may have thousands. */
+/** Returns the film ids in order. Memoized, because rendering calls this often and a list can have thousands of films. */
 export function filmsOf(list: ShownList): readonly string[] {
   const before = known.get(list);
   if (before) return before;
@@ -51,7 +51,7 @@ function carryOut(films: readonly string[], { film, type, to }: Wish): readonly 
   if (type === 'move' && !has) return films;
   const others = films.filter((other) => other !== film);
   const at = to === 'first' ? 0 : 'before' in to ? others.indexOf(to.before) : others.indexOf(to.after) + 1;
-  // Its neighbour has left the list.
+  // The neighbouring film is no longer in the list.
   if (at < 0 || (to !== 'first' && 'after' in to && at === 0)) return has ? films : [film, ...films];
   return [...others.slice(0, at), film, ...others.slice(at)];
 }
@@ -60,19 +60,19 @@ export function withWish(list: ShownList, wish: Pick<Wish, 'id' | 'film' | 'type
   return { ...list, wishes: [...list.wishes, { ...wish, state: 'sent', sinceMs: 0, isSeen: false }] };
 }
 
-/** @param state `refused` drops the wish, and the list is as before */
+/** @param state `refused` discards the edit, which reverts its effect */
 export function withOutcome(list: ShownList, id: number, state: Wish['state'] | 'refused', nowMs: number = 0): ShownList {
   if (state === 'refused') return { ...list, wishes: list.wishes.filter((wish) => wish.id !== id) };
   return { ...list, wishes: keepOpen(list.wishes.map((wish) => (wish.id === id ? { ...wish, state, sinceMs: nowMs } : wish))) };
 }
 
-/** @param changes null if the list was read anew: then it has all that was done before */
+/** @param changes null after a full reload, which includes every acknowledged edit */
 export function withList(list: ShownList, items: readonly Favorite[], changes: readonly Change[] | null): ShownList {
   const inList = (film: string): boolean => items.some(({ filmId }) => filmId === film);
   const heard = (changes || []).map(({ filmId }) => filmId);
   const wishes = list.wishes.map((wish): Wish => {
     if (changes === null) return wish.state === 'done' ? { ...wish, isSeen: true } : wish;
-    // Each event answers the earliest wish for its film.
+    // Each event confirms the earliest pending edit of its film.
     const at = wish.isSeen ? -1 : heard.indexOf(wish.film);
     const agrees = inList(wish.film) === (wish.type !== 'remove');
     if (at < 0 || !(agrees || wish.state === 'done')) return wish;
@@ -82,15 +82,17 @@ export function withList(list: ShownList, items: readonly Favorite[], changes: r
   return { items, wishes: keepOpen(wishes) };
 }
 
-/** The event of a write comes within this time, unless the stream is dead. */
+/** The event for a write arrives within this time, unless the stream is dead. */
 const EVENT_MS = 5_000;
-/** A dead stream is noticed after 25 seconds, and without one the list is read more often than this. */
+/** A dead stream is detected after 25 seconds, and without a stream the list is polled more often than this. */
 const LIST_MS = 30_000;
 
 /**
- * Drops wishes that were done long ago. If a film is added and removed while the stream is away, no event ever answers these wishes, and
- * they would hide what others do to the film. Those that change nothing on the screen go first: the others may still be news to the list.
- * @param followedSinceMs monotonic; Infinity while nothing tells of changes   @returns the same list if there are none
+ * Discards acknowledged edits that were never confirmed. If a film is added and removed while the stream is down, no event
+ * confirms either edit, and they would mask changes from other devices. Edits without a visible effect expire sooner; the others
+ * may not have reached the list yet.
+ * @param followedSinceMs monotonic time; Infinity while no changes are being received
+ * @returns the same object if nothing has expired
  */
 export function withoutForgotten(list: ShownList, followedSinceMs: number, nowMs: number): ShownList {
   const without = (isForgotten: (wish: Wish) => boolean): ShownList =>

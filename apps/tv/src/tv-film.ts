@@ -1,9 +1,11 @@
-/** A film as the TV shows it. Lists name films by id only, so until the catalog has answered, title and year are read from the id. */
+/**
+ * A film as the TV shows it. Lists contain only ids, so the title and year are derived from the id until the catalog responds.
+ */
 import type { Film } from '@app/client';
 
 export interface TvFilm extends Pick<Film, 'id' | 'title' | 'genre' | 'director' | 'runtimeMinutes' | 'imdbRating'> {
   readonly year: number | null;
-  /** Read from the id. */
+  /** True if the title and year were derived from the id. */
   readonly isGuess?: boolean;
 }
 
@@ -11,7 +13,7 @@ const SMALL = /^(a|an|and|at|by|for|from|in|of|on|or|the|to|vs|with)$/;
 
 const guesses = new Map<string, TvFilm>();
 
-/** `the-silence-of-the-lambs-1991`: The Silence of the Lambs, 1991. The same object for the same id. */
+/** Turns `the-silence-of-the-lambs-1991` into The Silence of the Lambs, 1991. Returns the same object for the same id. */
 export function filmFromId(id: string): TvFilm {
   const guess = guesses.get(id) || guessFrom(id);
   guesses.set(id, guess);
@@ -36,13 +38,13 @@ function guessFrom(id: string): TvFilm {
   };
 }
 
-/** `2 h 50 min` */
+/** Returns, for example, `2 h 50 min`. */
 export function lengthOf(minutes: number): string {
   const [hours, rest] = [Math.floor(minutes / 60), Math.round(minutes % 60)];
   return [hours > 0 ? `${hours} h` : '', rest > 0 || hours === 0 ? `${rest} min` : ''].filter(Boolean).join(' ');
 }
 
-/** `1995 · Action · 2 h 50 min · Michael Mann`: what is known */
+/** Returns the known facts, for example `1995 · Action · 2 h 50 min · Michael Mann`. */
 export function factsOf({ year, genre, runtimeMinutes, director }: TvFilm): string {
   return [year, genre, runtimeMinutes && lengthOf(runtimeMinutes), director].filter(Boolean).join(' · ');
 }

@@ -1,10 +1,10 @@
-/** Everything that the TV shows, as one immutable value, and what a press does to it. */
+/** The TV's state as one immutable value, and the transitions that key presses cause. */
 import { CONTINUE, FOUND, type HomeRows, MY_LIST, NO_HOME, type Row } from './rows.js';
 import { EMPTY, filmsOf, type ShownList } from './shown-list.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
 import type { Direction } from './keys.js';
 
-/** Where the keys are: among the films, at the buttons for the chosen film, in the search field, at the zones, or in the player. */
+/** The part of the screen that has the focus. `buttons` are the buttons of the selected film. */
 export type Area = 'films' | 'buttons' | 'search' | 'zones' | 'player';
 export type Button = 'list' | 'play' | 'earlier' | 'later';
 
@@ -18,28 +18,28 @@ export interface TvModel {
   readonly films: ReadonlyMap<string, TvFilm>;
   readonly home: HomeRows;
   readonly list: ShownList;
-  /** Films that were begun, the latest first, and how many seconds of them were watched. */
+  /** Seconds watched of each started film, most recent first. */
   readonly begun: ReadonlyMap<string, number>;
-  /** What is searched for; empty if nothing is. `found` is null until there is an answer. */
+  /** The search text, or empty. `found` is null until results arrive. */
   readonly search: string;
   readonly found: readonly string[] | null;
   readonly area: Area;
-  /** The chosen film. It stays chosen while the focus is elsewhere, even if it leaves its row. */
+  /** The selected film and its row. While the focus is elsewhere, the film stays selected even if it leaves the row. */
   readonly row: string | null;
   readonly film: string | null;
-  /** Whether somebody has chosen it. Before that, it is the first film of the screen, whatever arrives first. */
+  /** Whether the user has made a selection. Until then, the first film on the screen is selected. */
   readonly isByHand: boolean;
-  /** Its place in its row. */
+  /** Index of the selected film in its row. */
   readonly column: number;
   readonly button: Button;
   readonly zone: number;
   readonly zoneCount: number;
   /** Index of the leftmost film of each row. */
   readonly scrolled: Readonly<Record<string, number>>;
-  /** How many films fit beside each other. */
+  /** Number of films that fit side by side. */
   readonly columns: number;
   readonly playing: Playing | null;
-  /** Said to those who listen, and shown for a moment. */
+  /** A message that is shown briefly and announced by screen readers. */
   readonly notice: string;
 }
 
@@ -75,7 +75,7 @@ export function rowsOf({
   found,
 }: Pick<TvModel, 'list' | 'begun' | 'home' | 'search' | 'found'>): readonly Row[] {
   const started = Array.from(begun.keys());
-  const title = found !== null && found.length === 0 ? `No film is called “${search.trim()}”` : `Films like “${search.trim()}”`;
+  const title = found !== null && found.length === 0 ? `No films match “${search.trim()}”` : `Results for “${search.trim()}”`;
   return [
     ...(search === '' ? [] : [{ id: FOUND, title, films: found || [] }]),
     { id: MY_LIST, title: 'My list', films: filmsOf(list) },
@@ -84,7 +84,7 @@ export function rowsOf({
   ];
 }
 
-/** The buttons for the chosen film. */
+/** Returns the buttons for the selected film. */
 export function buttonsOf(model: TvModel): readonly Button[] {
   const films = filmsOf(model.list);
   const at = model.film === null ? -1 : films.indexOf(model.film);
@@ -92,13 +92,13 @@ export function buttonsOf(model: TvModel): readonly Button[] {
 }
 
 /**
- * Puts the choice right after the rows have changed: it follows its film. If the film has left its row, the one in its place is chosen,
- * unless the focus is at the film's buttons: one must be able to add it again.
+ * Updates the selection after the rows change, so that it follows its film. If the film has left its row, the film now in its
+ * position is selected, unless the film's buttons have the focus: the user must be able to add it again.
  */
 export function settled(model: TvModel): TvModel {
   const rows = rowsOf(model);
   if (!model.isByHand) {
-    // The first row of the home page may be late.
+    // The first row of the home page may still be loading.
     const first = rows.filter(({ id, films }) => films.length > 0 || id !== MY_LIST)[0];
     return first && first.films.length > 0 ? chosen(model, first, 0) : { ...model, row: null, film: null };
   }
@@ -115,7 +115,7 @@ export function settled(model: TvModel): TvModel {
   return next ? chosen(model, next, model.scrolled[next.id] || 0) : { ...model, row: null, film: null };
 }
 
-/** Chooses a film and scrolls its row only as far as needed. */
+/** Selects a film, and scrolls its row only as far as needed. */
 function chosen(model: TvModel, { id, films }: Row, column: number): TvModel {
   const at = Math.max(0, Math.min(films.length - 1, column));
   const first = model.scrolled[id] || 0;
@@ -135,7 +135,7 @@ export function withChoice(model: TvModel, rowId: string, film: string): TvModel
   return column < 0 ? model : { ...chosen(model, row!, column), area: 'films', isByHand: true };
 }
 
-/** @param search what the films were found for; an answer to an earlier search is late */
+/** @param search the text that produced `found`; results of an earlier search are ignored */
 export function withFound(model: TvModel, search: string, found: readonly string[]): TvModel {
   if (search !== model.search) return model;
   const next = { ...model, found };
@@ -144,7 +144,7 @@ export function withFound(model: TvModel, search: string, found: readonly string
 
 const PAGES: Readonly<Partial<Record<Direction, number>>> = { left: -1, right: 1 };
 
-/** Moves the focus. At an edge it stays. */
+/** Moves the focus, stopping at the edges. */
 export function moved(before: TvModel, to: Direction): TvModel {
   const model = { ...before, isByHand: true };
   if (model.area === 'films') return movedInFilms(model, to);
@@ -172,7 +172,7 @@ function movedInFilms(model: TvModel, to: Direction): TvModel {
   if (to === 'up' || to === 'down') {
     const others = to === 'down' ? rows.slice(rowAt + 1) : rows.slice(0, rowAt).reverse();
     const next = others.filter(({ films }) => films.length > 0)[0];
-    // Straight down on the screen, however far each row is scrolled.
+    // Stay in the same screen column, however far each row is scrolled.
     if (next) return chosen(model, next, (model.scrolled[next.id] || 0) + column - first);
     return to === 'up' ? { ...model, area: 'buttons', button: 'list' } : model;
   }
@@ -190,7 +190,9 @@ function movedInFilms(model: TvModel, to: Direction): TvModel {
 
 const backToFilms = (model: TvModel): TvModel => settled({ ...model, area: 'films' });
 
-/** Back: from elsewhere to the films, then to the start of the row, then to the top, where it ends a search. */
+/**
+ * Handles the Back key. Successive presses return to the films, go to the start of the row, go to the top row, and end a search.
+ */
 export function wentBack(model: TvModel): TvModel {
   if (model.area === 'search') return backToFilms({ ...model, search: '', found: null });
   if (model.area !== 'films') return backToFilms(model);

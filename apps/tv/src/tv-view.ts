@@ -1,4 +1,6 @@
-/** Draws the whole screen from the model. Events are not bound here: elements say in data attributes what they stand for. */
+/**
+ * Renders the whole screen from the model. Elements carry data attributes instead of handlers; main.ts dispatches their events.
+ */
 import { cardView, drawing, posterFor } from './poster-view.js';
 import { h, type JSX } from './preact.js';
 import { MY_LIST, type Row } from './rows.js';
@@ -8,20 +10,20 @@ import { type Button, buttonsOf, filmOf, isInList, rowsOf, type TvModel } from '
 import { unlessChanged } from './unless-changed.js';
 import type { LastAnswer, ZoneLight } from './zone-lights.js';
 
-/** What the view needs to know of the world around the model. */
+/** State that the view needs in addition to the model. */
 export interface Surroundings {
   readonly lights: readonly ZoneLight[];
   readonly lastAnswer: LastAnswer | null;
-  /** The zone that sends the list; null while there is none. */
+  /** The zone that is streaming the list, or null if there is no stream. */
   readonly listFrom: string | null;
   readonly isOffline: boolean;
   readonly canSwitch: boolean;
-  /** Which rows are on the screen, by index, and how far each is scrolled now. */
+  /** Indexes of the visible rows, and the current scroll position of each row. */
   readonly seenRows: readonly [number, number];
   readonly seenColumns: Readonly<Record<string, number>>;
 }
 
-/** Drawn on either side of what is on the screen, so that a scroll finds something there. */
+/** Number of extra cards rendered on each side of the viewport, so that scrolling does not reveal gaps. */
 const SPARE = 4;
 
 export function tvView(model: TvModel, around: Surroundings): JSX.Element {
@@ -55,7 +57,7 @@ export function tvView(model: TvModel, around: Surroundings): JSX.Element {
 }
 
 function stageView(model: TvModel, film: TvFilm | null): JSX.Element {
-  if (film === null) return h('section', { key: 'stage', class: 'stage' }, h('p', { class: 'facts' }, 'Looking for films …'));
+  if (film === null) return h('section', { key: 'stage', class: 'stage' }, h('p', { class: 'facts' }, 'Loading films …'));
   const seconds = model.begun.get(film.id);
   const names: Readonly<Record<Button, string>> = {
     list: isInList(model, film.id) ? 'Remove from my list' : 'Add to my list',
@@ -63,7 +65,7 @@ function stageView(model: TvModel, film: TvFilm | null): JSX.Element {
     earlier: 'Earlier',
     later: 'Later',
   };
-  return h('section', { key: 'stage', class: 'stage', 'aria-label': 'Chosen film' }, [
+  return h('section', { key: 'stage', class: 'stage', 'aria-label': 'Selected film' }, [
     h(
       'div',
       { key: `drawing ${film.id}`, class: 'backdrop', style: `background:${posterFor(film).palette.ground}` },
@@ -130,14 +132,17 @@ function rowView(
           ...columns.map((column) => cardOf(model, id, films[column]!, column, isChosen && films[column] === model.film, inList)),
           ...(films.length > 0
             ? []
-            : placeholders(id === MY_LIST && !isWaiting ? 'Films that you add are here, on all your devices.' : '')),
+            : placeholders(id === MY_LIST && !isWaiting ? 'Films you add appear here, on all your devices.' : '')),
         ]),
       ],
     ),
   );
 }
 
-/** Those on the screen and some beside them, where the row was and where it goes, and the chosen one, since it has the browser's focus. */
+/**
+ * Returns the columns near the row's current and target scroll positions, plus the selected column, which holds the browser's
+ * focus.
+ */
 function columnsToDraw(count: number, fit: number, places: readonly number[], chosen: number): number[] {
   const columns = new Set<number>(chosen < 0 || chosen >= count ? [] : [chosen]);
   for (const place of places)
@@ -162,7 +167,7 @@ function cardOf(
   );
 }
 
-/** Stand where films will be, so that nothing moves when they come. */
+/** Placeholders reserve space for films, so that the layout does not shift when they load. */
 const placeholders = (text: string): JSX.Element[] =>
   [0, 1, 2, 3, 4, 5].map((at) =>
     h(
@@ -178,7 +183,7 @@ const placeholders = (text: string): JSX.Element[] =>
   );
 
 function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, canSwitch }: Surroundings): JSX.Element {
-  const words = { well: '', silent: 'no answer', dead: 'gone', starting: 'coming back' } as const;
+  const words = { well: '', silent: 'no response', dead: 'down', starting: 'starting' } as const;
   const nameOf = (zone: string): JSX.Element =>
     h('span', { class: `name zone-${lights.findIndex((light) => light.zone === zone) % 6}` }, zone);
   return h('section', { key: 'zones', class: 'zones', 'aria-label': 'Zones' }, [
@@ -189,7 +194,7 @@ function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, ca
         const name = [h('i', { 'aria-hidden': 'true' }), zone, words[state] === '' ? null : h('em', {}, words[state])];
         const classes = `light zone-${index % 6} ${state}${model.area === 'zones' && model.zone === index ? ' on' : ''}`;
         if (!canSwitch) return h('span', { key: zone, class: classes }, name);
-        const label = state === 'well' || state === 'silent' ? `Take ${zone} away` : `Bring ${zone} back`;
+        const label = state === 'well' || state === 'silent' ? `Take ${zone} down` : `Bring ${zone} back`;
         return h(
           'button',
           {
@@ -208,7 +213,7 @@ function zonesView(model: TvModel, { lights, lastAnswer, listFrom, isOffline, ca
       'p',
       { class: 'answers' },
       isOffline
-        ? 'No zone answers. Trying again …'
+        ? 'No zone is responding. Retrying …'
         : [
             lastAnswer === null
               ? null
@@ -252,7 +257,7 @@ function playerView(model: TvModel, film: TvFilm): JSX.Element {
         ),
         h('p', {}, [
           h('span', {}, clock(seconds)),
-          h('span', {}, isPaused ? 'Paused' : 'A minute passes each second'),
+          h('span', {}, isPaused ? 'Paused' : 'Playing at 60× speed'),
           h('span', {}, clock(length)),
         ]),
       ]),

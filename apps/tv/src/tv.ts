@@ -1,4 +1,4 @@
-/** The TV at work: presses change the model and ask the cluster; answers change the model; the screen shows it. */
+/** The TV's controller: turns key presses into model changes and requests, applies the responses, and schedules rendering. */
 import { type Activity, type Client, type ClientOptions, type ClientStatus, createClient } from '@app/client';
 import type { Press } from './keys.js';
 import { edgeRuler, Screen } from './screen.js';
@@ -27,35 +27,35 @@ import { userToken } from './user-token.js';
 import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
 import { filmFromId, type TvFilm } from './tv-film.js';
 
-/** The home page has 300 ms. What is on the screen comes first, so that all of it is there in time. */
+/** The home page has a 300 ms deadline, so the visible part is requested first to make sure that it is complete. */
 const HOMES = [
   { rows: 3, columns: 12 },
   { rows: 12, columns: 25 },
 ] as const;
 const HOME_AGAIN_MS = [300, 700, 1_500, 3_000, 6_000] as const;
 const LOOK_UP_AGAIN_MS = 2_000;
-/** After the last letter. */
+/** Delay between the last keystroke and the search. */
 const SEARCH_AFTER_MS = 150;
 const NOTICE_MS = 4_000;
 const TICK_MS = 1_000;
-/** A film is over in two minutes. */
+/** Playback is simulated at 60 times the normal speed. */
 const SECONDS_PER_TICK = 60;
 const SKIP_SECONDS = 600;
 const TICKS_PER_BOOKMARK = 10;
 
 export class Tv {
   private model: TvModel;
-  /** Writes and reads pages. */
+  /** Used for writes and for reading pages. */
   private readonly client: Client;
-  /** Follows the list, through another gateway if it can: what one zone has taken, another one shows. */
+  /** Follows the list, through a different gateway if possible, to demonstrate that a write in one zone appears in another. */
   private readonly follower: Client;
   private readonly sender: WishSender;
   private readonly screen: Screen;
   private lastAnswer: LastAnswer | null = null;
-  /** The gateway that sends the list. */
+  /** The gateway that is streaming the list. */
   private source: Pick<Activity, 'gateway' | 'zone'> | null = null;
   private following: ClientStatus['following'] = 'off';
-  /** Monotonic; Infinity while the list is not followed. */
+  /** Monotonic time. Infinity while the list is not being followed. */
   private followedSinceMs = Infinity;
   private zones: ZoneStates = { canSwitch: false, of: {} };
   private isDrawDue = false;
@@ -63,7 +63,7 @@ export class Tv {
   private ticks = 0;
   private searchStarts: ReturnType<typeof setTimeout> | undefined;
   private noticeEnds: ReturnType<typeof setTimeout> | undefined;
-  /** Films that were looked up, so that each is asked for once. */
+  /** Ids of the films already requested from the catalog, so that each is requested only once. */
   private readonly asked = new Set<string>();
 
   constructor(private readonly setup: Setup) {
@@ -72,7 +72,7 @@ export class Tv {
     const options: ClientOptions = { gateways, user, device, ...(hasAuth && { token: () => userToken(setup.token, user) }) };
     this.client = createClient(options);
     this.follower = createClient(options);
-    // Each client starts with a gateway chosen at random.
+    // Each client picks its first gateway at random, so retry until the two differ.
     for (
       let tries = 0;
       tries < 20 && gateways.length > 1 && this.follower.status.gateway === this.client.status.gateway;
@@ -112,7 +112,7 @@ export class Tv {
       ({ items, changes }) => this.show({ ...this.model, list: withList(this.model.list, items, changes) }),
       {
         onError: ({ advice, message }) =>
-          this.say(advice === 'sign-in' ? 'Open this page with the address that the start of the cluster printed.' : message),
+          this.say(advice === 'sign-in' ? 'Open this page with the URL that the cluster printed at startup.' : message),
       },
     );
     this.refresh();
@@ -169,7 +169,7 @@ export class Tv {
 
   searchFor(text: string): void {
     const search = text.replace(/^\s+/, '');
-    // The films of the last search stay until there are others.
+    // Keep the previous results until new ones arrive.
     this.show({ ...this.model, area: 'search', search, found: search === '' ? null : this.model.found });
     clearTimeout(this.searchStarts);
     if (search === '') return;
@@ -183,7 +183,7 @@ export class Tv {
               films.map(({ id }) => id),
             ),
           ),
-        () => this.say('The search has failed.'),
+        () => this.say('The search failed.'),
       );
     }, SEARCH_AFTER_MS);
   }
@@ -207,7 +207,7 @@ export class Tv {
     this.draw();
   }
 
-  /** Reads what is not followed: bookmarks that other devices may have set. */
+  /** Reloads the bookmarks, which other devices may have changed and which have no event stream. */
   refresh(): void {
     this.client.continueWatching({ limit: 20 }).then(
       ({ items }) => {
@@ -222,7 +222,10 @@ export class Tv {
     );
   }
 
-  /** @param size which of HOMES   @param tries how often it has been incomplete */
+  /**
+   * @param size index into HOMES
+   * @param tries number of failed or incomplete responses so far
+   */
   private readHome(size: 0 | 1 = 0, tries = 0): void {
     const again = (): void =>
       void setTimeout(() => this.readHome(size, tries + 1), HOME_AGAIN_MS[Math.min(tries, HOME_AGAIN_MS.length - 1)]);
@@ -231,14 +234,14 @@ export class Tv {
       this.show({ ...this.knowing(filmsIn(answer)), home });
       if (size === 0) this.readHome(1);
       else if (home.isPartial) again();
-      // The fresh page: rows that were kept for the eye are not kept for the next start.
+      // Cache only the new page, without the old rows that were kept to stop the screen from shifting.
       else save(this.setup.user, { ...this.model, home: withHome(NO_HOME, answer) });
     }, again);
   }
 
   private knowing(films: readonly TvFilm[]): TvModel {
     const known = new Map(this.model.films);
-    // The same object for the same film, because its poster is kept with it.
+    // Keep existing objects, because posters are cached by object identity.
     for (const film of films) if (!known.has(film.id)) known.set(film.id, film);
     return { ...this.model, films: known };
   }
@@ -257,7 +260,7 @@ export class Tv {
     if (token === null || !this.zones.canSwitch || gateway === undefined) return;
     const { zone } = gateway;
     const isOn = this.zones.of[zone] === 'well';
-    this.say(isOn ? `Taking ${zone} away …` : `Bringing ${zone} back …`);
+    this.say(isOn ? `Taking ${zone} down …` : `Bringing ${zone} back …`);
     switchZone(token, zone, isOn).then(
       (said) => this.say(said),
       (error: Error) => this.say(error.message),
@@ -309,7 +312,7 @@ export class Tv {
 
   private bookmark(): void {
     const { film, seconds } = this.model.playing!;
-    this.client.bookmarks.set(film, seconds).catch(() => this.say('The place in the film could not be saved.'));
+    this.client.bookmarks.set(film, seconds).catch(() => this.say('Could not save your playback position.'));
   }
 
   private say(notice: string): void {
@@ -320,7 +323,7 @@ export class Tv {
 
   private show(model: TvModel): void {
     const next = settled(model);
-    // A button that the film no longer has.
+    // Reset the focused button if the film no longer has it.
     this.model = buttonsOf(next).indexOf(next.button) < 0 ? { ...next, button: 'list' } : next;
     this.draw();
   }
@@ -362,7 +365,7 @@ export class Tv {
     if (fit !== null && fit !== this.model.columns) this.show({ ...this.model, columns: fit });
   }
 
-  /** Lists name their films by id. Those on the screen are looked up. */
+  /** Fetches the details of the list's films in and near the viewport, because a list contains only ids. */
   private lookUp(): void {
     const { films, scrolled, columns } = this.model;
     const list = rowsOf(this.model)[0]!;
@@ -373,7 +376,7 @@ export class Tv {
     this.client.films.getMany(wanted).then(
       (found) => {
         const missing = wanted.filter((film) => !found.some(({ id }) => id === film));
-        // What the catalog lacks keeps the title that its id has.
+        // A film that is not in the catalog keeps the title derived from its id.
         this.show(this.knowing([...found, ...missing.map((film) => ({ ...filmFromId(film), isGuess: false }))]));
       },
       () => setTimeout(() => wanted.forEach((film) => this.asked.delete(film)), LOOK_UP_AGAIN_MS),

@@ -1,6 +1,6 @@
-/** Gets the token that gateways with access control want to see, from the console, which issues those of a local cluster. */
+/** Fetches a user token for the gateways from the console, which issues the tokens of a local cluster. */
 
-/** @param consoleToken null: this page was opened without it, and stays a stranger to the gateways */
+/** @param consoleToken null if the page was opened without it, in which case requests are unauthenticated */
 export async function userToken(consoleToken: string | null, user: string): Promise<string | null> {
   if (consoleToken === null) return null;
   const response = await fetch(`/console/users/${encodeURIComponent(user)}/token`, {

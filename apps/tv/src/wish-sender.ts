@@ -1,4 +1,4 @@
-/** Sends what this TV asks for, again and again until a gateway has answered. */
+/** Sends the TV's edits, and retries each one until a gateway responds. */
 import { ClientError, type Favorites } from '@app/client';
 import type { Wish } from './shown-list.js';
 
@@ -6,14 +6,14 @@ const AGAIN_MS = 1_000;
 
 export type SentWish = Pick<Wish, 'id' | 'film' | 'type' | 'to'>;
 
-/** @param error why the wish was refused; null if a later one has taken its place */
+/** @param error why the edit was rejected; null if a later edit superseded it */
 export type WishEnded = (wish: SentWish, state: 'unsure' | 'done' | 'refused', error: Error | null) => void;
 
 export class WishSender {
-  /** Ids of the last add or remove of each film, and of its last wish of any type. */
+  /** For each film, the id of its latest add or remove, and the id of its latest edit of any type. */
   private readonly latest = new Map<string, { readonly addOrRemove: number; readonly any: number }>();
 
-  /** @param after runs a task once, after so many ms   @param ended may be called several times with `unsure` before the wish ends */
+  /** @param ended may be called several times with `unsure` before the final state */
   constructor(
     private readonly favorites: Pick<Favorites, 'add' | 'remove' | 'move'>,
     private readonly after: (delayMs: number, task: () => void) => void,
@@ -36,7 +36,7 @@ export class WishSender {
         const resume = error instanceof ClientError ? error.resume : null;
         this.after(AGAIN_MS, () => {
           if (resume !== null) this.attempt(wish, resume);
-          // As a new operation it would undo the later one.
+          // Resending the edit as a new operation would undo the later edit.
           else if (this.isOverridden(wish)) this.ended(wish, 'refused', null);
           else this.attempt(wish, () => this.request(wish));
         });

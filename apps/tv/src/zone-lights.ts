@@ -1,10 +1,10 @@
-/** Which zone answered what: one light for each zone, and a line about the last add and about who sends the list. */
+/** The zone indicators: one light per zone, and a line that names the zones serving the last write and the list. */
 import type { Activity, ClientStatus } from '@app/client';
 
 export interface ZoneLight {
   readonly zone: string;
   readonly url: string;
-  /** `silent`: its gateway did not answer this TV. `dead` and `starting` are known only to a page that may switch zones. */
+  /** `silent` means that the gateway did not respond to this TV. `dead` and `starting` require the console token. */
   readonly state: 'well' | 'silent' | 'dead' | 'starting';
 }
 
@@ -14,7 +14,7 @@ export interface LastAnswer {
   readonly tookMs: number;
 }
 
-/** What an answer was good for. Null: not worth a line. */
+/** Describes a successful write for the status line. Returns null for any other activity. */
 export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (film: string) => string): LastAnswer | null {
   if (type !== 'answered' || zone === null) return null;
   const [, method, kind, film] = /^([A-Z]+) \/v1\/users\/[^/]+\/(favorites|bookmarks)\/([^/?]+)$/.exec(request) || [];
@@ -24,7 +24,7 @@ export function answerOf({ type, request, zone, tookMs }: Activity, titleOf: (fi
   return { text: `${title} ${done}`, zone, tookMs };
 }
 
-/** The light of a gateway, from what the clients of this page know about it. */
+/** Derives a gateway's light from the status of this page's clients. */
 export function stateOf(url: string, statuses: readonly ClientStatus[]): 'well' | 'silent' {
   const isAvoided = ({ gateways }: ClientStatus): boolean =>
     gateways.some((gateway) => gateway.url === url && gateway.state === 'avoided');

@@ -1,4 +1,4 @@
-/** Takes zones away and brings them back, as the console does and with its token. */
+/** Kills and heals zones through the console's API, using the console token. */
 import { eventParser } from '@app/client/core';
 import type { ActionAnswer, ConsoleProcess, ConsoleState } from '@app/contracts';
 import type { ZoneLight } from './zone-lights.js';
@@ -15,14 +15,14 @@ const OF_GATEWAY: Readonly<Record<ConsoleProcess['state'], ZoneLight['state']>> 
 };
 
 export interface ZoneStates {
-  /** Whether this page may take zones away. */
+  /** Whether this page may kill zones. */
   readonly canSwitch: boolean;
   readonly of: Readonly<Record<string, ZoneLight['state']>>;
 }
 
 type Known = Pick<ConsoleState, 'cluster' | 'processes' | 'zones'>;
 
-/** A zone is there for a TV if its gateway is. */
+/** From a TV's point of view, a zone is up if its gateway is up. */
 export function statesOf({ cluster, processes, zones }: Known): ZoneStates {
   const of: Record<string, ZoneLight['state']> = {};
   for (const { zone, harm } of zones) {
@@ -32,7 +32,7 @@ export function statesOf({ cluster, processes, zones }: Known): ZoneStates {
   return { canSwitch: cluster.faults, of };
 }
 
-/** Calls `listener` whenever a zone goes or comes back, for as long as the page is open. */
+/** Calls `listener` whenever a zone goes down or comes back, for as long as the page is open. */
 export function watchZones(token: string, listener: (states: ZoneStates) => void): void {
   const again = (): void => void setTimeout(() => watchZones(token, listener), RETRY_MS);
   readStates(token, listener).then(again, again);
@@ -47,18 +47,18 @@ async function readStates(token: string, listener: (states: ZoneStates) => void)
     if (done) return;
     for (const { event, data } of parse(decoder.decode(value, { stream: true })).events) {
       const parts = JSON.parse(data) as Partial<ConsoleState>;
-      // The whole state comes first, then what has changed.
+      // The first event has the whole state, and later events have only the changes.
       known = event === 'state' ? (parts as Known) : known && { ...known, ...parts };
       if (known && (parts.cluster || parts.processes || parts.zones)) listener(statesOf(known));
     }
   }
 }
 
-/** @returns what has happened, for the screen */
+/** @returns a description of the outcome, for display */
 export async function switchZone(token: string, zone: string, isOn: boolean): Promise<string> {
   const url = `/console/zones/${encodeURIComponent(zone)}/${isOn ? 'kill' : 'heal'}`;
   const response = await fetch(url, { method: 'POST', headers: { authorization: `Bearer ${token}` } });
   const { done, text, detail } = (await response.json()) as ActionAnswer & { readonly detail?: string };
   if (!done) return `${zone}: ${text || detail || response.status}`;
-  return isOn ? `${zone} is gone.` : `${zone} is back.`;
+  return isOn ? `${zone} is down.` : `${zone} is back.`;
 }

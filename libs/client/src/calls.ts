@@ -1,4 +1,4 @@
-/** Makes calls: keeps the session, orders the writes to one film, and reports what happens. */
+/** Executes calls: maintains the session, serializes writes to the same film, and reports each attempt. */
 import { ClientError, mistake } from './client-error.js';
 import {
   type Attempt,
@@ -18,18 +18,18 @@ import type { Activity } from './status.js';
 import type { StatusBoard } from './status-board.js';
 import { turnsByPath } from './turns.js';
 
-/** docs/use/consistency.md describes them. */
+/** See docs/use/consistency.md. */
 export type ConsistencyLevel = 'one' | 'two' | 'quorum' | 'all' | 'session' | 'linearizable';
 
-/** Options of every call. */
+/** Options that every call accepts. */
 export interface CallOptions {
-  /** Ends the call. A write may still take effect. */
+  /** Aborts the call. An aborted write may still take effect. */
   readonly signal?: AbortSignalLike | undefined;
-  /** For the whole call with all its attempts, ms. Default: that of the client. */
+  /** Timeout of the whole call, including retries, in ms. Default: the client's `deadlineMs`. */
   readonly deadlineMs?: number;
-  /** How many replicas the answer is based on; with a fallback: `quorum, one`. Default: `quorum`. */
+  /** The consistency level, optionally with a fallback, as in `quorum, one`. Default: `quorum`. */
   readonly consistency?: ConsistencyLevel | `${ConsistencyLevel}, ${ConsistencyLevel}`;
-  /** Marks a read that nobody waits for. A busy gateway serves it last. */
+  /** Marks a read as a prefetch, which a busy gateway serves last. */
   readonly prefetch?: boolean;
 }
 
@@ -39,12 +39,12 @@ export interface Asked {
   readonly body?: object;
 }
 
-/** Resolves with the parsed answer; undefined if it has no body. Rejects with a ClientError. */
+/** Resolves with the parsed response body, or undefined if there is none. Rejects with a ClientError. */
 export type Ask = (asked: Asked, options?: CallOptions) => Promise<any>;
 
 /**
- * A gateway that is well answers within 250 ms even while a zone is cut off, so after a second it is dead, cut off or paused. On a slow
- * network each further try has twice the time.
+ * A healthy gateway responds within 250 ms even during a partition, so one that takes a second is dead, cut off or paused. To
+ * allow for slow networks, the timeout doubles each time the same gateway is retried.
  */
 export const POLICY: CallPolicy = {
   readPatienceMs: 500,
@@ -62,7 +62,7 @@ export interface CallEnvironment {
   readonly board: StatusBoard;
   readonly session: Session;
   readonly deadlineMs: number;
-  /** Functions that end what is going on, for `close()`. */
+  /** Cancellation functions of the calls and streams in progress, for `close()`. */
   readonly running: Set<Cancel>;
 }
 
@@ -70,18 +70,18 @@ export function makeAsk(environment: CallEnvironment): Ask {
   const { ports, running } = environment;
   const takeTurn = turnsByPath();
 
-  /** @param retryToken of the write that this one continues */
+  /** @param retryToken the token of the earlier write that this call resumes */
   const ask = (asked: Asked, options: CallOptions, retryToken: string | null): Promise<unknown> =>
     new Promise((resolve, reject) => {
       const { deadlineMs = environment.deadlineMs, signal } = options;
-      if (!(deadlineMs > 0)) throw mistake(`deadlineMs is a time in milliseconds, not ${String(deadlineMs)}`);
+      if (!(deadlineMs > 0)) throw mistake(`deadlineMs must be a positive number of milliseconds, not ${String(deadlineMs)}`);
       const untilMs = ports.clock.monotonicMs() + deadlineMs;
       const request = `${asked.method} ${asked.path}`;
       let call: Call | null = null;
       let endTurn: Cancel = () => {};
 
       const end = (outcome: Outcome): void => {
-        // Cancelling tells status listeners, which may end the call again.
+        // Cancelling notifies status listeners, which may try to end the call again.
         if (!running.delete(abort)) return;
         cancel();
         if (signal) signal.removeEventListener('abort', abort);
@@ -102,9 +102,9 @@ export function makeAsk(environment: CallEnvironment): Ask {
         cancel = runAttempts(environment, asked, options, call, () => end(outcomeOf(call!, request, HINT)));
       };
 
-      // Until it is its turn.
+      // This timer enforces the deadline while the call is queued.
       let cancel = ports.clock.after(deadlineMs, () => {
-        end({ code: 'UNREACHABLE', message: `${request} was not sent: an earlier write to the same film has not ended` });
+        end({ code: 'UNREACHABLE', message: `${request} was not sent: an earlier write to the same film is still in progress` });
       });
       running.add(abort);
       if (signal && signal.aborted) return abort();
@@ -123,7 +123,7 @@ function callOf({ ports, board }: CallEnvironment, { method }: Asked, deadlineMs
   return call;
 }
 
-/** Sends the attempts of a call with the session's tokens, and reports each. */
+/** Sends the attempts of a call with the session's tokens, and reports each attempt. */
 function runAttempts(
   { ports, board, session }: CallEnvironment,
   asked: Asked,
@@ -143,7 +143,7 @@ function runAttempts(
       const headers: Record<string, string> = {};
       const now = session.forRequest(asked);
       sessionToken = now.token;
-      // A late read may still be answered, so the first one counts.
+      // An earlier attempt of a read may still get a response, so a read keeps the session state of its first attempt.
       if (isWrite) sent = now;
       if (sessionToken) headers['session-token'] = sessionToken;
       if (call.retryToken) headers['retry-token'] = call.retryToken;
@@ -173,4 +173,4 @@ function runAttempts(
 }
 
 /** Browsers do not tell a script why a request failed. */
-const HINT = platform.location ? '. If the gateways are up, do they allow pages of this origin (CORS)?' : '';
+const HINT = platform.location ? '. If the gateways are up, check that they allow this origin (CORS).' : '';

@@ -1,41 +1,46 @@
-/** The one class of errors. `code` says what happened, `applied` whether a write may have taken effect, and `advice` what to do. */
+/**
+ * The client's only error class. `code` is the cause, `applied` says whether a write may have taken effect, and `advice` what to
+ * do.
+ */
 import type { ErrorCode } from './api-types.js';
 
 export type ClientErrorCode =
-  /** One of the API. */
+  /** An error code of the API. */
   | ErrorCode
-  /** No gateway answered before the deadline. */
+  /** No gateway responded before the deadline. */
   | 'UNREACHABLE'
-  /** Something answered that is no gateway: a wrong URL, a proxy, a login page. */
+  /** The response did not come from a gateway, for example because of a wrong URL, a proxy or a captive portal. */
   | 'NOT_A_GATEWAY'
-  /** The caller's signal or `close()` ended the call. The error's name is `AbortError`. */
+  /** The call was aborted by its signal or by `close()`. The error's name is `AbortError`. */
   | 'ABORTED';
 
 /**
- * `correct`: the call is wrong, and would fail again. `sign-in`: get a new token. `reload`: the list has changed; read it and try again.
- * `retry`: nothing is wrong with the call; try again later.
+ * - `correct`: the call is invalid and would fail again.
+ * - `sign-in`: get a new token.
+ * - `reload`: the list has changed; read it, then try again.
+ * - `retry`: the call is valid; try again later.
  */
 export type Advice = 'correct' | 'sign-in' | 'reload' | 'retry';
 
 export interface ClientErrorFacts {
   readonly applied?: 'no' | 'unknown';
-  /** Status of the last answer. */
+  /** HTTP status of the last response. */
   readonly status?: number | null;
-  /** The problem that the gateway described, with numbers such as `needed` and `alive`. */
+  /** The gateway's problem details, with fields such as `needed` and `alive`. */
   readonly details?: Readonly<Record<string, unknown>>;
   readonly resume?: (() => Promise<unknown>) | null;
 }
 
 export class ClientError extends Error {
   readonly code: ClientErrorCode;
-  /** `no`: a write has certainly not taken effect. `unknown`: it may have, or may still do so. For reads always `no`. */
+  /** `no`: the write definitely did not take effect. `unknown`: it may have, or still may. Always `no` for reads. */
   readonly applied: 'no' | 'unknown';
   readonly advice: Advice;
   readonly status: number | null;
   readonly details: Readonly<Record<string, unknown>>;
   /**
-   * Continues a write whose outcome is unknown, as the same operation: it cannot undo what others did since. Resolves like the first call.
-   * Null if there is nothing to continue.
+   * Retries a write with an unknown outcome as the same operation, so that it cannot undo later changes by other devices.
+   * Resolves like the original call. Null if there is nothing to resume.
    */
   readonly resume: (() => Promise<unknown>) | null;
 
@@ -61,5 +66,5 @@ function adviceOn(code: ClientErrorCode, status: number | null): Advice {
     : 'correct';
 }
 
-/** A mistake in the program, found before anything is sent. */
+/** Returns the error for an invalid argument, detected before anything is sent. */
 export const mistake = (message: string): ClientError => new ClientError('REQUEST_INVALID', message);

@@ -29,86 +29,85 @@ import type { ClientStatus, StatusListener } from './status.js';
 import { openStatusBoard } from './status-board.js';
 
 export interface ClientOptions {
-  /** URLs of the gateways, or of a load balancer. Each client chooses one and turns to the others when it fails. */
+  /** URLs of the gateways, or of a load balancer. Each client picks one, and fails over to the others. */
   readonly gateways: readonly string[];
-  /** Id of the user whose lists these are. */
+  /** Id of the user who owns the lists. */
   readonly user: string;
-  /** Name of this device, shown with the films it adds: `Living room TV`. */
+  /** Name of this device, such as `Living room TV`. It is stored with each film that the device adds. */
   readonly device?: string;
-  /** Returns the bearer token, or a promise of it. It is asked again when a gateway refuses the token. */
+  /** Returns the bearer token, or a promise of it. Called again when a gateway rejects the token. */
   readonly token?: TokenSource;
-  /** For a whole call with all its attempts, ms. Default: 10,000. */
+  /** Timeout of a whole call, including retries, in ms. Default: 10,000. */
   readonly deadlineMs?: number;
-  /** Keeps the session over a restart. Default: `localStorage` in browsers, nothing elsewhere. Null: nothing. */
+  /** Persists the session across restarts; null disables this. Default: `localStorage` in browsers, and null elsewhere. */
   readonly storage?: ClientStorage | null;
   /** Replaces the platform's `fetch`. */
   readonly fetch?: FetchLike;
 }
 
 export interface PageOptions extends CallOptions {
-  /** Most items of a page, 1 to 500. Default: 50. */
+  /** Maximum number of items per page, 1 to 500. Default: 50. */
   readonly limit?: number;
-  /** `nextCursor` of the page before. */
+  /** The `nextCursor` of the previous page. */
   readonly cursor?: string | null;
 }
 
 export interface ItemsOptions extends PageOptions {
-  /** Adds `film`, the data of each film. */
+  /** Adds the film's details to each item, as `film`. */
   readonly include?: 'film';
 }
 
 export interface ListOptions extends ItemsOptions {
   readonly genre?: string;
-  /** Only films added by this device. */
+  /** Returns only the films that were added from this device. */
   readonly device?: string;
 }
 
 export interface AddOptions extends CallOptions {
-  /** Default: last; a film that is already in the list keeps its place. */
+  /** By default, a new film is added at the end, and a film that is already in the list keeps its position. */
   readonly position?: AddFavorite['position'];
 }
 
 type AllOptions = CallOptions & Pick<ItemsOptions, 'include'>;
 
 export interface Favorites {
-  /** Adds a film. */
   add(film: string, options?: AddOptions): Promise<Favorite>;
-  /** Removes a film; succeeds if it is not in the list. */
+  /** Removes a film. Succeeds even if the film is not in the list. */
   remove(film: string, options?: CallOptions): Promise<void>;
   move(film: string, position: NonNullable<AddFavorite['position']>, options?: CallOptions): Promise<Favorite>;
-  /** One page of the list. */
+  /** Returns one page of the list. */
   list(options?: ListOptions): Promise<FavoritesPage>;
-  /** The whole list. One of more than 500 films is read again until two readings agree, at most four times. */
+  /** Returns the whole list. A list of more than 500 films is read up to four times, until two consecutive reads agree. */
   all(options?: AllOptions): Promise<readonly Favorite[]>;
   /**
-   * Calls `listener` with the whole list, at first and after each change, whoever makes it.
-   * @returns a function that ends this
+   * Calls `listener` with the whole list, initially and after every change from any device.
+   * @returns a function that unsubscribes
    */
   follow(listener: ListListener, options?: FollowOptions): () => void;
 }
 
-/** Bookmarks or ratings: one value for each film. The last write wins. */
+/** Bookmarks or ratings, with one value per film. The last write wins. */
 export interface Marks<Mark, Page> {
-  /** @param value seconds watched, 0 to 86,400, or 1 to 5 stars */
+  /** @param value for a bookmark, the seconds watched (0 to 86,400); for a rating, the stars (1 to 5) */
   set(film: string, value: number, options?: CallOptions): Promise<Mark>;
-  /** Null if the film has none. */
+  /** Returns null if the film has no value. */
   get(film: string, options?: CallOptions): Promise<Mark | null>;
   remove(film: string, options?: CallOptions): Promise<void>;
   list(options?: ItemsOptions): Promise<Page>;
 }
 
 export interface Films {
-  /** Null if the catalog has no such film. */
+  /** Returns null if the film is not in the catalog. */
   get(film: string, options?: CallOptions): Promise<Film | null>;
-  /** Those that the catalog has, in this order. */
+  /** Returns the films in the given order, omitting any that are not in the catalog. */
   getMany(films: readonly string[], options?: CallOptions): Promise<readonly Film[]>;
   list(options?: PageOptions & { readonly genre?: string }): Promise<FilmsPage>;
-  /** Finds films by title, the best match first. Typing errors are forgiven. */
+  /** Searches by title, tolerating typos. Returns the best match first. */
   search(title: string, options?: CallOptions & { readonly limit?: number; readonly genre?: string }): Promise<readonly Film[]>;
-  /** The genre with most films first. */
+  /** Returns the genres, largest first. */
   genres(options?: CallOptions): Promise<readonly Genre[]>;
   similar(film: string, options?: CallOptions & { readonly limit?: number }): Promise<SimilarFilms>;
-  /** In how many lists the film is. */
+  /** Counts the lists that contain the film. */
   favoritesCount(film: string, options?: CallOptions): Promise<FavoritesCount>;
 }
 
@@ -119,29 +118,29 @@ export interface Client {
   /** 1 to 5 stars. */
   readonly ratings: Marks<Rating, RatingsPage>;
   readonly films: Films;
-  /** Rows of films with bookmark, rating and favorite. Parts that failed are listed in `degraded`. */
+  /** Returns rows of films, each with its bookmark, rating and favorite status. Parts that failed are listed in `degraded`. */
   home(options?: CallOptions & { readonly rows?: number; readonly columns?: number }): Promise<HomePage>;
-  /** Films that the user has started, latest first. */
+  /** Returns the films that the user has started, most recent first. */
   continueWatching(options?: CallOptions & { readonly limit?: number }): Promise<ContinueWatching>;
-  /** What the client is doing now. */
+  /** The current connection status. */
   readonly status: ClientStatus;
   /**
-   * Calls `listener` with the status at once, and whenever something happens.
-   * @returns a function that ends this
+   * Calls `listener` with the status immediately, and again after every attempt and status change.
+   * @returns a function that unsubscribes
    */
   onStatus(listener: StatusListener): () => void;
-  /** Ends all calls and streams. */
+  /** Aborts all calls and closes all streams. */
   close(): void;
 }
 
 const DEADLINE_MS = 10_000;
 const PAGE_MAX = 500;
-/** Of a list that changes all the time. */
+/** Maximum number of times that `all` reads a list that keeps changing. */
 const READINGS_MAX = 4;
-/** Ids in a URL. Some proxies refuse URLs of more than 8 kB. */
+/** Maximum number of ids in one URL. Some proxies reject URLs longer than 8 kB. */
 const IDS_MAX = 50;
 
-/** @throws ClientError for options that cannot work */
+/** @throws ClientError if an option is invalid */
 export function clientOver(options: ClientOptions, portsOf: (urls: readonly string[]) => ClientPorts): Client {
   const urls = checkGateways(options.gateways);
   const user = checkId(options.user, 'user');
@@ -155,7 +154,7 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
   const userPath = `/v1/users/${user}`;
   const listPath = `${userPath}/favorites`;
 
-  // Async, so that a mistake is a rejection, like every other error.
+  // This is async so that an invalid argument causes a rejection, like every other error.
   const read = async (path: string, options: CallOptions, query: Query = {}): Promise<any> =>
     ask({ method: 'GET', path: path + queryOf(query) }, options);
   const readIfThere = (path: string, options: CallOptions): Promise<any> =>
@@ -174,7 +173,7 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     list: ({ limit, cursor, include, ...options } = {}) => read(path, options, { limit, cursor, include }),
   });
 
-  /** While the pages are read a film can move to a later one, where it then counts, or to an earlier one, and is missed. */
+  /** A film that moves to a later page during the read gets its later position. One that moves to an earlier page is missed. */
   const readPages = async ({
     include,
     ...options
@@ -254,7 +253,7 @@ export function clientOver(options: ClientOptions, portsOf: (urls: readonly stri
     },
     onStatus: (listener) => board.listen(listener),
     close() {
-      // The latest first: the end of a write would send the next one to that film.
+      // Abort the newest first, because ending a write would start the next queued write to the same film.
       Array.from(running)
         .reverse()
         .forEach((end) => end());

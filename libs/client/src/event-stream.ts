@@ -1,23 +1,23 @@
-/** One connection to a stream of events. It ends by itself when nothing has come for too long: a dead connection does not say so. */
+/** One connection to an event stream. It closes after a period of silence, which is the only way to detect a dead connection. */
 import type { Cancel, HttpRequest, HttpResult } from './core/index.js';
 import { eventParser, type StreamedEvent } from './core/event-parser.js';
 import type { ClientPorts } from './ports.js';
 
-/** The server sends the first line at once, and then something every 15 seconds. */
+/** The server sends the first line immediately, and then at least one line every 15 seconds. */
 const FIRST_LINE_MS = 5_000;
 const SILENT_MS = 25_000;
 
-/** Why a stream has ended: what came instead of it, or `unreadable` if this platform cannot read an answer piece by piece. */
+/** The error or response that ended a stream, or `unreadable` if the platform cannot stream response bodies. */
 export type StreamEnd = HttpResult | 'unreadable';
 
 export interface EventStreamHandlers {
-  /** The first line is there. */
+  /** Called when the first line arrives. */
   opened(headers: Readonly<Record<string, string | undefined>>): void;
-  /** Something has come. @param isPartial whether more of an event is on its way */
+  /** Called for every chunk. `isPartial` is true if the chunk ends in the middle of an event. */
   received(isPartial: boolean): void;
-  /** Those that came together. */
+  /** Called with the events that one chunk completed. */
   events(events: readonly StreamedEvent[]): void;
-  /** Called once, unless cancelled. @param retryMs the pause that the server asked for; null if it did not */
+  /** Called once, unless cancelled. `retryMs` is the reconnection delay that the server requested, if any. */
   ended(end: StreamEnd, retryMs: number | null): void;
 }
 
@@ -46,7 +46,7 @@ export function openEventStream(
   };
   const expectText = (withinMs: number): void => {
     cancelSilence();
-    cancelSilence = clock.after(withinMs, () => end({ kind: 'lost', reason: `nothing came for ${withinMs} ms` }));
+    cancelSilence = clock.after(withinMs, () => end({ kind: 'lost', reason: `no data received for ${withinMs} ms` }));
   };
   const close = http.open(gateway, request, {
     opened(headers) {
@@ -65,12 +65,12 @@ export function openEventStream(
         handlers.opened(head);
         head = null;
       }
-      // `opened` may have cancelled it.
+      // `opened` may have cancelled the stream.
       if (events.length > 0 && !isOver) handlers.events(events);
-      // It has status 200 because of EventSource.
+      // The server reports a temporary error as an event with status 200, for the sake of EventSource.
       if (refusal !== undefined) end({ kind: 'answer', status: 503, headers: {}, body: refusal.data });
     },
-    ended: (result) => end(result || { kind: 'lost', reason: 'the stream has ended' }),
+    ended: (result) => end(result || { kind: 'lost', reason: 'the stream ended' }),
   });
   expectText(FIRST_LINE_MS);
   return stop;

@@ -1,11 +1,11 @@
-/** HTTP over `fetch`, with a bearer token if there is one. A token that is refused is asked for again, once for each request. */
+/** Implements the HTTP port with `fetch` and an optional bearer token. A rejected token is refreshed once per request. */
 import type { Cancel, ClientClock, HttpAnswer, HttpRequest, HttpResult } from './core/index.js';
 import { type FetchLike, type FetchResponse, platform } from './platform.js';
 import type { ClientPorts, StreamHandlers } from './ports.js';
 
 /**
- * Returns the bearer token; nothing if there is none. Called before the first request, and again when the token is refused or does not come
- * within 5 seconds.
+ * Returns the bearer token, or nothing if there is none. Called before the first request, and again if the token is rejected or
+ * does not arrive within 5 seconds.
  */
 export type TokenSource = () => string | null | undefined | Promise<string | null | undefined>;
 
@@ -27,7 +27,7 @@ export function fetchHttp(
     const forget = (): void => {
       if (token === asked) token = null;
     };
-    // A request for it that hangs must not hold up all others for good.
+    // A token request that hangs must not block all later requests.
     const cancel = clock.after(TOKEN_MS, forget);
     asked.then(cancel, () => {
       cancel();
@@ -89,7 +89,7 @@ export function fetchHttp(
 }
 
 const NOT_SENT = 'ECONNREFUSED';
-/** Only Node tells this apart. In a browser the request may have arrived. */
+/** Only Node reports a refused connection as such. In a browser, a failed request may still have arrived. */
 const isNotSent = (error: { cause?: { code?: unknown } } | undefined): boolean =>
   !!error && !!error.cause && error.cause.code === NOT_SENT;
 

@@ -1,10 +1,10 @@
 /**
- * Follows a list: a stream of changes while there is one, and otherwise a reading every few seconds. It never ends by itself.
+ * Follows a list until the caller unsubscribes, using an event stream if possible and polling otherwise.
  *
- * A broken or silent stream is resumed at another gateway. A paused gateway says nothing, so a stream is also left when its gateway fails a
- * request that another one answers, and when it does not show in time what this client has written. Once all gateways have failed in turn
- * the list is read with normal requests, which also helps where a proxy holds streams back or a browser cannot read them. All listeners
- * share one stream, and a hidden page has none, since browsers allow only six connections to a server.
+ * A broken or silent stream resumes on another gateway. A paused gateway keeps its connections open, so the client also switches
+ * if the stream's gateway fails a request that another gateway serves, or if the client's own write does not appear in time. Once
+ * every gateway has failed, the client polls, which also covers buffering proxies and browsers that cannot stream. Browsers allow
+ * only six connections per server, so all listeners share one stream, and a hidden page has none.
  */
 import type { Favorite } from './api-types.js';
 import { type CallOptions, POLICY } from './calls.js';
@@ -18,11 +18,11 @@ import type { ClientPorts } from './ports.js';
 import type { Session } from './session.js';
 import { callSafely, type StatusBoard } from './status-board.js';
 
-/** The rest of a step arrives with its first event, or in the next packet. */
+/** How long to wait for the rest of a step, which arrives with its first event or in the next packet. */
 const STEP_MS = 100;
-/** A stream shows a write of this client within this time, or is taken for dead, unless it is in the middle of a long event. */
+/** A stream counts as dead if the client's own write does not appear within this time, unless a long event is still arriving. */
 const SHOWN_MS = 3_000;
-/** The pause before a stream is resumed, unless the server asks for another. */
+/** Delay before reconnecting, unless the server specifies one. */
 const RETRY_MS = 1_000;
 /** The pause after each round in which all gateways failed. */
 const ROUND_MS = [1_000, 2_000, 5_000, 10_000] as const;
@@ -30,11 +30,11 @@ const ROUND_MS = [1_000, 2_000, 5_000, 10_000] as const;
 export type ListListener = (update: ListUpdate) => void;
 
 export interface FollowOptions {
-  /** Adds to each item its `film`. All listeners of this client then get it. */
+  /** Adds the film's details to each item, as `film`. This affects all listeners of the client. */
   readonly include?: 'film';
-  /** Ends it, as the returned function does. */
+  /** Unsubscribes when aborted, like the returned function. */
   readonly signal?: AbortSignalLike;
-  /** Told of errors that time does not cure, such as a denied access. The client keeps trying. */
+  /** Called for errors that retrying will not fix, such as denied access. The client still keeps retrying. */
   readonly onError?: (error: ClientError) => void;
 }
 
@@ -44,11 +44,14 @@ interface Follower extends Pick<FollowOptions, 'onError'> {
 
 export interface Following {
   readonly follow: (listener: ListListener, options?: FollowOptions) => Cancel;
-  /** Tells of a write that a gateway has acknowledged. @param isThere whether the film is in the list since then */
+  /** Reports an acknowledged write. `isThere` is whether the film is in the list after the write. */
   readonly written: (film: string, isThere: boolean) => void;
 }
 
-/** @param path of the list   @param readList reads all of it   @param running functions that end what is going on, for `close()` */
+/**
+ * @param readList reads the whole list at `path`
+ * @param running cancellation functions, for `close()`
+ */
 export function makeFollow(
   path: string,
   ports: ClientPorts,
@@ -65,21 +68,24 @@ export function makeFollow(
   let failed: number[] = [];
   let failedRounds = 0;
   let canStream = true;
-  /** What some listener wants with the list. */
+  /** Set once any listener requests `include`. */
   let included: FollowOptions['include'];
   /** The gateway of the open stream. */
   let streaming: number | null = null;
-  /** Whether an event is arriving there. */
+  /** Whether that stream is in the middle of an event. */
   let isReceiving = false;
-  /** Writes of this client that a gateway has acknowledged. */
+  /** Number of acknowledged writes by this client. */
   let writes = 0;
-  /** End the wait for a write to show, by film. */
+  /** For each film, cancels the wait for a write to appear on the stream. */
   const waits = new Map<string, Cancel>();
-  /** Cancels what is going on: a stream, a reading or a pause. Any listener may do so, and what it interrupts must not go on: `isCurrent`. */
+  /**
+   * Cancels the current stream, poll or pause. Any listener can trigger this, so code checks `isCurrent` after notifying
+   * listeners.
+   */
   let cancel: Cancel = () => {};
   let stopListening: Cancel = () => {};
 
-  /** Those that follow now, if they still do when it is their turn. */
+  /** Notifies the current followers, skipping any that unsubscribe in the meantime. */
   const tellAll = (tell: (follower: Follower) => void): void =>
     Array.from(followers).forEach((follower) => followers.has(follower) && callSafely(clock, () => tell(follower)));
 
@@ -106,7 +112,7 @@ export function makeFollow(
     if (board.status().following === 'off') board.following('connecting');
     if (cancel !== before) return;
     const gateway = board.order().filter((each) => failed.indexOf(each) < 0)[0];
-    // While there are no streams, one attempt between two readings is enough.
+    // While streaming is unavailable, make only one connection attempt between polls.
     if (gateway === undefined || !canStream || (failedRounds > 0 && failed.length > 0)) return poll();
     const eventsPath = `${path}/events${included ? `?include=${included}` : ''}`;
     const tell = board.begin(`GET ${eventsPath}`);
@@ -159,9 +165,10 @@ export function makeFollow(
           tell('failed', failed.length + 1, attempt, end, verdict);
           if (isCurrent() && failedRounds === 0) board.following('connecting');
           if (!isCurrent()) return;
-          // A stream that was only cut may go on where it was.
+          // A stream that was merely disconnected may resume on the same gateway.
           if (!isLive || end.kind === 'answer') failed.push(gateway);
-          // Devices that lose a gateway together return one by one. One that was not served yet turns to the next gateway at once.
+          // Add jitter, so that devices that lose a gateway together do not reconnect together. A failed attempt moves on at
+          // once.
           if (isLive) cancel = clock.after(retryMs || RETRY_MS * (0.5 + ports.random()), connect);
           else connect();
         },
@@ -177,7 +184,7 @@ export function makeFollow(
 
   const poll = (): void => {
     let abort: Cancel = () => {};
-    // Not a real one, which old browsers lack.
+    // A minimal substitute for AbortSignal, which old browsers lack.
     const signal = {
       aborted: false,
       addEventListener: (_: 'abort', listener: Cancel) => void (abort = listener),
@@ -198,9 +205,9 @@ export function makeFollow(
     readList({ signal, ...(included && { include: included }) }).then(
       (items) =>
         then(() => {
-          // It may lack what the user has just done, so it is read again soon.
+          // The result may lack the user's latest write, so discard it and poll again soon.
           if (writes !== writesBefore) return void (failedRounds = 0);
-          // The next stream starts with the whole list, because this reading has no id to resume from.
+          // A poll has no event id to resume from, so the next stream starts with the whole list.
           list = new FollowedList();
           board.following('polling');
           if (!signal.aborted) show({ items, changes: null });

@@ -1,8 +1,8 @@
-/** The device client: docs/use/client.md. */
+/** The device client. See docs/use/client.md. */
 import { type Client, clientOver, type ClientOptions } from './client.js';
 import { platformPorts } from './platform-ports.js';
 
-/** @throws ClientError for options that cannot work */
+/** @throws ClientError if an option is invalid */
 export function createClient(options: ClientOptions): Client {
   return clientOver(options, (urls) => platformPorts(urls, options));
 }

@@ -1,9 +1,9 @@
-/** What the caller of an ended call gets: its value, or what went wrong. */
+/** Converts a finished call to its value or its error. */
 import type { ClientErrorCode } from './client-error.js';
 import type { Call } from './core/index.js';
 
 export type Outcome =
-  /** `value` is undefined for an answer without a body. */
+  /** `value` is undefined for a response without a body. */
   | { readonly code: null; readonly value: unknown }
   | {
       readonly code: ClientErrorCode;
@@ -12,12 +12,15 @@ export type Outcome =
       readonly details?: Readonly<Record<string, unknown>>;
     };
 
-/** @param request `GET /v1/films`   @param hint what to look at if no request gets through */
+/**
+ * @param request for example `GET /v1/films`
+ * @param hint appended to the message if no gateway responded
+ */
 export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>, request: string, hint: string): Outcome {
   const result = answer || (failure && failure.result);
   if (result === null || result.kind !== 'answer') {
-    const reason = (result && result.reason) || 'they are silent';
-    return { code: 'UNREACHABLE', message: `no gateway answered ${request}: ${reason}${hint}` };
+    const reason = (result && result.reason) || 'timed out';
+    return { code: 'UNREACHABLE', message: `no gateway responded to ${request}: ${reason}${hint}` };
   }
   const { status, body } = result;
   const value = parsed(body);
@@ -25,12 +28,20 @@ export function outcomeOf({ answer, failure }: Pick<Call, 'answer' | 'failure'>,
   if (value !== null && value.code)
     return { code: value.code, message: `${value.code}: ${value.detail}`, status, details: value };
   if (status >= 500)
-    return { code: 'UNREACHABLE', message: `no gateway answered ${request}: a server in between says ${status}`, status };
-  const advice = 'check the URLs, and whether the network wants a login';
-  return { code: 'NOT_A_GATEWAY', message: `${request} was answered with ${status}, but not by a gateway: ${advice}`, status };
+    return {
+      code: 'UNREACHABLE',
+      message: `no gateway responded to ${request}: an intermediate server returned ${status}`,
+      status,
+    };
+  const advice = 'check the URLs, and whether the network requires a login';
+  return {
+    code: 'NOT_A_GATEWAY',
+    message: `${request} returned ${status}, but the response is not from a gateway: ${advice}`,
+    status,
+  };
 }
 
-/** Null for what is no JSON. */
+/** Returns null if the body is not valid JSON. */
 function parsed(body: string): any {
   try {
     return JSON.parse(body);

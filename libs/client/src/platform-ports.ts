@@ -1,11 +1,11 @@
-/** Fills the client's ports from the platform: a browser or TV with Chromium 68 or later, or Node 20 or later. */
+/** Implements the client's ports for browsers and TVs (Chromium 68 or later) and for Node 20 or later. */
 import type { ClientOptions } from './client.js';
 import { mistake } from './client-error.js';
 import { fetchHttp } from './fetch-http.js';
 import { type ClientStorage, platform } from './platform.js';
 import type { ClientPorts } from './ports.js';
 
-/** A timer set for longer fires at once. */
+/** A timer with a longer delay overflows and fires immediately. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
 
 export function platformPorts(urls: readonly string[], { fetch, token, storage }: ClientOptions): ClientPorts {
@@ -19,7 +19,7 @@ export function platformPorts(urls: readonly string[], { fetch, token, storage }
     },
   };
   return {
-    // Called as a method, because browsers refuse it otherwise.
+    // Browsers throw unless `fetch` is called as a method of the global object.
     http: fetchHttp(urls, fetch || ((url, init) => platform.fetch!(url, init)), clock, token),
     clock,
     random: () => Math.random(),
@@ -38,7 +38,7 @@ export function platformPorts(urls: readonly string[], { fetch, token, storage }
 
 function browserStorage(): ClientStorage | null {
   try {
-    // Node has a `localStorage` too, which warns when it is read.
+    // Check for a browser first, because Node prints a warning when its `localStorage` is accessed.
     return (platform.location && platform.localStorage) || null;
   } catch {
     return null;

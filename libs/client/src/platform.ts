@@ -1,15 +1,15 @@
 /**
- * What the client uses of its platform, with no more members than Chromium 68 has. Everything goes through `platform`, so the compiler
- * refuses what an old TV lacks; a test compiles this library without the types of browsers and Node.
+ * The platform APIs that the client uses, limited to what Chromium 68 supports. All access goes through `platform`, and a test
+ * compiles this library without browser or Node types, so the compiler rejects any API that an old TV lacks.
  */
 export interface Platform {
   readonly fetch?: FetchLike;
-  /** Chromium 66. Without it requests cannot be cancelled; their answers are ignored. */
+  /** Added in Chromium 66. Without it, requests cannot be cancelled and their responses are ignored instead. */
   readonly AbortController?: new () => { readonly signal: AbortSignalLike; abort(): void };
   readonly TextDecoder: new () => { decode(bytes?: Uint8Array, options?: { readonly stream: boolean }): string };
   readonly URL: new (url: string, base?: string) => ParsedUrl;
   readonly performance: { now(): number };
-  /** Reading it throws where the user forbids storage. */
+  /** Accessing this property throws if the user has disabled storage. */
   readonly localStorage?: ClientStorage;
   readonly location?: { readonly href: string };
   setTimeout(task: () => void, delayMs: number): unknown;
@@ -35,40 +35,40 @@ interface ParsedUrl {
   readonly hash: string;
 }
 
-/** An `AbortSignal`. */
+/** The subset of `AbortSignal` that the client uses. */
 export interface AbortSignalLike {
   readonly aborted: boolean;
   addEventListener(type: 'abort', listener: () => void): void;
   removeEventListener(type: 'abort', listener: () => void): void;
 }
 
-/** What the client stores its session in. `localStorage` is one. */
+/** Storage for the session, such as `localStorage`. */
 export interface ClientStorage {
   getItem(key: string): string | null;
   setItem(key: string, value: string): void;
   removeItem(key: string): void;
 }
 
-/** What the client uses of `fetch`. */
+/** The subset of `fetch` that the client uses. */
 export type FetchLike = (url: string, init: FetchInit) => Promise<FetchResponse>;
 
 export interface FetchInit {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly body?: string | undefined;
-  // `any`, because the types of fetch in browsers and in Node want their own class.
+  // This is `any` because the browser and Node types of fetch each require their own AbortSignal class.
   readonly signal?: any;
 }
 
 export interface FetchResponse {
   readonly status: number;
   readonly headers: { forEach(each: (value: string, name: string) => void): void };
-  /** Null or missing in browsers that cannot read an answer piece by piece. */
+  /** Null or absent in browsers that cannot stream response bodies. */
   readonly body?: { getReader(): { read(): Promise<{ readonly done: boolean; readonly value?: any }> } } | null;
   text(): Promise<string>;
 }
 
 declare const self: unknown;
 
-/** Chromium 68 has no `globalThis`, and Node 20 no `self`. */
+/** Chromium 68 has no `globalThis`, and Node 20 has no `self`. */
 export const platform = (typeof self === 'undefined' ? globalThis : self) as unknown as Platform;

@@ -1,19 +1,22 @@
-/** What is around the client: HTTP, time, chance and storage. platform-ports.ts fills it, and tests do with scripts and virtual time. */
+/** The client's ports: HTTP, time, randomness and storage. platform-ports.ts implements them, and tests use scripted versions. */
 import type { Cancel, ClientClock, HttpPort, HttpRequest, HttpResult } from './core/index.js';
 import type { ClientStorage } from './platform.js';
 
 export interface StreamHandlers {
-  /** The answer has status 200. */
+  /** Called for a response with status 200. */
   opened(headers: Readonly<Record<string, string | undefined>>): void;
-  /** A piece of the body. */
+  /** Called with each chunk of the body. */
   text(piece: string): void;
-  /** Called once. @param result null after `opened`; `unreadable` if the platform cannot read an answer piece by piece */
+  /**
+   * Called once. `result` is null if an opened stream ended normally, and `unreadable` if the platform cannot stream response
+   * bodies.
+   */
   ended(result: HttpResult | 'unreadable' | null): void;
 }
 
 export interface ClientPorts {
   readonly http: HttpPort & {
-    /** As `send`, for an answer that does not end. */
+    /** Like `send`, but streams the response. */
     open(gateway: number, request: HttpRequest, handlers: StreamHandlers): Cancel;
   };
   readonly clock: ClientClock;
@@ -21,8 +24,8 @@ export interface ClientPorts {
   random(): number;
   /** Null keeps the session in memory only. */
   readonly storage: ClientStorage | null;
-  /** Whether the user sees another tab or app. */
+  /** Whether the page is hidden behind another tab or app. */
   isHidden(): boolean;
-  /** Calls back when the network is back, and when the page is hidden or shown. */
+  /** Calls `listener` when the network comes back, and when the page is hidden or shown. */
   onWake(listener: () => void): Cancel;
 }

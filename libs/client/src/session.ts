@@ -1,10 +1,11 @@
 /**
- * The session token: every answer brings a new one, which the next request sends back, through whichever gateway. The device then sees its
- * own writes and never an older list, also after a restart if there is storage. Storage that is full, forbidden or damaged costs only that.
+ * Maintains the session token. Each response carries a new token, which the next request sends to whichever gateway it uses. This
+ * gives the device read-your-writes and monotonic reads, and with storage these survive a restart. Storage failures lose only
+ * that.
  *
- * A token knows what the one sent with its request knew, and its own request. So when writes overlap, no token knows of all of them, and
- * gateways cannot merge two. Reads that would trust the token alone are then sent at `quorum`, until one of them has brought a token that
- * knows the whole list. Waiting for each other instead would let one slow write hold up all others.
+ * A new token covers its own request and everything that the request's token covered. After concurrent writes, no single token
+ * covers them all, and gateways cannot merge tokens. Reads that would rely on the token alone are then upgraded to `quorum`,
+ * until one returns a token that covers the whole list. Serializing the writes instead would let one slow write block all others.
  */
 import type { HttpRequest } from './core/index.js';
 import type { ClientStorage } from './platform.js';
@@ -12,27 +13,27 @@ import type { ClientStorage } from './platform.js';
 /** A token is at most 1 KiB of base64url. */
 const TOKEN = /^[\w.~+/=-]{1,1024}$/;
 const LISTS = ['favorites', 'bookmarks', 'ratings'];
-/** Levels that answer from fewer replicas than a quorum if the token allows it. */
+/** Levels that may read fewer replicas than a quorum if the token allows it. */
 const WEAK = /^(one|two|session)\b/;
 const STRONG = /^(quorum|all|linearizable)\b/;
-/** More writes of unknown outcome than anybody makes by hand. */
+/** Maximum number of tracked writes with an unknown outcome. Interactive use never reaches it. */
 const UNSURE_MAX = 50;
 
 type Asked = Pick<HttpRequest, 'method' | 'path'>;
 
-/** What a request takes with it. */
+/** The session state sent with a request. */
 export interface SentSession {
   /** Null in a new session. */
   readonly token: string | null;
-  /** The token knows of so many writes, in the order of their answers; -1: it is an old one. */
+  /** Number of writes that the token covers, in the order of their responses. -1 for an older token. */
   readonly writes: number;
 }
 
 export interface SessionAnswer {
   readonly token: string | undefined;
-  /** The header `Consistency-Achieved`. */
+  /** The `Consistency-Achieved` header. */
   readonly achieved?: string | undefined;
-  /** Of a write. */
+  /** Whether a write has an unknown outcome. */
   readonly isUnsure?: boolean;
 }
 
@@ -40,34 +41,37 @@ export interface Session {
   /** Null in a new session. */
   readonly token: string | null;
   forRequest(asked: Asked): SentSession;
-  /** The consistency to ask for. @param wanted by the caller */
+  /** Returns the consistency level to request, which may be stronger than the level that the caller `wanted`. */
   levelsOf<Levels extends string | undefined>(asked: Asked, wanted: Levels): Levels | string;
   keep(asked: Asked, sent: SentSession, answer: SessionAnswer): void;
-  /** Starts a new session, unless that has already happened. @param refused the token that a gateway did not accept */
+  /** Starts a new session after a gateway rejected the token `refused`, unless that token has already been replaced. */
   drop(refused: string | null): void;
 }
 
 export function openSession(storage: ClientStorage | null, key: string): Session {
   let token: string | null = null;
   let writes = 0;
-  /** The number of the last write to each list, or of the read that closed its gap. */
+  /** For each list, the sequence number of its last write, or of the read that closed its gap. */
   const written: Record<string, number> = {};
-  /** Lists with writes that the token may not know of. */
+  /** Lists with writes that the token may not cover. */
   const gaps = new Set<string>();
-  /** Writes of unknown outcome, by path. The next write there overrides them if its token knows of them. Null: the current one does. */
+  /**
+   * For each path whose last write has an unknown outcome, a token that covers that write (null: the current token). The next
+   * write to the path must send it in order to supersede that write.
+   */
   const unsure = new Map<string, SentSession>();
   const attempt = (use: (storage: ClientStorage) => void): void => {
     try {
       if (storage) use(storage);
     } catch {
-      // Without storage the session ends with the page.
+      // Without storage, the session ends when the page closes.
     }
   };
   attempt((from) => {
     const stored = from.getItem(key);
     if (typeof stored !== 'string' || !TOKEN.test(stored)) return;
     token = stored;
-    // Another window may have replaced the token of this one.
+    // Another window may have overwritten this window's token.
     LISTS.forEach((list) => gaps.add(list));
   });
   return {
@@ -87,9 +91,9 @@ export function openSession(storage: ClientStorage | null, key: string): Session
       if (given === undefined) return;
       const list = listIn(path);
       if (method === 'GET') {
-        // The answer to a read that was sent before a write ended does not know of that write.
+        // Ignore the token of a read that was sent before a write finished, because it does not cover that write.
         if (sent.writes !== writes) return;
-        // What was sent before this answer does not know what it has brought, as with a write.
+        // Count this read as a write, because requests that were sent earlier do not cover what it returned.
         if (achieved && STRONG.test(achieved) && gaps.delete(list)) written[list] = ++writes;
       } else {
         LISTS.filter((each) => (written[each] || 0) > sent.writes).forEach((each) => gaps.add(each));
@@ -113,5 +117,5 @@ export function openSession(storage: ClientStorage | null, key: string): Session
   };
 }
 
-/** `favorites`, `bookmarks`, `ratings`, or a page that shows all of them, such as `home`. Empty for the catalog. */
+/** Returns `favorites`, `bookmarks`, `ratings`, or a page that combines them, such as `home`. Returns '' for the catalog. */
 const listIn = (path: string): string => (/^\/v1\/users\/[^/]+\/([\w-]+)/.exec(path) || [])[1] || '';

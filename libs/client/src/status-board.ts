@@ -1,4 +1,4 @@
-/** Collects what status.ts describes, from calls and streams, and tells the listeners. */
+/** Builds the client's status (status.ts) from its calls and streams, and notifies the listeners. */
 import {
   type Attempt,
   type Cancel,
@@ -13,14 +13,14 @@ import type { Activity, ClientStatus, StatusListener } from './status.js';
 
 export interface StatusBoard {
   readonly gateways: readonly GatewayRecord[];
-  /** Indexes of the gateways in the order to try them now. */
+  /** Returns the gateway indexes in the order in which to try them now. */
   order(): number[];
-  /** @param request `GET /v1/films`   @returns a reporter for the attempts of one call */
+  /** Returns a reporter for the attempts of one request, such as `GET /v1/films`. */
   begin(request: string): AttemptReporter;
-  /** A call has ended, and no gateway could serve it. */
+  /** Records that no gateway could serve a call. */
   failed(): void;
   following(state: ClientStatus['following']): void;
-  /** Called with the index of a gateway that failed a request which another one has answered. */
+  /** Calls `listener` with the index of a gateway that failed a request that another gateway then served. */
   onFailure(listener: (gateway: number) => void): Cancel;
   status(): ClientStatus;
   listen(listener: StatusListener): Cancel;
@@ -40,7 +40,7 @@ interface SeenGateway {
   tookMs: number | null;
 }
 
-/** @param draw in [0, 1): decides where this client is at home, which spreads clients over the gateways */
+/** @param draw a random number in [0, 1) that selects the preferred gateway, which spreads clients across the gateways */
 export function openStatusBoard(urls: readonly string[], clock: ClientClock, draw: number): StatusBoard {
   const gateways = urls.map(newGateway);
   const seen = urls.map((): SeenGateway => ({ zone: null, tookMs: null }));
@@ -125,7 +125,9 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
   };
 }
 
-/** Runs a listener of the caller. Its error is reported by the platform as an uncaught one, and does not disturb the client. */
+/**
+ * Runs a caller's listener. An exception is rethrown asynchronously as an uncaught error, so that it cannot disrupt the client.
+ */
 export function callSafely(clock: ClientClock, run: () => void): void {
   try {
     run();

@@ -1,52 +1,58 @@
-/** What the client is doing, in one place: a snapshot, and a listener that hears of each attempt. For a line or a page on the screen. */
+/** A snapshot of the client's connection state, suitable for a status line or a diagnostics page. */
 export interface ClientStatus {
-  /** `starting`: nothing has been asked yet. `offline`: no gateway answered the last request. */
+  /** `starting`: no request has completed yet. `offline`: no gateway responded to the last request. */
   readonly state: 'starting' | 'online' | 'offline';
   /** URL of the gateway that the next request goes to. */
   readonly gateway: string;
-  /** Its zone; null until it has answered. */
+  /** The zone of that gateway. Null until the gateway has responded. */
   readonly zone: string | null;
-  /** In the order of the options. */
+  /** In the same order as the `gateways` option. */
   readonly gateways: readonly GatewayStatus[];
-  /** `live`: changes arrive at once. `polling`: they do not, so the list is read every few seconds. `off`: nobody follows, or the page is hidden. */
+  /**
+   * `live`: changes are streamed. `polling`: the list is read every few seconds. `off`: there is no listener, or the page is
+   * hidden.
+   */
   readonly following: 'off' | 'connecting' | 'live' | 'polling';
 }
 
 export interface GatewayStatus {
   readonly url: string;
   readonly zone: string | null;
-  /** `avoided`: it failed or was late, and is tried last for a while. */
+  /** `avoided`: the gateway failed or was slow, and is temporarily tried last. */
   readonly state: 'unknown' | 'well' | 'avoided';
-  /** Of its last answer, ms. */
+  /** Latency of the gateway's last response, in ms. */
   readonly tookMs: number | null;
 }
 
-/** What has just happened to one attempt of a request. */
+/** An event in one attempt of a request. */
 export interface Activity {
   /**
-   * `answered`: it succeeded. `refused`: an error that no other gateway would change. `failed`: the gateway failed or cannot be reached,
-   * and another one is tried. `late`: no answer yet, and another one is tried. `gave-up`: the deadline has passed, or the caller has
-   * cancelled. `following`: the stream of changes is open.
+   * - `answered`: the attempt succeeded.
+   * - `refused`: the request was rejected, and every other gateway would reject it too.
+   * - `failed`: the gateway failed or is unreachable, so another one is tried.
+   * - `late`: the gateway has not responded yet, so another one is tried.
+   * - `gave-up`: the deadline passed, or the caller aborted the call.
+   * - `following`: the event stream is open.
    */
   readonly type: 'answered' | 'refused' | 'failed' | 'late' | 'gave-up' | 'following';
-  /** `PUT /v1/users/ann/favorites/heat-1995`. */
+  /** For example `PUT /v1/users/ann/favorites/heat-1995`. */
   readonly request: string;
-  /** Number of the call. Its attempts share it. */
+  /** Sequence number of the call, shared by all of its attempts. */
   readonly call: number;
-  /** 1 for the first. */
+  /** Attempt number, starting at 1. */
   readonly attempt: number;
   readonly gateway: string;
-  /** Null without an answer from a gateway. */
+  /** Null if no gateway responded. */
   readonly zone: string | null;
-  /** The store node that answered, for example `b1`. */
+  /** The store node that served the request, for example `b1`. */
   readonly node: string | null;
   readonly tookMs: number;
   readonly status: number | null;
-  /** The error's code. */
+  /** The error code, if any. */
   readonly code: string | null;
-  /** The header `Consistency-Achieved`: `quorum; replicas=2/3; zones=zone-a,zone-b; ...`. */
+  /** The `Consistency-Achieved` header, for example `quorum; replicas=2/3; zones=zone-a,zone-b; ...`. */
   readonly consistency: string | null;
 }
 
-/** @param activity null in the first call, which comes at once, and when only the status has changed */
+/** @param activity null in the initial call, and whenever only the status has changed */
 export type StatusListener = (status: ClientStatus, activity: Activity | null) => void;

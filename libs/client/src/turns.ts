@@ -1,7 +1,7 @@
-/** Lets writes to the same path run one after the other, in the order of their calls, so that the last one wins. */
+/** Runs writes to the same path one at a time, in call order, so that the last call wins. */
 import type { Cancel } from './core/index.js';
 
-/** Calls `begin` when it is its turn, which may be at once. @returns a function to be called when the write has ended or is given up */
+/** Queues `begin`, which may run immediately. Call the returned function when the write finishes or is abandoned. */
 export type TakeTurn = (path: string, begin: () => void) => Cancel;
 
 export function turnsByPath(): TakeTurn {

@@ -1,6 +1,6 @@
 /**
- * Injects the faults of a script into a running cluster, and records who was affected and when. Kills and pauses act on real processes
- * through the supervisor. Faults of network, clock and disk go to the admin port of each process, under a lease that is renewed here.
+ * Injects a script's faults into a running cluster, and records which processes were affected and when. Kills and pauses go
+ * through the supervisor. Network, clock and disk faults go to each process's admin port, under a lease that this class renews.
  */
 import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import type { Absence } from '@app/history';
@@ -19,15 +19,15 @@ import {
 import type { UndoList } from './undo-list.js';
 import { act, type Undo } from './undo.js';
 
-/** Times are on the machine's monotonic clock, ms. */
+/** Times are in ms on the machine's monotonic clock. */
 export interface FaultSpan {
   readonly fault: Fault;
   readonly what: string;
-  /** Zones whose own clients the fault affects. */
+  /** Zones whose single-zone clients are affected. */
   readonly harmedZones: readonly string[];
   readonly startMs: number;
   inForceMs: number;
-  /** When undoing began, and when the cluster looked healthy again from outside. */
+  /** `healMs` is when the undo started, and `endMs` is when the cluster appeared healthy again. */
   healMs: number;
   endMs: number;
 }
@@ -36,7 +36,7 @@ const LEASE_MS = 8_000;
 const RENEW_MS = 2_000;
 const POLL_MS = 50;
 const RECOVER_WITHIN_MS = 60_000;
-/** While these last, a process does not see its peers, or they do not see it. */
+/** Faults that isolate a process from its peers in at least one direction. */
 const SEPARATING: ReadonlySet<Fault['kind']> = new Set<Fault['kind']>(['kill', 'stop', 'pause', 'cut']);
 
 interface Injected {
@@ -57,14 +57,14 @@ type Injection = Pick<ActiveFault, 'undos' | 'injected'>;
 export class FaultInjector {
   readonly spans: FaultSpan[] = [];
   readonly absences: Absence[] = [];
-  /** Faults after which a process did not come back. The judge counts them as failures. */
+  /** Faults after which a process did not recover. The verdict counts them as failures. */
   readonly notRecovered: string[] = [];
-  /** Processes where a fault ended too early: they restarted, or the lease was not renewed in time. */
+  /** Processes on which a fault ended early, because they restarted or the lease was not renewed in time. */
   readonly lapsed: string[] = [];
   readonly #injected = new Set<Injected>();
   readonly #renewing: NodeJS.Timeout;
 
-  /** @param processes of the healthy cluster   @param signal once aborted, nothing more is injected or waited for */
+  /** @param signal stops further injection and waiting */
   constructor(
     private readonly cluster: ClusterConnection,
     private readonly processes: readonly ProcessRecord[],
@@ -82,24 +82,13 @@ export class FaultInjector {
 
   async begin(fault: Fault): Promise<ActiveFault> {
     const processes = fault.kind === 'load' ? [] : processesNamed(fault.target, this.processes);
-    const what = describeFault(fault);
-    const span: FaultSpan = {
-      fault,
-      what,
-      harmedZones: harmedBy(fault, processes),
-      startMs: clock.monotonicMs(),
-      inForceMs: NaN,
-      healMs: NaN,
-      endMs: NaN,
-    };
-    this.spans.push(span);
-    this.log(what);
+    const span = this.#startSpan(fault, describeFault(fault), processes);
     const { undos, injected } = await this.#inject(fault, processes);
     span.inForceMs = clock.monotonicMs();
     return { span, undos, injected, processes };
   }
 
-  /** Undoes a fault. Settles when the processes it hit are back, or after a minute without them. */
+  /** Undoes a fault, and waits up to a minute for each affected process to recover. */
   end({ span, undos, injected, processes }: ActiveFault): Promise<void> {
     const { kind } = span.fault;
     for (const one of injected) this.#injected.delete(one);
@@ -109,6 +98,13 @@ export class FaultInjector {
       else await this.undoList.undo(undos);
       if (kind === 'kill' || kind === 'stop' || kind === 'disk-full') await this.#untilBack(processes);
     });
+  }
+
+  #startSpan(fault: Fault, what: string, processes: readonly ProcessRecord[]): FaultSpan {
+    const times = { startMs: clock.monotonicMs(), inForceMs: NaN, healMs: NaN, endMs: NaN };
+    this.spans.push({ fault, what, harmedZones: harmedBy(fault, processes), ...times });
+    this.log(what);
+    return this.spans.at(-1)!;
   }
 
   async #recover(span: FaultSpan, undoing: () => Promise<void>): Promise<void> {
@@ -172,7 +168,7 @@ export class FaultInjector {
     }
   }
 
-  /** Injects at all processes at once. A process that another fault has taken away is unreachable and is skipped. */
+  /** Injects a fault into all processes in parallel. Skips any process that another fault has made unreachable. */
   async #apply(processes: readonly ProcessRecord[], bodyOf: (process: ProcessRecord) => object): Promise<Injection> {
     const directory = this.cluster.dataDirectory!;
     const answers = await Promise.all(
@@ -195,7 +191,7 @@ export class FaultInjector {
       }),
     );
     const injected = answers.filter((one) => one !== null);
-    if (injected.length === 0) throw new CommandError('the fault could not be injected: no process is reachable');
+    if (injected.length === 0) throw new CommandError('could not inject the fault: no process is reachable');
     return { undos: injected.map(({ undo }) => undo), injected };
   }
 
@@ -220,18 +216,7 @@ export class FaultInjector {
     ]) {
       this.signal.throwIfAborted();
       const undo: Undo = { kind: 'act', directory, action: 'start', target: process.name };
-      const fault: Fault = { kind: 'stop', target: process.name };
-      const span: FaultSpan = {
-        fault,
-        what: `${process.name} is restarted`,
-        harmedZones: harmedBy(fault, [process]),
-        startMs: clock.monotonicMs(),
-        inForceMs: NaN,
-        healMs: NaN,
-        endMs: NaN,
-      };
-      this.spans.push(span);
-      this.log(span.what);
+      const span = this.#startSpan({ kind: 'stop', target: process.name }, `${process.name} is restarted`, [process]);
       this.undoList.add(undo);
       await this.supervise(directory, 'stop', process.name);
       span.inForceMs = clock.monotonicMs();
@@ -242,7 +227,7 @@ export class FaultInjector {
     }
   }
 
-  /** A node that had to write while its disk was full exits once there is room. A supervisor would restart it; here we do. */
+  /** A node whose write failed on a full disk exits once space is available. This restarts it, as a service manager would. */
   async #recoverDisks(undos: readonly Undo[], stores: readonly ProcessRecord[]): Promise<void> {
     const states = await Promise.all(stores.map((store) => tryAdmin<AdminState>(this.cluster, store, 'state')));
     const failed = stores.filter((_, index) => states[index]?.storage?.state === 'failed');
@@ -257,10 +242,7 @@ export class FaultInjector {
     await this.undoList.undo(undos.filter((undo) => !lifts.includes(undo)));
   }
 
-  /**
-   * Waits until gateways are ready, and until store nodes are seen as up by all their peers and see all of them as up. Processes that another
-   * fault separates are not waited for.
-   */
+  /** Waits until each gateway is ready, and each store node and its peers see each other as up. Ignores isolated processes. */
   async #untilBack(processes: readonly ProcessRecord[]): Promise<void> {
     const members = this.processes.filter(({ role }) => role === 'store' || role === 'gateway');
     for (const process of processes) {
@@ -292,7 +274,7 @@ export class FaultInjector {
     }
   }
 
-  /** Names of the processes that a fault in force separates from others. */
+  /** Returns the names of the processes that an active fault isolates. */
   #separated(): ReadonlySet<string> {
     const faults = this.spans.flatMap(({ fault, healMs }) => (Number.isNaN(healMs) ? [fault] : []));
     return new Set(
@@ -308,7 +290,8 @@ export class FaultInjector {
     const deadlineMs = clock.monotonicMs() + RECOVER_WITHIN_MS;
     while (!(await holds())) {
       this.signal.throwIfAborted();
-      if (clock.monotonicMs() > deadlineMs) throw new Error(`waited ${RECOVER_WITHIN_MS / 1_000} s until ${what}`);
+      if (clock.monotonicMs() > deadlineMs)
+        throw new Error(`timed out after ${RECOVER_WITHIN_MS / 1_000} s while waiting until ${what}`);
       await new Promise((resolve) => setTimeout(resolve, POLL_MS));
     }
   }
@@ -329,7 +312,9 @@ interface AdminState {
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
 }
 
-/** The zones whose gateway is dead, hangs, or is slow or cut off. Losing a store node alone does not harm its zone's clients. */
+/**
+ * Returns the zones whose gateway is dead, paused, slow or cut off. Losing only a store node does not affect a zone's clients.
+ */
 function harmedBy(fault: Fault, processes: readonly ProcessRecord[]): string[] {
   if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart')
     return [];

@@ -1,4 +1,4 @@
-/** The faults in place at this moment, and how to undo each. The guard process is told of every change before anything else happens. */
+/** Tracks how to undo each active fault, and sends every change to the guard process immediately. */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { carryOut, carryOutAll, type Undo } from './undo.js';
 
@@ -6,19 +6,19 @@ export class UndoList {
   due: readonly Undo[] = [];
   readonly #guard: ChildProcess;
 
-  /** @param entry the built guard, an absolute path */
+  /** @param entry absolute path of the guard's bundle */
   constructor(entry: string) {
     this.#guard = spawn(process.execPath, [entry], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] });
     this.#guard.stdin!.on('error', () => {});
     this.#guard.unref();
   }
 
-  /** Call this before injecting the fault, so that the guard knows of it in time. */
+  /** Call this before injecting the fault, so that the guard can undo it if the drill crashes. */
   add(...undos: readonly Undo[]): void {
     this.#change([...this.due, ...undos]);
   }
 
-  /** Undoes these and removes them from the list. @throws when one cannot be undone; it stays in the list */
+  /** Carries out the undos and removes them from the list. If one fails, it stays in the list and its error is thrown. */
   async undo(undos: readonly Undo[]): Promise<void> {
     for (const undo of undos.toReversed()) {
       await carryOut(undo);
@@ -30,7 +30,7 @@ export class UndoList {
     this.#change(this.due.filter((one) => !undos.includes(one)));
   }
 
-  /** Undoes everything, except that the drill's own cluster keeps running. @returns why each remaining fault could not be undone */
+  /** Undoes every fault, but leaves a temporary cluster running. Returns the error message of each failed undo. */
   async undoAll(): Promise<string[]> {
     const due = this.due.filter(({ kind }) => kind !== 'end');
     const failures = await carryOutAll(due);
@@ -38,7 +38,7 @@ export class UndoList {
     return [...failures.values()];
   }
 
-  /** @param leftToGuard what the guard still has to undo; empty when all is done */
+  /** @param leftToGuard the undos that the guard must still carry out */
   close(leftToGuard: readonly Undo[] = []): void {
     this.#change(leftToGuard);
     this.#guard.stdin!.end();

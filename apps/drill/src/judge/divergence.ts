@@ -1,6 +1,8 @@
 import type { Evidence } from './evidence.js';
 
-/** Users whose lists differ between gateways or store nodes. A copy that is now missing, unreadable or without a vote differs. */
+/**
+ * Returns the users whose lists differ between gateways or nodes. A missing, unreadable or non-voting copy counts as different.
+ */
 export function divergentLists({
   lists,
   copies,

@@ -1,4 +1,4 @@
-/** Everything that the judge needs to know of a run, as plain data. Times are on the machine's monotonic clock, ms. */
+/** The input of the verdict, as plain data. Times are in ms on the machine's monotonic clock. */
 import type { Absence, Operation } from '@app/history';
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { ListsByGateway, RunRecord } from '../load/generator-calls.js';
@@ -11,7 +11,7 @@ export interface Evidence {
   readonly script: DrillScript;
   readonly plan: LoadPlan;
   readonly zones: readonly string[];
-  /** Store nodes that hold lists of this drill; empty when they are not known. */
+  /** Store nodes that hold this drill's lists. Empty if the nodes are unknown. */
   readonly nodes: readonly string[];
   readonly run: RunRecord;
   readonly history: readonly Operation[];
@@ -19,16 +19,16 @@ export interface Evidence {
   readonly absences: readonly Absence[];
   /** Every list, read at QUORUM through every gateway after recovery; null where a read failed. */
   readonly readBack: readonly ListsByGateway[];
-  /** The same at ONE, after the replicas had time to converge. */
+  /** Every list, read at ONE after the replicas had time to converge. */
   readonly lists: readonly ListsByGateway[];
-  /** Copies of the most used lists by node, before the run and after it; empty when the nodes are not known. */
+  /** Each node's copies of the most active lists, before and after the run. Empty if the nodes are unknown. */
   readonly copiesBefore: readonly ListCopies[];
   readonly copies: readonly ListCopies[];
-  /** Time until all copies were equal, ms; null if they never were. */
+  /** Time until all copies were equal. Null if they never converged. */
   readonly convergedAfterMs: number | null;
   readonly notUndone: readonly string[];
   readonly lapsed: readonly string[];
   readonly volumes: Volumes | null;
-  /** Measured peak throughput, requests per second; null when it was not measured. */
+  /** Peak throughput in requests per second. Null if it was not measured. */
   readonly peakPerS: number | null;
 }

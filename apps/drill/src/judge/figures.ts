@@ -1,7 +1,7 @@
-/** Named results of a run. A figure is null when nothing was measured. */
+/** The measurements of a run, by name. A value is null if there was nothing to measure. */
 export type Figures = Readonly<Record<string, number | null>>;
 
-/** What a figure can be at best and at worst, where the run leaves that open. Other figures are exact. */
+/** Best-case and worst-case values of uncertain measurements. Measurements that are not listed are exact. */
 export type Bounds = Readonly<Record<string, Bound>>;
 
 export interface Bound {

@@ -1,8 +1,8 @@
 /**
- * How the cluster served its clients: failures, latencies, and how long a fault was felt.
+ * Measures what clients experienced: failures, latencies and recovery times.
  *
- * The load generator shares its machine with the cluster, and is sometimes late itself. What happened meanwhile may be its own fault or the
- * cluster's. So each figure has bounds: the best value blames the generator for all of it, the worst the cluster.
+ * The load generator shares its machine with the cluster and sometimes stalls. A delay during a stall could be caused by either,
+ * so each measurement has bounds: the best case blames the generator, and the worst case blames the cluster.
  */
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { Sample } from '../load/sample.js';
@@ -12,17 +12,17 @@ import type { Bounds, Figures } from './figures.js';
 import { longestDarkMs, slowestMs } from './waiting.js';
 import { backWithinMs, windowsOf, worstWindowMs, type Window } from './windows.js';
 
-/** Time after a fault during which it still affects clients: caches and connections are cold. */
+/** How long a fault still affects clients after it ends, because caches and connections are cold. */
 const SETTLE_MS = 1_000;
 
-/** The operations of a run after its warm-up, by who made them. */
+/** The operations after the warm-up, grouped by type of client. */
 export interface Populations {
   readonly counted: readonly Sample[];
   readonly devices: readonly Sample[];
   readonly clients: readonly Sample[];
-  /** Clients of one zone, while their own zone is not harmed. */
+  /** Operations of single-zone clients while their zone is unaffected. */
   readonly survivors: readonly Sample[];
-  /** Clients of a zone, while it is cut off. */
+  /** Operations of single-zone clients while their zone is cut off. */
   readonly cutOff: readonly Sample[];
 }
 
@@ -40,7 +40,7 @@ export function populationsOf(evidence: Evidence, samples: readonly Sample[] = e
   };
 }
 
-/** @returns the figures without the time during which the generator stalled, and the bounds of those that depend on who is blamed */
+/** Returns the measurements with generator stalls excluded, and bounds for the measurements that the stalls make uncertain. */
 export function serviceFigures(evidence: Evidence): { figures: Figures; bounds: Bounds } {
   const { samples, stalls } = evidence.run;
   const figures = figuresIn(evidence, { samples, stalls, baselineStalls: stalls });
@@ -58,7 +58,7 @@ export function serviceFigures(evidence: Evidence): { figures: Figures; bounds: 
   };
 }
 
-/** An operation that got no answer while the generator stalled may have had one waiting. */
+/** Counts an operation as successful if it timed out during a stall, because its response may have been waiting unread. */
 const withoutStall = (sample: Sample, stalls: readonly Stall[]): Sample =>
   sample.ok || sample.status !== null || !stalls.some(({ fromMs, toMs }) => fromMs < sample.endMs && toMs > sample.dueMs)
     ? sample
@@ -66,9 +66,9 @@ const withoutStall = (sample: Sample, stalls: readonly Stall[]): Sample =>
 
 interface View {
   readonly samples: readonly Sample[];
-  /** Whose time does not count. */
+  /** Periods to exclude. */
   readonly stalls: readonly Stall[];
-  /** The same for the time before the fault, with which others compare. */
+  /** Periods to exclude from the baseline, which is the time before the fault. */
   readonly baselineStalls: readonly Stall[];
 }
 
@@ -93,7 +93,7 @@ function figuresIn(evidence: Evidence, { samples, stalls, baselineStalls }: View
   const deviceBaseline = before(devices);
   const worst = worstWindowMs(windows(survivors, faultMs, mendedMs + SETTLE_MS));
   const cuts = cutsOf(evidence);
-  /** Failures in a harmed zone do not count as an outage of the surviving ones. */
+  /** Failures in an affected zone do not count as an outage of the surviving zones. */
   const ignoringHarmed = (sample: Sample): Sample =>
     sample.ok || !isHarmed(sample, evidence) ? sample : { ...sample, ok: true };
   return {
@@ -145,11 +145,14 @@ export const isHarmed = (sample: Sample, { spans, zones }: Evidence): boolean =>
 const wasCutOff = (sample: Sample, span: FaultSpan, { zones }: Evidence): boolean =>
   span.harmedZones.includes(zones[sample.zone]!) && sample.dueMs >= span.inForceMs && sample.dueMs < span.healMs;
 
-/** The highest value; null if any is missing. */
+/** Returns the maximum, or null if any value is null. */
 const worstOf = (values: readonly (number | null)[]): number | null =>
   values.includes(null) ? null : (values as number[]).reduce((a, b) => Math.max(a, b), 0);
 
-/** The longest time from the end of a cut until its zone's clients were served for at least a second, ms; null if never, or not judged. */
+/**
+ * Returns the longest time from the end of a partition until the zone's clients were served for a full second without a failure.
+ * Returns null if they never were, or if no partition could be judged.
+ */
 function backAfterHeal(
   { zones }: Evidence,
   clients: readonly Sample[],
@@ -159,7 +162,7 @@ function backAfterHeal(
   let worstMs: number | null = null;
   for (const [index, span] of cuts.entries()) {
     const untilMs = cuts[index + 1]?.startMs ?? endMs;
-    // Cut again too soon to judge.
+    // The next partition starts too soon to measure recovery.
     if (untilMs - span.endMs < 2_000) continue;
     const after = clients
       .filter(({ zone, dueMs }) => span.harmedZones.includes(zones[zone]!) && dueMs >= span.endMs && dueMs < untilMs)

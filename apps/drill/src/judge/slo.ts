@@ -1,6 +1,6 @@
 /**
- * A goal bounds one figure of the verdict, in some drills or in all. The defaults suit a default cluster at 30% of its peak. A file for
- * `--slo` replaces them, but never the promises:
+ * A goal sets a limit on one measurement, for some or all drills. The defaults suit a default cluster at 30% of its peak
+ * throughput. An `--slo` file replaces the default goals, but never the guarantees:
  *
  *     {"goals": [{"drills": ["zone-kill"], "figure": "device.failed", "atMost": 0}]}
  */
@@ -25,9 +25,9 @@ export interface Judged {
   readonly target: string;
   readonly measured: number | null;
   readonly passed: boolean;
-  /** `open`: whether the goal was met cannot be told, so it is not passed. */
+  /** `open` means inconclusive, which does not count as passed. */
   readonly result: 'pass' | 'missed' | 'open';
-  /** What the figure can be at most, where the load generator was late. */
+  /** The worst-case value, if the load generator stalled. */
   readonly worst?: number | null;
 }
 
@@ -41,7 +41,7 @@ const none = { atMost: 0 };
 const SLOW = ['zone-pause', 'zone-slow'];
 const CUT = ['zone-partition', 'zone-partition-one-way'];
 
-/** Goals of every run, which no file can relax. */
+/** The guarantees. They apply to every run, and an `--slo` file cannot relax them. */
 export const PROMISES: readonly Goal[] = [
   goal(['*'], 'promises.addsLost', none),
   goal(['*'], 'promises.removedReturned', none),
@@ -86,11 +86,11 @@ export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal
     .filter((one) => appliesTo(one, drill))
     .map((one) => {
       const { figure } = one;
-      // A misspelt name is only noticed after the run, so it must not discard the results.
+      // A misspelled name is detected only after the run, so throwing here would discard the results.
       if (!(figure in figures))
         return {
           figure,
-          target: `unknown figure; known are ${Object.keys(figures).join(', ')}`,
+          target: `unknown measurement; expected one of ${Object.keys(figures).join(', ')}`,
           measured: null,
           passed: false,
           result: 'missed',
@@ -113,7 +113,7 @@ export function judgeGoals(drill: string, figures: Figures, goals: readonly Goal
 const targetOf = ({ atMost, atLeast }: Goal): string =>
   [atMost !== undefined && `<= ${atMost}`, atLeast !== undefined && `>= ${atLeast}`].filter(Boolean).join(' and ');
 
-/** Null means "never" for most figures, so it misses a goal, unless only the worst case is null. */
+/** For most measurements null means "never", which misses the goal. If only one bound is null, the result may be inconclusive. */
 function resultOf({ atMost, atLeast }: Goal, { best, worst }: Bound): Judged['result'] {
   const isMet = (value: number | null): boolean =>
     value !== null && (atMost === undefined || value <= atMost) && (atLeast === undefined || value >= atLeast);

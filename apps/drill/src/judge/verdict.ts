@@ -1,6 +1,6 @@
 /**
- * Turns the evidence of a run into named figures, on which goals (slo.ts) are set. `device.*` covers devices that fail over by themselves,
- * `survivors.*` the clients of single zones while their own zone is not harmed, and `cutOff.*` those of a zone while it is cut off.
+ * Computes the named measurements that goals (slo.ts) refer to. `device.*` covers devices that fail over. `survivors.*` covers
+ * single-zone clients while their zone is unaffected, and `cutOff.*` covers them while their zone is cut off.
  */
 import {
   checkClaims,
@@ -21,14 +21,14 @@ import { unmeasuredShare } from './windows.js';
 
 export interface Verdict {
   readonly figures: Figures;
-  /** Of the figures that would differ if the load generator had been on time throughout. */
+  /** Bounds of the measurements that generator stalls make uncertain. */
   readonly bounds: Bounds;
   readonly violations: readonly Violation[];
-  /** What the run did not cover, so that it can prove little. Empty when the results count. */
+  /** Gaps in the run's coverage that make it inconclusive. Empty for a valid run. */
   readonly faultsOfTheDrill: readonly string[];
-  /** Failures after the warm-up, by client, operation and last answer; the most frequent first. */
+  /** Failures after the warm-up, grouped by client, operation and last response, most frequent first. */
   readonly failures: readonly FailureCount[];
-  /** Operations worth a look: unexpected failures, and the slowest ones in a zone that was cut off. */
+  /** Unexpected failures, and the slowest operations in a zone that was cut off. */
   readonly operations: readonly NotableOperation[];
 }
 
@@ -39,7 +39,7 @@ export interface NotableOperation {
   readonly dueS: number;
   readonly tookMs: number;
   readonly ok: boolean;
-  /** The answer to each attempt, and how long it took: "zone-a 503 STORE_QUORUM_UNAVAILABLE in 61 ms". */
+  /** The response and duration of each attempt, such as "zone-a 503 STORE_QUORUM_UNAVAILABLE in 61 ms". */
   readonly trail: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export interface FailureCount {
   readonly count: number;
 }
 
-/** Tolerance for a step that ends together with the load, since each has its own timer. */
+/** Tolerance for a step that ends at the same time as the load, since the two use separate timers. */
 const TIMERS_APART_MS = 500;
 const VIOLATIONS_KEPT = 50;
 const FAILURES_SHOWN = 40;
@@ -118,7 +118,7 @@ function notable(surviving: readonly Sample[], cutOff: readonly Sample[], eviden
     tookMs: Math.round(sample.endMs - sample.dueMs),
     ok: sample.ok,
     trail: (sample.trail ?? []).map(
-      ({ gateway, said, sentMs, endMs }) => `${zones[gateway]} ${said ?? 'no answer'} in ${Math.round(endMs - sentMs)} ms`,
+      ({ gateway, said, sentMs, endMs }) => `${zones[gateway]} ${said ?? 'no response'} in ${Math.round(endMs - sentMs)} ms`,
     ),
   }));
 }
@@ -131,8 +131,8 @@ function failuresIn(samples: readonly Sample[], evidence: Evidence): FailureCoun
   for (const sample of samples) {
     const { ok, device, kind, status, code } = sample;
     if (ok) continue;
-    const who = `${whoOf(sample, evidence)}${device === 'zone' && isHarmed(sample, evidence) ? ', harmed' : ''}`;
-    const said = status === null ? 'no answer' : `${status} ${code ?? ''}`.trim();
+    const who = `${whoOf(sample, evidence)}${device === 'zone' && isHarmed(sample, evidence) ? ', affected' : ''}`;
+    const said = status === null ? 'no response' : `${status} ${code ?? ''}`.trim();
     const key = [who, kind, said].join('/');
     counts.set(key, { who, kind, said, count: (counts.get(key)?.count ?? 0) + 1 });
   }
@@ -150,7 +150,7 @@ function checkPromises(evidence: Evidence): { violations: Violation[]; rules: Re
     } catch (error) {
       if (!(error instanceof HistoryTooLarge)) throw error;
       tooLarge++;
-      // Check it against the other rules, which have no limit.
+      // Only the linearizability check has a size limit, so the other rules can still be checked.
       for (const violation of checkHistory(operations.map((operation) => ({ ...operation, level: 'QUORUM' as const })))) {
         violations.push(violation);
       }
@@ -181,7 +181,7 @@ function claimsOf({ run }: Evidence): Claim[] {
   });
 }
 
-/** Throughput of successful operations while the load exceeded capacity, also relative to the peak. */
+/** Returns the throughput of successful operations during an overload, in absolute terms and relative to the peak. */
 function overload({ spans, peakPerS }: Evidence, samples: readonly Sample[]): Record<string, number | null> {
   const flood = spans.find(({ fault }) => fault.kind === 'load');
   if (flood === undefined || peakPerS === null) return {};
@@ -199,18 +199,18 @@ function faultsOfTheDrill(evidence: Evidence): string[] {
   for (const kind of planned)
     if (!run.samples.some((sample) => sample.kind === kind && sample.ok)) faults.push(`no ${kind} succeeded`);
   for (const [gateway, zone] of zones.entries())
-    if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was answered through ${zone}`);
+    if (!run.claims.some((claim) => claim.gateway === gateway)) faults.push(`no request was served through ${zone}`);
   const served = new Set(run.claims.map(({ servedBy }) => /node=([^;\s]+)/.exec(servedBy)?.[1]));
   for (const node of nodes) if (!served.has(node)) faults.push(`no request was coordinated by ${node}`);
-  // The session rules only judge operations that carried a token.
+  // The session rules apply only to operations that carried a token.
   for (const isRead of [true, false]) {
     const isPlanned = planned.some((kind) => kind !== 'home' && (kind === 'list') === isRead);
     if (isPlanned && !history.some(({ kind, keptToken }) => keptToken && (kind === 'read') === isRead))
-      faults.push(`no ${isRead ? 'read' : 'write'} was answered with a Session-Token`);
+      faults.push(`no ${isRead ? 'read' : 'write'} returned a Session-Token`);
   }
   const unread = run.claims.filter(({ achieved }) => readAchieved(achieved) === null);
   if (unread.length > 0)
-    faults.push(`${unread.length} answers have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
+    faults.push(`${unread.length} responses have an invalid Consistency-Achieved header: ${unread[0]!.achieved}`);
   const loadedUntilMs = run.startMs + plan.durationMs;
   for (const { what, healMs } of evidence.spans)
     if (healMs > loadedUntilMs + TIMERS_APART_MS)

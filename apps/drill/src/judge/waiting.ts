@@ -1,15 +1,15 @@
-/** How long operations took, and how long nobody was served. Time during which the generator itself stalled is subtracted. */
+/** Measures operation latency and outage length, excluding any time during which the generator stalled. */
 import { activeMs, type Stall } from '../load/stall-detector.js';
 import type { Sample } from '../load/sample.js';
 
-/** Duration of the slowest operation, ms; null without operations. */
+/** Returns the duration of the slowest operation, or null if there are no operations. */
 export function slowestMs(samples: readonly Sample[], stalls: readonly Stall[]): number | null {
   return samples.length === 0
     ? null
     : samples.reduce((worst, { dueMs, endMs }) => Math.max(worst, activeMs(dueMs, endMs, stalls)), 0);
 }
 
-/** The longest time between the first and the last of consecutive failures, ms; null without operations. */
+/** Returns the duration of the longest run of consecutive failures, or null if there are no operations. */
 export function longestDarkMs(samples: readonly Sample[], stalls: readonly Stall[]): number | null {
   if (samples.length === 0) return null;
   let longestMs = 0;

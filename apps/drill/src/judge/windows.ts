@@ -1,6 +1,6 @@
 /**
- * Splits a run into windows of 100 ms, joined until they have 20 arrivals. One during which the generator stalled is not measured. An
- * operation belongs to the window in which it was due: if it waits, the cluster was unresponsive then.
+ * Splits a run into 100 ms windows, which are merged until each has 20 arrivals. Windows that overlap a generator stall are not
+ * measured. An operation belongs to the window in which it was due, because that is when the cluster kept it waiting.
  */
 import type { Stall } from '../load/stall-detector.js';
 import { percentile } from '../load/live-figures.js';
@@ -9,7 +9,6 @@ import type { Sample } from '../load/sample.js';
 export const WINDOW_MS = 100;
 export const LEAST_DUE = 20;
 
-/** When an operation was due and answered. */
 export type Timed = Pick<Sample, 'dueMs' | 'endMs' | 'ok'>;
 
 export interface Window {
@@ -17,7 +16,7 @@ export interface Window {
   readonly endMs: number;
   readonly due: number;
   readonly succeeded: number;
-  /** Percentiles by nearest rank over all operations due in the window. A failed one counts with the time until it was given up. */
+  /** Nearest-rank percentiles of all operations due in the window. A failed operation counts with its time to failure. */
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly isMeasured: boolean;
@@ -28,7 +27,7 @@ export interface WindowPolicy {
   readonly fromMs: number;
   readonly toMs: number;
   readonly stalls: readonly Stall[];
-  /** Arrivals that a window needs. Plots use 1, so that every window lasts 100 ms. */
+  /** Minimum number of arrivals in a window. Plots use 1, so that windows are not merged. */
   readonly leastDue?: number;
 }
 
@@ -67,7 +66,7 @@ function windowOf(samples: readonly Timed[], startMs: number, endMs: number, sta
   };
 }
 
-/** The worst p99 of all measured windows, ms; null without any. */
+/** Returns the highest p99 of the measured windows, or null if there are none. */
 export function worstWindowMs(windows: readonly Window[]): number | null {
   const measured = windows.filter(({ isMeasured }) => isMeasured);
   return measured.length === 0 ? null : measured.reduce((worst, { p99Ms }) => Math.max(worst, p99Ms), -Infinity);
@@ -75,7 +74,7 @@ export function worstWindowMs(windows: readonly Window[]): number | null {
 
 export const STEADY_WINDOWS = 10;
 
-/** Time from `sinceMs` to the first of ten consecutive windows within the limit, ms; null without. Later bad windows do not count. */
+/** Returns the time from `sinceMs` until ten consecutive windows first meet the limit, or null if they never do. */
 export function backWithinMs(windows: readonly Window[], sinceMs: number, limitMs: number): number | null {
   const after = windows.filter(({ endMs, isMeasured }) => endMs > sinceMs && isMeasured);
   for (let index = 0; index + STEADY_WINDOWS <= after.length; index++) {
@@ -86,7 +85,7 @@ export function backWithinMs(windows: readonly Window[], sinceMs: number, limitM
   return null;
 }
 
-/** Share of the 100 ms windows between two times during which the generator stalled. */
+/** Returns the fraction of 100 ms windows in the range that overlap a generator stall. */
 export function unmeasuredShare(stalls: readonly Stall[], fromMs: number, toMs: number): number {
   const count = Math.floor((toMs - fromMs) / WINDOW_MS);
   let touched = 0;

@@ -1,7 +1,7 @@
 /**
- * Decides when requests are due, independently of any answer: an open loop. In a closed loop the next request waits for the last
- * answer, so a slow system gets less load, and the requests that would have had to wait are missing from the figures (Gil Tene's
- * coordinated omission). Latency counts from the time a request was due, whenever it was sent.
+ * Schedules requests independently of responses (an open loop). In a closed loop, each request waits for the previous response,
+ * so a slow system receives less load and the delayed requests go unmeasured (Gil Tene's "coordinated omission"). Latency is
+ * counted from when a request was due, not from when it was sent.
  */
 import type { Random } from '@app/time';
 
@@ -16,13 +16,13 @@ export interface RateStep {
 
 export interface ArrivalPlan {
   readonly process: ArrivalProcess;
-  /** Requests a second, > 0. */
+  /** Requests per second, > 0. */
   readonly ratePerS: number;
   readonly durationMs: number;
   readonly steps?: readonly RateStep[];
 }
 
-/** Times at which requests are due, ms from the start of the run, ascending. */
+/** Yields the due times in ascending order, in ms from the start of the run. */
 export function* arrivals({ process, ratePerS, durationMs, steps = [] }: ArrivalPlan, random: Random): Generator<number> {
   let atMs = 0;
   for (;;) {

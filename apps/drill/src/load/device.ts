@@ -1,9 +1,11 @@
 /**
- * A device of one user: a session that performs one operation at a time over HTTP, and records what it did and saw (libs/history).
+ * Simulates one device of a user: a session that performs one HTTP operation at a time, and records it in the history
+ * (libs/history).
  *
- * A roaming device fails over by itself, with the decisions of the device client (libs/client), so every drill judges those too. Its
- * patience is shorter, as it is close to the cluster. An unanswered write is abandoned first: repeated with its Retry-Token it is the same
- * operation, without one it is recorded as a second operation. A zone client asks the gateway of its zone once.
+ * A zone client sends one request to its zone's gateway. A roaming device fails over with the logic of libs/client, so every
+ * drill also tests that logic; its timeouts are shorter because it is close to the cluster. It abandons a write that gets no
+ * response before it retries. A retry with a Retry-Token is the same operation, and a retry without one is recorded as a second
+ * operation.
  */
 import {
   type Attempt as SentAttempt,
@@ -23,14 +25,14 @@ import type { HttpPort, HttpRequest, HttpResult } from './http-port.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {
-  /** After this time without an answer a roaming device tries the next zone, ms. Well above the latency of a healthy cluster. */
+  /** How long a roaming device waits for a response before it tries the next zone. Well above a healthy cluster's latency. */
   readonly patienceMs: number;
-  /** After this time an operation has failed, ms. */
+  /** Timeout of a whole operation. */
   readonly giveUpMs: number;
-  /** Pause before a roaming device tries all zones again, ms; it doubles each time. */
+  /** Pause before a roaming device tries all zones again. It doubles with each round. */
   readonly roundPauseMs: number;
   readonly rounds: number;
-  /** How long a zone that failed is tried last, ms. */
+  /** How long a zone stays last in the order after a failure. */
   readonly avoidMs: number;
 }
 
@@ -53,7 +55,7 @@ export interface DeviceProfile {
   readonly writeLevel: Level;
   readonly fallback: Level | null;
   readonly keepsToken: boolean;
-  /** Index of its gateway. A roaming device starts there. */
+  /** Index of the device's gateway. A roaming device starts there. */
   readonly home: number;
 }
 
@@ -67,7 +69,7 @@ export const PAGE = 500;
 const FILM_ID = /"filmId":"([^"]+)"/g;
 
 export class Device {
-  /** Session token; null before the first one, and in a session without tokens. */
+  /** The session token. Null until the first one arrives, and in a session that does not use tokens. */
   token: string | null = null;
   readonly gateways: readonly GatewayRecord[];
   #turn: number;
@@ -80,19 +82,22 @@ export class Device {
     this.gateways = Array.from({ length: environment.gateways }, newGateway);
   }
 
-  /** @param dueMs when the operation should have started  @param done called once, when it has succeeded or failed */
+  /**
+   * @param dueMs when the operation was scheduled to start
+   * @param done called once, on success or failure
+   */
   perform(action: Action, dueMs: number, done: (sample: Sample) => void): void {
     new OperationRun(this, action, dueMs, done).begin();
   }
 
-  /** Gateways in the order to try them: the next in turn first, those that failed recently last. */
+  /** Returns the gateways in round-robin order, with recently failed gateways last. */
   gatewaysInOrder(): number[] {
     const { profile, environment, gateways } = this;
     return profile.kind === 'zone' ? [profile.home] : gatewayOrder(gateways, this.#turn++, environment.clock.monotonicMs());
   }
 }
 
-/** A zone client waits for its one answer as long as the operation lasts. */
+/** A zone client makes a single attempt, and waits for the response until the operation times out. */
 function policyOf(kind: DeviceKind, { patienceMs, roundPauseMs, rounds, avoidMs }: PatiencePolicy): CallPolicy {
   const isRoaming = kind === 'roaming';
   const ownPatienceMs = isRoaming ? patienceMs : Infinity;
@@ -201,13 +206,13 @@ class OperationRun {
     const { answer, attempts, plan, retryToken } = this.#call;
     const record = this.#record;
     if (record !== null) {
-      // A write never took effect if every attempt was refused or never sent.
+      // A write cannot have taken effect if every attempt was rejected or never sent.
       const isRefused = record.kind === 'read' || (!this.#wasPending && record.endMs === null && retryToken === null);
       this.#recorder.ended(record, isRefused ? 'refused' : 'unknown');
     }
     const { profile, environment } = this.device;
     const endMs = environment.clock.monotonicMs();
-    // For a move this refusal can be correct: the film is not there.
+    // ITEM_NOT_FOUND is a correct response to a move, because the film may not be in the list.
     const ok = answer !== null || (this.action.kind === 'move' && this.#code === 'ITEM_NOT_FOUND');
     this.done({
       kind: this.action.kind,
@@ -281,7 +286,7 @@ function requestOf(action: Action, profile: DeviceProfile, token: string | null,
   }
 }
 
-/** Film ids in order. A regular expression, because parsing the JSON would cost the generator too much CPU. */
+/** Returns the film ids in order. Uses a regular expression, because parsing the JSON would cost the generator too much CPU. */
 export const filmsIn = (body: string): string[] => Array.from(body.matchAll(FILM_ID), ([, film]) => film!);
 
 const isDegraded = ({ kind }: Action, body: string): boolean => kind === 'home' && /"degraded":\[[^\]]/.test(body);

@@ -1,4 +1,7 @@
-/** The messages between the drill and its load generator, a process of its own, so that judging a run cannot delay its event loop. */
+/**
+ * The protocol between the drill and its load generator, which is a separate process so that the drill cannot block its event
+ * loop.
+ */
 import type { Operation } from '@app/history';
 import type { Stall } from './stall-detector.js';
 import type { LiveFigures } from './live-figures.js';
@@ -11,9 +14,9 @@ export interface GeneratorCalls {
   prepare(plan: LoadPlan): Promise<{ readonly lists: number; readonly films: number }>;
   peak(options: { readonly inFlight: number; readonly durationMs: number }): Promise<{ readonly perSecond: number }>;
   run(): Promise<RunRecord>;
-  /** Reads every list through every gateway; null for a list that cannot be read within ten seconds. */
+  /** Reads every list through every gateway. A list is null if it cannot be read within ten seconds. */
   readLists(level: 'QUORUM' | 'ONE'): Promise<readonly ListsByGateway[]>;
-  /** Everything that devices did and saw since `prepare`, including the reads of `readLists` at QUORUM. */
+  /** Returns all operations since `prepare`, including the QUORUM reads of `readLists`. */
   history(): Promise<readonly Operation[]>;
 }
 

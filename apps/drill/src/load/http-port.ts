@@ -1,2 +1,2 @@
-/** HTTP as devices see it: that of the device client. Implemented by node-http.ts, and by scripts in tests. */
+/** The HTTP port of the device client. It is implemented by node-http.ts, and by scripted gateways in tests. */
 export type { HttpPort, HttpRequest, HttpResult } from '@app/client/core';

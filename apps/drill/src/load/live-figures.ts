@@ -1,4 +1,4 @@
-/** The figures shown during a run: the last second, for each population. The judge uses the samples instead. */
+/** Per-second measurements of each client population, for display during a run. The verdict uses the samples instead. */
 import type { Sample } from './sample.js';
 
 export interface LiveFigures {
@@ -41,7 +41,7 @@ export class LiveCounts {
   }
 }
 
-/** Percentile by nearest rank. @param sorted ascending  @returns NaN when empty */
+/** Returns the nearest-rank percentile of an ascending array, or NaN if the array is empty. */
 export function percentile(sorted: readonly number[], percent: number): number {
   return sorted[Math.max(0, Math.ceil((percent / 100) * sorted.length) - 1)] ?? NaN;
 }

@@ -1,9 +1,11 @@
-/** The load of a run. The same plan and seed give the same requests at the same times, whatever is answered. */
+/**
+ * Describes the load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses.
+ */
 import type { ArrivalPlan } from './arrivals.js';
 import type { PatiencePolicy } from './device.js';
 
 export interface Mix {
-  /** Weights of the operations; 0 leaves one out. */
+  /** Relative weights of the operations. A weight of 0 disables the operation. */
   readonly list: number;
   readonly add: number;
   readonly remove: number;
@@ -21,15 +23,15 @@ export interface LoadPlan extends ArrivalPlan {
   readonly users: number;
   /** Zipf exponent of the users' activity. */
   readonly skew: number;
-  /** Films per list at the start; the size then stays about the same. */
+  /** Initial number of films per list. The size stays roughly constant during the run. */
   readonly listSize: number;
   readonly mix: Mix;
-  /** Share of requests from devices that fail over by themselves; the rest come from clients of one zone. */
+  /** Fraction of requests that come from devices that fail over. The rest come from single-zone clients. */
   readonly roamingShare: number;
-  /** Share of a roaming device's adds that it reads back at once through the next zone. */
+  /** Fraction of a roaming device's adds that it immediately reads back through the next zone. */
   readonly readBackShare: number;
   readonly patience: PatiencePolicy;
-  /** Event listeners per gateway; 0 when the gateways serve no events. */
+  /** Event streams per gateway. 0 if the gateways do not serve events. */
   readonly watchersPerZone: number;
   /** Whether the engine offers LINEARIZABLE; default: true. */
   readonly hasLinearizable?: boolean;

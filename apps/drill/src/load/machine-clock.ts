@@ -1,4 +1,4 @@
-/** The system clock, with monotonic time that is comparable between all processes of this machine. */
+/** The system clock, with a monotonic time that is comparable across the processes of this machine. */
 import { type Clock, systemClock } from '@app/time';
 
 const offsetMs = Number(process.hrtime.bigint()) / 1e6 - performance.now();

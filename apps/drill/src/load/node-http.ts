@@ -1,14 +1,14 @@
 import { Agent, request as httpRequest } from 'node:http';
 import type { HttpPort, HttpRequest, HttpResult } from './http-port.js';
 
-/** Connections per gateway; an open loop needs far fewer while the cluster keeps up. */
+/** Maximum connections per gateway. An open loop needs far fewer as long as the cluster keeps up. */
 const SOCKETS_MAX = 2_048;
 
 export class NodeHttp implements HttpPort {
   readonly #agents: readonly Agent[];
   readonly #urls: readonly URL[];
 
-  /** @param token of a service, if the gateways want one */
+  /** @param token a service token, if the gateways require one */
   constructor(
     gateways: readonly string[],
     private readonly token?: string,

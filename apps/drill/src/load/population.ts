@@ -1,6 +1,6 @@
 /**
- * Chooses who does what. Some users are far more active than others. A busy device gets no second operation, another device of the user
- * does: a queue would close the loop again.
+ * Chooses the user, device and operation for each arrival. If a device is busy, another device of the same user takes the
+ * operation, because queueing it would turn the open loop into a closed one.
  */
 import type { Level } from '@app/history';
 import type { SeededRandom } from '@app/time';
@@ -9,7 +9,7 @@ import { LINEARIZABLE_FILMS, LINEARIZABLE_SHARE, LINEARIZABLE_USERS, type LoadPl
 import type { DeviceKind, OperationKind } from './sample.js';
 import { Zipf } from './zipf.js';
 
-/** Share of adds whose film is never removed. If such an add is lost, it is missing at the end. */
+/** Fraction of adds whose film is never removed, so that a lost add is still detectable at the end. */
 const KEPT_SHARE = 0.2;
 
 interface LevelProfile {
@@ -66,7 +66,7 @@ export class Population {
     const idle = this.#idle.get(key) ?? [];
     this.#idle.set(key, idle);
     const levels = isLinearizable ? LINEARIZABLE : weighted(LEVEL_PROFILES, random);
-    // Drawn even when no device is idle, so that the sequence does not depend on how fast answers came.
+    // Draw even if no device is idle, so that the random sequence does not depend on response times.
     const which = random.fraction();
     const [idleDevice] = idle.splice(Math.floor(which * idle.length), 1);
     const device = idleDevice ?? new Device(this.#profile(user, kind, home, levels), this.environment);
@@ -84,7 +84,7 @@ export class Population {
     if (kind === 'list' || kind === 'home') return { kind };
     if (kind === 'add' && !isLinearizable && random.fraction() < KEPT_SHARE) {
       const kept = this.#kept.get(user) ?? 0;
-      // Together with the films that come and go, the list still fits into a page.
+      // Leave room for the other films, so that the list still fits in one page.
       if (kept < PAGE - 2 * plan.listSize) {
         this.#kept.set(user, kept + 1);
         return { kind, film: `kept-${kept}` };
@@ -97,7 +97,7 @@ export class Population {
 type Names = Pick<LoadPlan, 'userPrefix' | 'hasLinearizable'>;
 export const userName = ({ userPrefix }: Names, index: number): string => `${userPrefix}${index}`;
 export const filmName = (index: number): string => `film-${index}`;
-/** All users: first those used at LINEARIZABLE, then by descending activity. */
+/** Returns all users: first those with linearizable lists, then the others from most to least active. */
 export const allUsers = (plan: Names & Pick<LoadPlan, 'users'>): string[] => [
   ...linearizableUsers(plan),
   ...Array.from({ length: plan.users }, (_, index) => userName(plan, index)),

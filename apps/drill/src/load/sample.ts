@@ -1,26 +1,26 @@
-/** What the generator measured, as plain data for the judge. Times are on the machine's monotonic clock, ms. */
+/** The generator's raw measurements. Times are in ms on the machine's monotonic clock. */
 import type { Level } from '@app/history';
 
 export type OperationKind = 'add' | 'remove' | 'move' | 'list' | 'home';
-/** `roaming` devices fail over to other zones by themselves; `zone` clients only use the gateway of their zone. */
+/** A `roaming` device fails over to other zones. A `zone` client uses only the gateway of its own zone. */
 export type DeviceKind = 'roaming' | 'zone';
 
-/** One operation of a device, from when it was due to its last answer. */
+/** One operation, from its due time to its last response. */
 export interface Sample {
   readonly kind: OperationKind;
   readonly device: DeviceKind;
-  /** The client's zone, or the zone that a roaming device asked first; an index in the plan's gateways. */
+  /** Index in the plan's gateways of the client's zone, or of the zone that a roaming device tried first. */
   readonly zone: number;
   readonly dueMs: number;
   readonly endMs: number;
   readonly ok: boolean;
   readonly attempts: number;
-  /** Status of the last answer; null without one. */
+  /** HTTP status of the last response, or null if there was none. */
   readonly status: number | null;
   readonly code: string | null;
-  /** The answer lists missing parts. */
+  /** Whether the response reports missing parts. */
   readonly degraded: boolean;
-  /** Requested level, and the allowed fallback: "QUORUM, ONE". */
+  /** The requested consistency level and any allowed fallback, such as "QUORUM, ONE". */
   readonly level: string;
   /** The attempts in order; kept only for failed and slow operations. */
   readonly trail?: readonly Attempt[];
@@ -29,12 +29,12 @@ export interface Sample {
 export interface Attempt {
   readonly gateway: number;
   readonly sentMs: number;
-  /** "200", "503 STORE_QUORUM_UNAVAILABLE", "not sent" or "connection lost"; null without an answer until the operation ended. */
+  /** "200", "503 STORE_QUORUM_UNAVAILABLE", "not sent" or "connection lost". Null if no response arrived in time. */
   readonly said: string | null;
   readonly endMs: number;
 }
 
-/** Operations that take at least this long keep their attempts, ms. */
+/** Operations that take at least this long keep a record of their attempts. */
 export const TRAIL_FROM_MS = 200;
 
 export interface ClaimedAnswer {

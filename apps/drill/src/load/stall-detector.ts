@@ -1,8 +1,8 @@
-/** Detects by late timers when the generator itself stalled. What was measured meanwhile says nothing about the cluster. */
+/** Uses late timers to detect stalls of the generator. Measurements taken during a stall say nothing about the cluster. */
 import type { Cancel, Clock } from '@app/time';
 
 const TICK_MS = 5;
-/** Timers that are later than this count as a stall, ms. */
+/** A timer that fires more than this late indicates a stall. */
 export const STALL_MS = 20;
 
 export interface Stall {
@@ -10,7 +10,7 @@ export interface Stall {
   readonly toMs: number;
 }
 
-/** Length of a time span without the generator's stalls, ms. */
+/** Returns the length of a period, excluding stalls. */
 export function activeMs(fromMs: number, toMs: number, stalls: readonly Stall[]): number {
   return stalls.reduce(
     (leftMs, stall) => leftMs - Math.max(0, Math.min(toMs, stall.toMs) - Math.max(fromMs, stall.fromMs)),

@@ -1,4 +1,4 @@
-/** Listeners that follow lists by server-sent events, as a second screen does. Part of the load; only events and reconnects count. */
+/** Subscribes to list events, as a second screen would. This adds load; only events and reconnects are counted. */
 import { get, type ClientRequest, type IncomingMessage } from 'node:http';
 import { eventParser } from '@app/client/core';
 import { bearing } from './node-http.js';

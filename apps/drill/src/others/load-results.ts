@@ -1,6 +1,6 @@
 /**
- * Reads what other load tools measured: k6 (`--out json=FILE` or `csv=FILE`) and JMeter (a results file in CSV). Files may be gzipped. Only
- * requests within the run are kept, so a file may be far larger than memory.
+ * Reads the results of k6 (`--out json=FILE` or `csv=FILE`) and JMeter (CSV), optionally gzipped. Files are streamed and only
+ * requests made during the run are kept, so a file may be larger than memory.
  */
 import { createReadStream } from 'node:fs';
 import { createInterface } from 'node:readline';
@@ -9,17 +9,16 @@ import { createGunzip } from 'node:zlib';
 import { parse } from 'csv-parse';
 import { CommandError } from '@app/terminal';
 
-/** A request of another tool. Times in ms since 1970. */
+/** A request made by another load tool. Times are in ms since the Unix epoch. */
 export interface OtherRequest {
   readonly startMs: number;
   readonly endMs: number;
   readonly ok: boolean;
 }
 
-const EXPECTED =
-  'expected what k6 writes with --out json=FILE or --out csv=FILE, or the results of JMeter in CSV with column names';
+const EXPECTED = 'expected k6 output (--out json=FILE or --out csv=FILE), or JMeter results in CSV with a header row';
 
-/** @throws CommandError with the line, if the file cannot be read or is something else */
+/** @throws CommandError if the file is unreadable or in an unsupported format; the message names any invalid line */
 export async function readResults(file: string, isWanted: (request: OtherRequest) => boolean): Promise<OtherRequest[]> {
   const requests: OtherRequest[] = [];
   const source = createReadStream(file);
@@ -34,7 +33,7 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
     return requests;
   } catch (error) {
     if (error instanceof CommandError) throw error;
-    throw new CommandError(`${file} cannot be read: ${(error as Error).message}`);
+    throw new CommandError(`cannot read ${file}: ${(error as Error).message}`);
   } finally {
     source.destroy();
   }
@@ -43,7 +42,7 @@ export async function readResults(file: string, isWanted: (request: OtherRequest
 function requestsIn(file: string, head: string, lines: AsyncIterator<string>): AsyncGenerator<OtherRequest> {
   if (head.startsWith('{')) return fromJson(file, head, lines);
   if (head.startsWith('<'))
-    throw new CommandError(`${file} is XML: let JMeter save CSV (jmeter.save.saveservice.output_format=csv)`);
+    throw new CommandError(`${file} is XML: configure JMeter to save CSV (jmeter.save.saveservice.output_format=csv)`);
   const delimiter = [',', ';', '\t', '|'].toSorted((a, b) => head.split(b).length - head.split(a).length)[0]!;
   const columns = head.split(delimiter).map((name) => name.trim().replace(/^"|"$/g, ''));
   const rowOf = columns.includes('metric_name')
@@ -70,7 +69,7 @@ async function* fromJson(file: string, head: string, lines: AsyncIterator<string
       const { data } = parsedPoint(file, line, number);
       const endMs = Date.parse(data?.time ?? '');
       if (Number.isNaN(endMs) || typeof data?.value !== 'number')
-        throw new CommandError(`${file}, line ${number}: a request without time and value`);
+        throw new CommandError(`${file}, line ${number}: the request has no valid time or duration`);
       yield { startMs: endMs - data.value, endMs, ok: data.tags?.['expected_response'] !== 'false' };
     }
     const next = await lines.next();
@@ -92,7 +91,7 @@ type Row = Readonly<Record<string, string | undefined>>;
 interface Table {
   readonly delimiter: string;
   readonly columns: readonly string[];
-  /** Null for a row about something else; NaN where a number is missing. */
+  /** Returns null for a row of another metric. Missing numbers become NaN. */
   readonly rowOf: (row: Row) => OtherRequest | null;
 }
 
@@ -110,7 +109,7 @@ async function* fromCsv(
     const request = rowOf(record);
     if (request === null) continue;
     if (Number.isNaN(request.startMs + request.endMs))
-      throw new CommandError(`${file}, line ${info.lines + 1}: a request without time and duration`);
+      throw new CommandError(`${file}, line ${info.lines + 1}: the request has no valid time or duration`);
     yield request;
   }
 }
@@ -137,7 +136,7 @@ function fromJMeterRow({ timeStamp, elapsed, success }: Row): OtherRequest {
 
 const numberOf = (text = ''): number => (text.trim() === '' ? NaN : Number(text));
 
-/** Seconds, milliseconds, microseconds or nanoseconds since 1970, told apart by their size; or a date in words. */
+/** Parses a date string, or a Unix time whose unit (s, ms, µs or ns) is inferred from its magnitude. */
 function timeOf(text = ''): number {
   const value = numberOf(text);
   if (Number.isNaN(value)) return Date.parse(text);

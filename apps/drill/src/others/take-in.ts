@@ -1,17 +1,17 @@
-/** Adds the results of another load tool to the report of the run during which it ran. */
+/** Adds another load tool's results to the report of a drill that ran at the same time. */
 import { percentile } from '../load/live-figures.js';
 import type { DrillReport, OtherLoad } from '../report/drill-report.js';
 import { seriesOf } from '../report/drill-report.js';
 import type { OtherRequest } from './load-results.js';
 
-/** When a run began and ended, in ms since 1970; null for a report that does not say. */
+/** Returns the start and end of a run in ms since the Unix epoch, or null if the report has no start time. */
 export function timeOfRun({ startedAt, script }: DrillReport): { fromMs: number; toMs: number } | null {
   if (startedAt === undefined) return null;
   const fromMs = Date.parse(startedAt);
   return { fromMs, toMs: fromMs + 1_000 * script.durationS };
 }
 
-/** @param name of the results; others of that name are replaced   @param requests may include some from before and after the run */
+/** Replaces any earlier results with the same `name`. Ignores requests made before or after the run. */
 export function withOtherLoad(report: DrillReport, name: string, requests: readonly OtherRequest[]): DrillReport {
   const run = timeOfRun(report);
   const ofRun = run === null ? [] : requests.filter(({ startMs }) => startMs >= run.fromMs && startMs < run.toMs);

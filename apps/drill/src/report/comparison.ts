@@ -1,4 +1,4 @@
-/** Two runs beside each other: how they differ in what was run, and then figure by figure. */
+/** Compares the conditions and measurements of two runs. */
 import { tableOf } from '@app/terminal';
 import type { StoredReport } from './report-files.js';
 import { KEY_FIGURES, numberText } from './report-table.js';
@@ -9,7 +9,7 @@ export interface Comparison {
   readonly drill: string;
   readonly a: StoredReport;
   readonly b: StoredReport;
-  /** Conditions that differ. Where there are any, the figures differ for more than one reason. */
+  /** Test conditions that differ between the runs, any of which may explain a difference in the measurements. */
   readonly conditions: readonly Row[];
   readonly figures: readonly Row[];
 }
@@ -18,11 +18,11 @@ interface Row {
   readonly name: string;
   readonly a: string;
   readonly b: string;
-  /** b divided by a; empty where that says nothing. */
+  /** b divided by a. Empty if the ratio is meaningless. */
   readonly times: string;
 }
 
-/** Pairs the reports of the same drill. Two single reports are a pair in any case. */
+/** Pairs the reports by drill name. Two single reports are always paired, even if their drills differ. */
 export function comparisonsOf(a: readonly StoredReport[], b: readonly StoredReport[]): Comparison[] {
   if (a.length === 1 && b.length === 1) return [comparisonOf(a[0]!, b[0]!)];
   return a.flatMap((one) => b.filter(({ drill }) => drill === one.drill).map((other) => comparisonOf(one, other)));
@@ -37,7 +37,7 @@ function comparisonOf(a: StoredReport, b: StoredReport): Comparison {
     row('cores', String(a.environment.cpus), String(b.environment.cpus)),
     row('requests per second', numberText(Math.round(a.load.ratePerS)), numberText(Math.round(b.load.ratePerS))),
     row('users', String(a.load.users), String(b.load.users)),
-    row('films in a list', String(a.load.listSize), String(b.load.listSize)),
+    row('films per list', String(a.load.listSize), String(b.load.listSize)),
     row('seed', String(a.load.seed), String(b.load.seed)),
   ].filter((one) => one.a !== one.b);
   const names = [...new Set([...[a, b].flatMap(({ goals }) => goals.map(({ figure }) => figure)), ...KEY_FIGURES])];
@@ -74,8 +74,8 @@ function sectionOf({ drill, a, b, conditions, figures }: Comparison): string[] {
     `<div><h3>${name}: ${escaped(report.environment.date)}</h3>${plotsOf(report).join('')}</div>`;
   return [
     `<h2>${escaped(drill)}</h2>`,
-    ...(conditions.length === 0 ? [] : ['<h3>What was different</h3>', table(heads, cells(conditions))]),
-    '<h3>Figures</h3>',
+    ...(conditions.length === 0 ? [] : ['<h3>Different conditions</h3>', table(heads, cells(conditions))]),
+    '<h3>Measurements</h3>',
     table(heads, cells(figures)),
     `<div class="beside">${column('A', a)}${column('B', b)}</div>`,
   ];

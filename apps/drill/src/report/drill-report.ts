@@ -1,4 +1,4 @@
-/** The results of a drill as they are stored: the content of the JSON file, and the source of the page. */
+/** The stored result of a drill: the content of the JSON file, from which the HTML page is rendered. */
 import type { Evidence } from '../judge/evidence.js';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { Verdict } from '../judge/verdict.js';
@@ -10,7 +10,7 @@ import type { DrillEnvironment } from './drill-environment.js';
 
 export type Outcome = 'passed' | 'failed' | 'not measured';
 
-/** The two questions that a drill answers. A late load generator leaves some goals open, but no promise. */
+/** The two verdicts of a drill. Generator stalls can make `service` inconclusive, but not `promises` (the guarantees). */
 export interface Answers {
   readonly promises: 'kept' | 'broken' | 'not checked';
   readonly service: 'good' | 'bad' | 'not measured';
@@ -23,7 +23,7 @@ export interface DrillReport extends Verdict {
   readonly outcome: Outcome;
   readonly answers: Answers;
   readonly environment: DrillEnvironment;
-  /** When the load began, by this machine's clock, in ISO 8601. Absent in reports of earlier releases. */
+  /** Start of the load by this machine's clock, in ISO 8601. Absent in reports from earlier releases. */
   readonly startedAt?: string;
   readonly script: DrillScript;
   readonly load: {
@@ -36,15 +36,15 @@ export interface DrillReport extends Verdict {
     readonly peakPerS: number | null;
   };
   readonly goals: readonly Judged[];
-  /** Faults; times in seconds from the start of the run. */
+  /** The faults, with times in seconds from the start of the run. */
   readonly bands: readonly { readonly what: string; readonly fromS: number; readonly toS: number }[];
   readonly series: readonly Series[];
-  /** What other load tools measured at the same time. */
+  /** Results of other load tools that ran at the same time. */
   readonly others?: readonly OtherLoad[];
 }
 
 export interface OtherLoad {
-  /** The file with its results. */
+  /** Name of the results file. */
   readonly name: string;
   readonly parts: readonly {
     readonly when: string;
@@ -67,7 +67,7 @@ export interface Series {
   }[];
 }
 
-/** @param startedAtMs when the load began, in ms since 1970 */
+/** @param startedAtMs start of the load, in ms since the Unix epoch */
 export function reportOf(
   evidence: Evidence,
   verdict: Verdict,
@@ -103,7 +103,7 @@ export function reportOf(
   };
 }
 
-/** What was broken is broken, however little the run covered. Nothing else counts then. */
+/** A violated guarantee always counts. Every other verdict requires a run without coverage gaps. */
 function answersOf(faultsOfTheDrill: readonly string[], goals: readonly Judged[]): Answers {
   const resultsOf = (ofPromises: boolean): string[] =>
     goals.filter(({ figure }) => isPromise(figure) === ofPromises).map(({ result }) => result);
@@ -136,7 +136,7 @@ export interface SeriesSpan {
   readonly stalls: readonly Stall[];
 }
 
-/** A point for each 100 ms that had operations. */
+/** Returns one point for each 100 ms window that had operations. */
 export function seriesOf(
   population: string,
   samples: readonly Timed[],

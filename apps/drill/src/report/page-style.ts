@@ -1,4 +1,4 @@
-/** The style of the drill's pages, light and dark, for a phone as well as a wide screen. */
+/** The responsive style sheet of the report pages, with light and dark themes. */
 export const PAGE_STYLE = `
 :root{color-scheme:light dark;--ink:#1b1f24;--paper:#fff;--faint:#68707b;--grid:#e4e7eb;--band:#d64545;--good:#1a7f4b;--bad:#c23030;--open:#8a5a00;--c0:#2563eb;--c1:#b45309;--c2:#047857;--c3:#9333ea;--c4:#0e7490;--c5:#be185d}
 @media (prefers-color-scheme:dark){:root{--ink:#e6e8eb;--paper:#14171b;--faint:#9aa4b0;--grid:#2a3038;--band:#b33a3a;--good:#3fc380;--bad:#ff6b6b;--open:#e0b050;--c0:#6ea0ff;--c1:#f5a742;--c2:#34d399;--c3:#c084fc;--c4:#22d3ee;--c5:#f472b6}}

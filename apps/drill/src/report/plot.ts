@@ -23,7 +23,7 @@ export interface Plot {
   readonly isLogarithmic?: boolean;
 }
 
-/** The drawing stretches to the width of the page, its lines keep theirs, and all text is outside of it: so it can be read on a phone too. */
+/** The SVG stretches to the page width. Line widths do not scale and labels are HTML, so the plot stays legible on a phone. */
 const WIDTH = 1000;
 const HEIGHT = 200;
 
@@ -60,13 +60,13 @@ export function plotOf({ title, unit, from, to, lines, bands, isLogarithmic = fa
 
 const percent = (share: number): string => `${px(100 * share)}%`;
 
-/** A fault that comes and goes is labelled once. */
+/** A recurring fault is labelled only once. */
 const labelledBands = (bands: readonly Band[]): readonly Band[] =>
   bands.filter(({ name }, index) => bands.findIndex((band) => band.name === name) === index);
 
 interface Scale {
   readonly ticks: readonly number[];
-  /** Height of a value, as a fraction of the axis. */
+  /** Returns the position of a value as a fraction of the axis. */
   share(value: number): number;
 }
 
@@ -95,7 +95,7 @@ function scaleOf(values: readonly number[], isLogarithmic: boolean): Scale {
   };
 }
 
-/** The smallest 1, 2 or 5 times a power of ten that is at least `least`. */
+/** Rounds up to 1, 2 or 5 times a power of ten. */
 function niceStep(least: number): number {
   const power = 10 ** Math.floor(Math.log10(least));
   return [1, 2, 5, 10].map((factor) => factor * power).find((step) => step >= least)!;

@@ -1,6 +1,6 @@
 /**
- * Where reports lie. Each run has files of its own, named after the drill and the time, and the newest of each drill is also there without
- * the time:
+ * Reads and writes report files. Each run gets timestamped files, and the latest run of each drill is also copied to a fixed
+ * name:
  *
  *     zone-kill-20261224-180000.html   zone-kill-20261224-180000.json   zone-kill.html   zone-kill.json
  */
@@ -8,19 +8,19 @@ import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, statSyn
 import path from 'node:path';
 import { isSystemFile, parseJson } from '@app/contracts';
 import { z } from 'zod';
-import { CommandError } from '@app/terminal';
+import { CommandError, counted } from '@app/terminal';
 import type { DrillReport } from './drill-report.js';
 
 const OWN_FILE = /-\d{8}-\d{6}\.json$/;
 
-/** @param name of the drill, or "all"   @returns the name of the files of a run that began at `date`, in UTC, without an ending */
+/** Returns the base name of a run's files: `name` (a drill, or "all") followed by `date` in UTC. */
 export const reportName = (name: string, date: Date): string =>
   `${name}-${date
     .toISOString()
     .replace(/\D/g, '')
     .replace(/^(\d{8})(\d{6}).*/, '$1-$2')}`;
 
-/** Writes the reports of one run as JSON and as a page. @param content one report, or all of them   @returns the path of the page */
+/** Writes the reports of one run as JSON and HTML. Returns the path of the HTML file. */
 export function writeReport(
   directory: string,
   { name, latest }: { readonly name: string; readonly latest: string },
@@ -35,7 +35,7 @@ export function writeReport(
   return file(name, 'html');
 }
 
-/** Writes a run that was read from `file` again, and also as the newest of its drill if it is that. @returns the path of the page */
+/** Overwrites a run's files, and the fixed-name copies too if this is the latest run. Returns the path of the HTML file. */
 export function rewriteReport(file: string, content: DrillReport | readonly DrillReport[], page: string): string {
   const name = path.basename(file).replace(/\.(json|html)$/, '');
   const latest = name.replace(/-\d{8}-\d{6}$/, '');
@@ -45,7 +45,7 @@ export function rewriteReport(file: string, content: DrillReport | readonly Dril
 }
 
 const measured = z.number().nullable();
-/** What reports of every release have. */
+/** The fields that the reports of every release contain. */
 const Stored = z.object({
   format: z.literal(1),
   drill: z.string(),
@@ -74,18 +74,18 @@ const Stored = z.object({
 });
 export type StoredReport = z.output<typeof Stored>;
 
-/** @param file the JSON or the page of a run   @throws CommandError if it has no report */
+/** Reads the reports of a run, given its JSON or HTML file. Throws a CommandError if the file is not a report. */
 export function readReports(file: string): readonly StoredReport[] {
   const [json, content] = readJson(file);
   const read = z
     .array(Stored)
     .min(1)
     .safeParse(Array.isArray(content) ? content : [content]);
-  if (!read.success) throw new CommandError(`${json} is no report of a drill`);
+  if (!read.success) throw new CommandError(`${json} is not a drill report`);
   return read.data;
 }
 
-/** The same, to write them again with more in them. */
+/** Like `readReports`, but keeps every field so that the reports can be extended and written back. */
 export function readOwnReports(file: string): DrillReport | readonly DrillReport[] {
   readReports(file);
   return readJson(file)[1] as DrillReport | readonly DrillReport[];
@@ -96,11 +96,11 @@ function readJson(file: string): [json: string, content: unknown] {
   try {
     return [json, parseJson(readFileSync(json), json)];
   } catch (error) {
-    throw new CommandError(`${json} cannot be read: ${(error as Error).message}`);
+    throw new CommandError(`cannot read ${json}: ${(error as Error).message}`);
   }
 }
 
-/** The last runs in a directory, the oldest first. @throws CommandError if there are fewer */
+/** Returns the last `count` runs in a directory, oldest first. Throws a CommandError if there are fewer. */
 export function lastRuns(directory: string, count: number): string[] {
   let names: string[] = [];
   try {
@@ -111,7 +111,7 @@ export function lastRuns(directory: string, count: number): string[] {
   const files = names.map((name) => path.join(directory, name)).sort((a, b) => statSync(a).mtimeMs - statSync(b).mtimeMs);
   if (files.length < count)
     throw new CommandError(
-      `${directory} has reports of ${files.length} runs, and this needs ${count}: name the files, or the directory with --report`,
+      `${directory} has reports of ${counted(files.length, 'run')}, but this command needs ${count}: name the reports, or choose another directory with --report`,
     );
   return files.slice(-count);
 }

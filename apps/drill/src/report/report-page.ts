@@ -1,4 +1,4 @@
-/** The report as a single self-contained page: goals, figures and plots of each drill. */
+/** Renders the goals, measurements and plots of each drill as one self-contained HTML page. */
 import { PAGE_STYLE } from './page-style.js';
 import { escaped, plotOf, type Band, type Line } from './plot.js';
 import type { DrillReport, OtherLoad, Series } from './drill-report.js';
@@ -15,11 +15,11 @@ export function pageOf(reports: readonly DrillReport[]): string {
   return documentOf(title, body);
 }
 
-/** @param parts HTML */
+/** @param parts HTML fragments */
 export const documentOf = (title: string, parts: readonly string[]): string =>
   `<!doctype html><html lang="en"><meta charset="utf-8"><meta name="viewport" content="width=device-width"><title>${escaped(title)}</title><style>${PAGE_STYLE}</style><body>${parts.join('\n')}</body></html>\n`;
 
-/** A table from cells of HTML; `heads` may be empty. */
+/** Renders a table from HTML cells. `heads` may be empty. */
 export function table(heads: readonly string[], rows: readonly (readonly string[])[]): string {
   const head = heads.length === 0 ? '' : `<tr>${heads.map((name) => `<th>${name}</th>`).join('')}</tr>`;
   return `<div class="scroll"><table>${head}${rows.map((cells) => `<tr>${cells.join('')}</tr>`).join('')}</table></div>`;
@@ -37,7 +37,7 @@ function summary(reports: readonly DrillReport[]): string {
     numberCell(`${goals.filter(({ passed }) => passed).length}/${goals.length}`),
     textCell(about),
   ]);
-  return table(['drill', 'promises', 'service', 'goals met', 'fault'], rows);
+  return table(['drill', 'guarantees', 'service', 'goals met', 'fault'], rows);
 }
 
 function section(report: DrillReport): string {
@@ -60,14 +60,14 @@ function section(report: DrillReport): string {
   const peak = load.peakPerS === null ? '' : `, with a measured peak of ${Math.round(load.peakPerS)}`;
   return [
     `<h2 id="${escaped(drill)}">${escaped(drill)}: <span class="${cssOf(outcome)}">${outcome}</span></h2>`,
-    `<p class="answers">Promises: <b class="${cssOf(answers.promises)}">${escaped(texts.promises)}</b><br>Service: <b class="${cssOf(answers.service)}">${escaped(texts.service)}</b></p>`,
+    `<p class="answers">Guarantees: <b class="${cssOf(answers.promises)}">${escaped(texts.promises)}</b><br>Service: <b class="${cssOf(answers.service)}">${escaped(texts.service)}</b></p>`,
     ...(about === '' ? [] : [`<p>Fault: ${escaped(about)}.</p>`]),
-    `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals}, ${load.users} users, seed ${load.seed}.</p>`,
+    `<p>Load: ${Math.round(load.ratePerS)} requests per second${peak}; ${load.arrivals} arrivals, ${load.users} users, seed ${load.seed}.</p>`,
     ...faultsOfTheDrill.map((fault) => `<p class="open">Not measured: ${escaped(fault)}</p>`),
     ...plotsOf(report),
     '<h3>Goals</h3>',
     goalTable(goals),
-    ...others.flatMap(({ name, parts }) => [`<h3>Load of ${escaped(name)}</h3>`, otherTable(parts)]),
+    ...others.flatMap(({ name, parts }) => [`<h3>Results from ${escaped(name)}</h3>`, otherTable(parts)]),
     '<h3>Faults</h3>',
     table(
       ['fault', 'from', 'to'],
@@ -75,12 +75,15 @@ function section(report: DrillReport): string {
     ),
     ...(violations.length === 0
       ? []
-      : ['<h3>Broken promises</h3>', `<pre>${violations.map(({ rule, what }) => escaped(`${rule}: ${what}`)).join('\n')}</pre>`]),
+      : [
+          '<h3>Violated guarantees</h3>',
+          `<pre>${violations.map(({ rule, what }) => escaped(`${rule}: ${what}`)).join('\n')}</pre>`,
+        ]),
     ...(failures.length === 0 ? [] : ['<h3>Failed operations</h3>', failureTable(failures)]),
     ...(operations.length === 0
       ? []
       : [`<details><summary>Attempts of failed or slow operations</summary>${operationTable(operations)}</details>`]),
-    '<details><summary>All figures</summary>',
+    '<details><summary>All measurements</summary>',
     table(
       [],
       Object.entries(figures).map(([name, value]) => [textCell(name), numberCell(numberText(value))]),
@@ -91,7 +94,7 @@ function section(report: DrillReport): string {
 
 const goalTable = (goals: DrillReport['goals']): string =>
   table(
-    ['figure', 'measured', 'target', ''],
+    ['measurement', 'measured', 'target', ''],
     goals.map((goal) => [
       textCell(goal.figure),
       numberCell(measuredText(goal)),
@@ -111,7 +114,7 @@ const otherTable = (parts: OtherLoad['parts']): string =>
 
 const failureTable = (failures: DrillReport['failures']): string =>
   table(
-    ['client', 'operation', 'last answer', 'count'],
+    ['client', 'operation', 'last response', 'count'],
     failures.map(({ who, kind, said, count }) => [textCell(who), textCell(kind), textCell(said), numberCell(count)]),
   );
 

@@ -1,4 +1,4 @@
-/** The report for a terminal: goals, the most useful figures, failures, and why a drill was not measured. */
+/** Formats a report for the terminal: goals, key measurements, failures and coverage gaps. */
 import { tableOf } from '@app/terminal';
 import { isPromise, type Judged } from '../judge/slo.js';
 import type { DrillReport, OtherLoad } from './drill-report.js';
@@ -30,7 +30,7 @@ export function numberText(value: number | null): string {
   return value < 10 ? value.toFixed(2) : value.toFixed(0);
 }
 
-/** What was measured: one number, or two where the load generator was late and may have added the difference. */
+/** Returns the measured value, or a range if generator stalls make the value uncertain. */
 export function measuredText({ measured, worst }: Judged): string {
   const [least, most] = [numberText(measured), worst === null ? 'unknown' : numberText(worst ?? measured)];
   return least === most ? least : `${least} to ${most}`;
@@ -40,7 +40,7 @@ export const resultText = ({ result }: Judged): string => ({ pass: 'pass', misse
 
 const KEPT = 'kept: no acknowledged add was lost, and no removed film came back';
 
-/** The two answers of a drill, each with its reason in a few words. */
+/** Returns the two verdicts of a drill, each with a short reason. */
 export function answerTexts({ answers: { promises: kept, service }, goals, figures }: DrillReport): {
   promises: string;
   service: string;
@@ -48,7 +48,7 @@ export function answerTexts({ answers: { promises: kept, service }, goals, figur
   const promises = kept === 'kept' ? KEPT : kept;
   const open = goals.filter(({ result, worst }) => result === 'open' && worst !== undefined).map(({ figure }) => figure);
   const lateShare = figures['generator.unmeasuredShare'] ?? 0;
-  const late = `the load generator was late in ${(100 * lateShare).toFixed(1)}% of the run, which leaves ${open.join(' and ')} open: repeat it on a less busy machine, or with a lower --rate`;
+  const late = `the load generator stalled during ${(100 * lateShare).toFixed(1)}% of the run, which makes ${open.join(' and ')} inconclusive: repeat the drill on a less busy machine, or with a lower --rate`;
   const missed = goals.filter(({ figure, result }) => result === 'missed' && !isPromise(figure)).map(({ figure }) => figure);
   if (service === 'not measured') return { promises, service: open.length > 0 ? `${service}, because ${late}` : service };
   return { promises, service: missed.length === 0 ? 'good: every goal was met' : `bad: ${missed.join(' and ')} missed the goal` };
@@ -75,20 +75,20 @@ export function linesOf(report: DrillReport): string[] {
     ...violations.slice(0, 10).map(({ rule, what }) => `BROKEN  ${rule}: ${what.slice(0, 300)}`),
     ...faultsOfTheDrill.map((fault) => `NOT MEASURED  ${fault}`),
     '',
-    `promises: ${promises}`,
+    `guarantees: ${promises}`,
     `service: ${service}`,
     `${drill}: ${outcome}`,
   ];
 }
 
-/** What another tool saw, before, during and after the fault. */
+/** Formats another load tool's results from before, during and after the fault. */
 export const linesOfOther = ({ name, parts }: OtherLoad): string[] =>
   tableOf([
     [name, 'requests', 'failed', 'p50 ms', 'p99 ms'],
     ...parts.map(({ when, requests, failed, p50Ms, p99Ms }) => [when, ...[requests, failed, p50Ms, p99Ms].map(numberText)]),
   ]);
 
-/** The summary of several drills: a row per goal, then a row per drill. */
+/** Summarizes several drills, with one row per goal and then one row per drill. */
 export function linesOfAll(reports: readonly DrillReport[]): string[] {
   return [
     '',
@@ -100,7 +100,7 @@ export function linesOfAll(reports: readonly DrillReport[]): string[] {
     ]),
     '',
     ...tableOf([
-      ['drill', 'outcome', 'promises', 'service', 'goals met', ''],
+      ['drill', 'outcome', 'guarantees', 'service', 'goals met', ''],
       ...reports.map(({ drill, outcome, answers, goals, faultsOfTheDrill }) => [
         drill,
         outcome,

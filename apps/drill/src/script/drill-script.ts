@@ -1,17 +1,15 @@
 /**
- * A drill's script: faults on a timeline, each started at a time of the run and undone later. `--script` reads one from a JSON file;
- * the named drills are built in code (named-drills.ts).
+ * A drill script is a timeline of faults. `--script` reads one from a JSON file, and named-drills.ts defines the built-in ones.
  *
  *     {"name": "mine", "warmUpS": 3, "durationS": 30,
  *      "steps": [{"atS": 10, "forS": 8, "fault": {"kind": "kill", "target": "zone-b"}}]}
  *
- * `target` is the name of a zone, a role (store, gateway) or a process. The cluster is healthy until the first step; the time from
- * the end of the warm-up until then is the baseline.
+ * `target` names a zone, a role (store, gateway) or a process. The baseline is the time between the warm-up and the first step.
  */
 import { z } from 'zod';
 import { parseJsonFile } from '../json-file.js';
 
-const target = z.string().regex(/^[a-z][a-z0-9-]*$/, { error: 'the name of a zone, a role or a process' });
+const target = z.string().regex(/^[a-z][a-z0-9-]*$/, { error: 'expected the name of a zone, a role or a process' });
 const delayMs = z.number().min(1).max(60_000);
 
 const Fault = z.discriminatedUnion('kind', [
@@ -19,17 +17,17 @@ const Fault = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('kill'), target }),
   /** SIGTERM: the processes drain and exit. Undone by starting them again. */
   z.strictObject({ kind: z.literal('stop'), target }),
-  /** SIGSTOP: the processes hang, their connections stay open. Undone by SIGCONT. */
+  /** SIGSTOP: the processes hang, but their connections stay open. Undone by SIGCONT. */
   z.strictObject({ kind: z.literal('pause'), target }),
   /** Stops and restarts the processes one by one, waiting for each to recover. Ends when all have been restarted. */
   z.strictObject({ kind: z.literal('rolling-restart'), target }),
-  /** Blocks traffic between the target and everything else: `out` what it sends, `in` what it receives, `both` (default) all. */
+  /** Blocks the target's outgoing traffic (`out`), its incoming traffic (`in`), or both (the default). */
   z.strictObject({ kind: z.literal('cut'), target, way: z.enum(['both', 'out', 'in']).default('both') }),
-  /** Delays what the target sends. */
+  /** Delays the target's outgoing traffic. */
   z.strictObject({ kind: z.literal('slow'), target, delayMs, jitterMs: z.number().min(0).max(60_000).default(0) }),
-  /** Loses a share of the traffic between the target and everything else. TCP sends it again, so it arrives late. */
+  /** Drops a fraction of the traffic to and from the target. TCP retransmits it, so it arrives late. */
   z.strictObject({ kind: z.literal('lossy'), target, delayMs: delayMs.default(1), loss: z.number().gt(0).lt(1) }),
-  /** Disk writes fail. Undone by making room, after which the node exits and is started again. */
+  /** Disk writes fail. Undone by freeing space, after which the node exits and is restarted. */
   z.strictObject({ kind: z.literal('disk-full'), target }),
   /** Shifts the wall clocks of the target. */
   z.strictObject({ kind: z.literal('clock-skew'), target, skewMs: z.int() }),
@@ -46,9 +44,9 @@ const BASELINE_LEAST_S = 1;
 
 const Script = z
   .strictObject({
-    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,60}$/, { error: 'lower-case letters, digits and -' }),
+    name: z.string().regex(/^[a-z0-9][a-z0-9-]{0,60}$/, { error: 'expected lowercase letters, digits and hyphens' }),
     about: z.string().max(500).default(''),
-    /** Time at the start that only counts for the promises. */
+    /** Initial period in which only the guarantees are checked. */
     warmUpS: seconds.default(3),
     durationS: seconds.min(2),
     steps: z.array(Step).min(1).max(200),

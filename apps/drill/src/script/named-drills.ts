@@ -1,4 +1,4 @@
-/** The named drills: the ways in which zones really fail, each as a script for the given cluster. */
+/** The built-in drills, each of which reproduces a real way in which a zone can fail. */
 import type { DrillScript, Fault, Step } from './drill-script.js';
 
 export interface DrillTimes {
@@ -17,14 +17,14 @@ export interface DrillTargets {
   readonly gateway: string;
 }
 
-/** Delay that makes a zone about ten times slower, ms: a healthy quorum read takes about 2 ms on one machine. */
+/** This delay makes a zone about ten times slower, since a healthy quorum read takes about 2 ms on one machine. */
 const TEN_TIMES_SLOW_MS = 10;
 const AN_HOUR_MS = 3_600_000;
 
 interface NamedDrill {
   readonly about: string;
   readonly fault: (targets: DrillTargets) => Fault;
-  /** For drills that are more than one continuous fault. */
+  /** Overrides the default timeline, which is one continuous fault. */
   readonly steps?: (targets: DrillTargets, times: DrillTimes) => readonly Step[];
 }
 
@@ -46,11 +46,11 @@ const NAMED = {
     fault: ({ zone }) => ({ kind: 'slow', target: zone, delayMs: TEN_TIMES_SLOW_MS, jitterMs: TEN_TIMES_SLOW_MS }),
   },
   'zone-pause': {
-    about: 'every process of a zone hangs (SIGSTOP), its connections stay open',
+    about: 'every process of a zone hangs (SIGSTOP) while its connections stay open',
     fault: ({ zone }) => ({ kind: 'pause', target: zone }),
   },
   'gateway-kill': {
-    about: 'the gateway of a zone is killed, but no store node',
+    about: 'the gateway of a zone is killed while its store nodes keep running',
     fault: ({ gateway }) => ({ kind: 'kill', target: gateway }),
   },
   'node-kill': { about: 'one store node is killed, and later restarted', fault: ({ node }) => ({ kind: 'kill', target: node }) },
@@ -74,7 +74,7 @@ const NAMED = {
       })),
   },
   'lossy-link': {
-    about: '2% of the messages between a zone and the others are lost and sent again by TCP',
+    about: '2% of the messages between a zone and the others are lost and retransmitted by TCP',
     fault: ({ zone }) => ({ kind: 'lossy', target: zone, delayMs: 1, loss: 0.02 }),
   },
   overload: { about: 'five times the load, more than the cluster can serve', fault: () => ({ kind: 'load', factor: 5 }) },

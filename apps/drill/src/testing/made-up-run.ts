@@ -1,4 +1,4 @@
-/** Artificial evidence: a healthy run of 20 s at 400 operations per second, which each test changes as it needs. */
+/** Synthetic evidence of a healthy 20 s run at 400 operations per second, which tests modify as needed. */
 import type { Operation } from '@app/history';
 import type { FaultSpan } from '../faults/fault-injector.js';
 import type { Evidence } from '../judge/evidence.js';
@@ -17,7 +17,7 @@ const ZONES = ['zone-a', 'zone-b', 'zone-c'];
 const NODES = ['a1', 'b1', 'c1'];
 const KINDS = ['list', 'add', 'remove', 'move', 'list'] as const;
 
-/** An operation every 2.5 ms: half from devices that fail over, half from the clients of each zone in turn. */
+/** Returns one operation every 2.5 ms: half from devices that fail over, and half from the clients of each zone in turn. */
 export function quietSamples(latencyOf: (sample: Sample) => number = () => 4, durationMs = 20_000): Sample[] {
   return Array.from({ length: durationMs / 2.5 }, (_, index): Sample => {
     const dueMs = START_MS + index * 2.5;
@@ -90,7 +90,7 @@ const AFTERWARDS: Operation = {
   outcome: 'acknowledged',
 };
 
-/** @param fromMs @param toMs from the start of the run */
+/** `fromMs` and `toMs` are relative to the start of the run. */
 export function span(fault: Fault, fromMs: number, toMs: number, harmedZones: readonly string[] = ['zone-b']): FaultSpan {
   const [startMs, healMs] = [START_MS + fromMs, START_MS + toMs];
   return { fault, what: `${fault.kind}`, harmedZones, startMs, inForceMs: startMs, healMs, endMs: healMs };
@@ -166,9 +166,9 @@ const ENVIRONMENT: DrillEnvironment = {
   system: 'Linux',
   loadAverage: 1,
   cluster: '3 zones',
-  command: 'npm run drill -- zone-kill --seed 1',
+  command: 'npx triptych drill zone-kill --seed 1',
 };
-/** When the load of a made-up report began, in ms since 1970. */
+/** Start of the load in a synthetic report, in ms since the Unix epoch. */
 export const MADE_UP_START = Date.parse('2026-12-24T18:00:00Z');
 
 export function madeUpReport(made: MadeUp = {}): DrillReport {

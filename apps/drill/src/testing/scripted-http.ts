@@ -1,4 +1,4 @@
-/** Scripted gateways in virtual time: the script decides each answer and its delay, or 'never'. */
+/** Scripted gateways in virtual time. The script returns each response and its delay, or 'never'. */
 import type { Cancel, SimClock } from '@app/time';
 import type { HttpPort, HttpRequest, HttpResult } from '../load/http-port.js';
 

@@ -1,25 +1,24 @@
 /**
- * One call, over as many attempts as it takes. `next` says what to do now, and `answered` takes in what came back; time and chance are
- * numbers.
+ * The retry logic of one call, as a pure state machine. `next` returns the next step, and `answered` records a result.
  *
- * A late read is sent to another gateway as well, and the first answer counts. No more than two are on their way: more would be a flood
- * when everything is slow. A write is never sent twice at once: a late one is cancelled first. With the Retry-Token of an earlier answer
- * the next attempt is the same operation, wherever it goes.
+ * A slow read is hedged to another gateway, and the first response wins. At most two attempts are in flight, to avoid flooding a
+ * slow cluster. A write never has two attempts in flight: a slow attempt is cancelled first. A retry that carries the Retry-Token
+ * of an earlier response is the same operation on any gateway.
  */
 import { type AvoidPolicy, type GatewayRecord, noteFailure, noteSuccess } from './gateways.js';
 import type { HttpAnswer, HttpResult } from './ports.js';
 import { type Verdict, verdictOn } from './verdict.js';
 
 export interface CallPolicy extends AvoidPolicy {
-  /** After this time without an answer another gateway is tried, ms. Well above the latency of a healthy cluster. */
+  /** How long to wait for a response before trying another gateway. Well above the latency of a healthy cluster. */
   readonly readPatienceMs: number;
   readonly writePatienceMs: number;
-  /** Each time a gateway is tried again it gets this many times the patience, because a slow network is no failure. */
+  /** Factor by which the wait grows with each retry of the same gateway, so that a slow network does not count as a failure. */
   readonly patienceGrowth: number;
-  /** Pause before a gateway is tried again, ms. It doubles each time. */
+  /** Pause before retrying the same gateway. It doubles each time. */
   readonly pauseMs: number;
   readonly pauseMaxMs: number;
-  /** How often a call tries each gateway. */
+  /** Maximum number of attempts per gateway. */
   readonly tries: number;
 }
 
@@ -28,9 +27,9 @@ export interface CallPlan {
   /** Indexes of the gateways in the order to try them. */
   readonly order: readonly number[];
   readonly deadlineMs: number;
-  /** Whether the request can be repeated in a new session if its token is refused. */
+  /** Whether the request may be repeated in a new session if its session token is rejected. */
   readonly canRenewSession: boolean;
-  /** In [0, 1): shortens the pauses by up to half, so that devices that failed together do not return together. */
+  /** A random number in [0, 1). It shortens pauses by up to half, so that devices that failed together do not retry together. */
   readonly draw: number;
 }
 
@@ -38,34 +37,36 @@ export interface Attempt {
   readonly gateway: number;
   readonly sentMs: number;
   readonly patienceMs: number;
-  /** `late`: another gateway is asked as well. */
+  /** `late` means that the attempt is still in flight while another gateway is tried. */
   state: 'open' | 'late' | 'over';
 }
 
 export type Step =
   | { readonly do: 'send'; readonly attempt: Attempt }
-  /** Nothing has come back in time. If the attempt is over, it is to be cancelled. */
+  /** The attempt has timed out. If its state is `over`, the caller must cancel it. */
   | { readonly do: 'note-late'; readonly attempt: Attempt }
   | { readonly do: 'wait'; readonly untilMs: number }
   | { readonly do: 'end' };
 
 export class Call {
   readonly attempts: Attempt[] = [];
-  /** Of the last answer that had one. */
+  /** The most recent Retry-Token received. */
   retryToken: string | null = null;
-  /** Whether a write that did not succeed may have taken effect. */
+  /** Whether a failed write may still have taken effect. */
   mayHaveApplied = false;
   /** Set once the call has succeeded. */
   answer: HttpAnswer | null = null;
-  /** The last result that was no success. */
+  /** The most recent unsuccessful result. */
   failure: { readonly result: HttpResult; readonly verdict: Verdict } | null = null;
-  /** By the gateways' own `Retry-After`. It is about this request: a busy gateway refuses reads before writes. */
+  /**
+   * Each gateway's `Retry-After`. It applies only to this call, because a busy gateway rejects reads before it rejects writes.
+   */
   private readonly closedUntilMs = new Map<number, number>();
   private isOver = false;
   private strangers = 0;
-  /** When the last attempt failed or was late. */
+  /** When the last attempt failed or timed out. */
   private failedMs = 0;
-  /** The gateway that refused the session token. */
+  /** The gateway that rejected the session token. */
   private refuser: number | null = null;
   private hasRenewed = false;
 
@@ -75,7 +76,7 @@ export class Call {
     private readonly policy: CallPolicy,
   ) {}
 
-  /** The next step, to be taken at once. Ask again after each step but `end`, after each answer, and when a wait is over. */
+  /** Returns the step to take now. Call this again after each step except `end`, after each result, and when a wait ends. */
   next(nowMs: number): Step {
     const { deadlineMs, isWrite } = this.plan;
     const open = this.attempts.filter(({ state }) => state === 'open')[0];
@@ -88,7 +89,7 @@ export class Call {
     if (nowMs < lateMs) return this.wait(lateMs);
     noteFailure(this.gateways[open.gateway]!, this.policy, nowMs);
     this.failedMs = nowMs;
-    // The first attempt is kept: on a slow network it is the next to be answered.
+    // Keep the oldest attempt in flight, because on a slow network it is likely to complete first.
     open.state = isWrite || this.isAwaited() ? 'over' : 'late';
     if (isWrite) this.mayHaveApplied = true;
     return { do: 'note-late', attempt: open };
@@ -101,7 +102,7 @@ export class Call {
     const { next } = verdict;
     if (result.kind === 'answer') this.retryToken = result.headers['retry-token'] || this.retryToken;
     if (next === 'done') {
-      // One that was late is still slow.
+      // A late success does not clear the gateway's failure, because the gateway is still slow.
       if (attempt.state === 'open') noteSuccess(gateway);
       this.answer = result as HttpAnswer;
       this.isOver = true;
@@ -121,7 +122,7 @@ export class Call {
     return verdict;
   }
 
-  /** The caller no longer waits. */
+  /** Records that the caller has stopped waiting. */
   abandon(): void {
     if (this.plan.isWrite && this.attempts.length > 0) this.mayHaveApplied = true;
   }
@@ -154,7 +155,7 @@ export class Call {
     return { do: 'send', attempt };
   }
 
-  /** Whether a late read may still be answered. */
+  /** Whether a slow read is still in flight. */
   private isAwaited(): boolean {
     return this.attempts.some(({ state }) => state === 'late');
   }

@@ -2,19 +2,19 @@
 export interface StreamedEvent {
   readonly event: string;
   readonly data: string;
-  /** Undefined if the event has none, so that the last one still counts. */
+  /** Undefined if the event has no id, in which case the previous id still applies. */
   readonly id: string | undefined;
 }
 
 export interface ParsedText {
   readonly events: readonly StreamedEvent[];
-  /** The pause before a reconnect, ms, if the text has one. */
+  /** The reconnection delay, if the text specified one. */
   readonly retryMs: number | null;
-  /** Whether more of an event is on its way. */
+  /** Whether the text ended in the middle of a line. */
   readonly isPartial: boolean;
 }
 
-/** Returns a function that takes the text in pieces of any size and returns what is complete. */
+/** Returns a function that accepts chunks of any size, and returns the events that each chunk completes. */
 export function eventParser(): (text: string) => ParsedText {
   let rest = '';
   let fields: Record<string, string> = {};
@@ -22,9 +22,9 @@ export function eventParser(): (text: string) => ParsedText {
     rest += text;
     const events: StreamedEvent[] = [];
     let retryMs: number | null = null;
-    // A long list comes in many pieces. Splitting it again with each one would take a TV seconds.
+    // A long list arrives in many chunks. Splitting the whole buffer for each chunk would take seconds on a TV.
     if (!/[\r\n]/.test(text)) return { events, retryMs, isPartial: true };
-    // A line may end with \r\n, whose \n may still be on its way.
+    // A trailing \r may be the first half of a \r\n, so it does not end a line yet.
     const lines = rest.split(/\r\n|\n|\r(?!$)/);
     rest = lines.pop()!;
     for (const line of lines) {

@@ -1,6 +1,6 @@
 /**
- * A list of favorites as its events describe it. A step of the list can take several events, of which only the last has an id to resume
- * from; the first has `0`. Until the step is complete, neither the list nor the id counts.
+ * Builds a favorites list from its events. One update (a step) can span several events. Only the last event has an id to resume
+ * from, and the first has the id `0`. Neither the list nor the id is valid until the step is complete.
  */
 import type { Favorite } from '../api-types.js';
 import type { StreamedEvent } from './event-parser.js';
@@ -13,7 +13,7 @@ export interface Change {
 export interface ListUpdate {
   /** The whole list in order. */
   readonly items: readonly Favorite[];
-  /** What has changed since the last update. Null if that is not known: the list was read anew. */
+  /** The changes since the last update. Null if they are unknown because the whole list was reloaded. */
   readonly changes: readonly Change[] | null;
 }
 
@@ -25,14 +25,14 @@ const NOT_RESUMABLE = '0';
 const KNOWN = /^(list|added|moved|removed)$/;
 
 export class FollowedList {
-  /** Where to resume; null: from the start. */
+  /** The event id to resume from, or null to start with the whole list. */
   lastEventId: string | null = null;
   private films = new Map<string, PlacedFavorite>();
   private changes: Change[] | null = null;
 
   /**
-   * @returns whether the last step is certainly complete. If it is not, the rest follows at once, or there is none
-   * @throws SyntaxError if a proxy has damaged the data
+   * @returns true if the last step is known to be complete; otherwise any remaining events follow immediately
+   * @throws SyntaxError if the data is not valid JSON, for example because a proxy corrupted it
    */
   take(events: readonly StreamedEvent[]): boolean {
     let isComplete = true;
@@ -58,7 +58,7 @@ export class FollowedList {
     return this.films.has(film);
   }
 
-  /** The list, and what has changed since the last call. */
+  /** Returns the list, and the changes since the last call. */
   update(): ListUpdate {
     const { changes } = this;
     this.changes = [];
@@ -77,7 +77,7 @@ export class FollowedList {
 
 const compare = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
 
-/** Whether both show the same. */
+/** Whether two lists would be displayed identically. */
 export function isSameList(a: readonly Favorite[], b: readonly Favorite[]): boolean {
   return (
     a.length === b.length &&

@@ -1,10 +1,10 @@
 /**
- * Remembers which gateways failed lately. A client stays with one gateway while it is well, turns to the next when it fails, and comes back
- * after a while, which doubles with each failure in a row.
+ * Tracks recent gateway failures. A client stays with one gateway while it is healthy, and moves to the next when it fails. It
+ * returns after a delay that doubles with each consecutive failure.
  */
 export interface GatewayRecord {
   failures: number;
-  /** Until then it is tried last. */
+  /** The gateway is tried last until this time. */
   avoidedUntilMs: number;
 }
 
@@ -15,7 +15,7 @@ export interface AvoidPolicy {
 
 export const newGateway = (): GatewayRecord => ({ failures: 0, avoidedUntilMs: -Infinity });
 
-/** Indexes in the order to try them: from `first` on in turn, those that failed recently last. */
+/** Returns gateway indexes in rotation from `first`, with recently failed gateways last. */
 export function gatewayOrder(gateways: readonly GatewayRecord[], first: number, nowMs: number): number[] {
   const turns = gateways.map((_, index) => (first + index) % gateways.length);
   const isAvoided = (index: number): boolean => gateways[index]!.avoidedUntilMs > nowMs;

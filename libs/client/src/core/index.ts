@@ -1,4 +1,6 @@
-/** The failover of the device client, without promises and with ports for HTTP and time. The devices of `npm run drill` run on it too. */
+/**
+ * The device client's failover logic and event parser, without promises. The drill and the web pages share them with the client.
+ */
 export { eventParser } from './event-parser.js';
 export { type Attempt, Call, type CallPlan, type CallPolicy, type Step } from './call.js';
 export { gatewayOrder, type GatewayRecord, newGateway } from './gateways.js';

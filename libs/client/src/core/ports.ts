@@ -1,12 +1,12 @@
-/** What a call needs from its surroundings: HTTP and time. Browsers and Node fill them with fetch and timers, a drill with its own. */
+/** The HTTP and clock ports of a call. Browsers and Node implement them with fetch and timers; the drill has its own adapters. */
 
 export type Cancel = () => void;
 
 export interface HttpRequest {
   readonly method: 'GET' | 'PUT' | 'DELETE' | 'PATCH';
-  /** With the query: `/v1/users/ann/favorites?limit=50`. */
+  /** Includes the query, as in `/v1/users/ann/favorites?limit=50`. */
   readonly path: string;
-  /** Names in lower case. */
+  /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string>>;
   /** JSON. */
   readonly body?: string;
@@ -15,26 +15,26 @@ export interface HttpRequest {
 export interface HttpAnswer {
   readonly kind: 'answer';
   readonly status: number;
-  /** Names in lower case. */
+  /** Header names are lowercase. */
   readonly headers: Readonly<Record<string, string | undefined>>;
   readonly body: string;
 }
 
 export type HttpResult =
   | HttpAnswer
-  /** The connection was refused, so no server has the request. */
+  /** The connection was refused, so no server received the request. */
   | { readonly kind: 'not-sent'; readonly reason?: string }
   /** The connection was lost; the request may have arrived. */
   | { readonly kind: 'lost'; readonly reason?: string };
 
 export interface HttpPort {
-  /** @param gateway its index   @param done called once and never within this call; not after cancelling */
+  /** Sends a request to the gateway with the given index. Calls `done` once, asynchronously, unless cancelled first. */
   send(gateway: number, request: HttpRequest, done: (result: HttpResult) => void): Cancel;
 }
 
 export interface ClientClock {
-  /** Milliseconds since any fixed moment; never goes back. */
+  /** Milliseconds since an arbitrary origin. Never decreases. */
   monotonicMs(): number;
-  /** Runs `task` once, after `delayMs` and never within this call. */
+  /** Runs `task` once after `delayMs`, always asynchronously. */
   after(delayMs: number, task: () => void): Cancel;
 }

@@ -1,22 +1,22 @@
-/** Takes the steps of a call, over ports. */
+/** Drives the `Call` state machine with the HTTP and clock ports. */
 import type { Attempt, Call } from './call.js';
 import type { Cancel, ClientClock, HttpPort, HttpRequest, HttpResult } from './ports.js';
 import type { Verdict } from './verdict.js';
 
 export interface CallHooks {
-  /** Asked before each attempt, so that each has the latest tokens. */
+  /** Called before each attempt, so that every attempt carries the latest tokens. */
   request(): HttpRequest;
-  /** An attempt has its result. */
+  /** Called when an attempt has a result. */
   answered?(attempt: Attempt, result: HttpResult, verdict: Verdict): void;
-  /** An attempt is late, and another gateway is asked. If its state is `over` it has been cancelled, and otherwise goes on. */
+  /** Called when an attempt times out and another gateway is tried. The attempt remains in flight unless its state is `over`. */
   late?(attempt: Attempt): void;
-  /** The call has ended before this attempt. */
+  /** Called for each attempt that is still in flight when the call ends. */
   abandoned?(attempt: Attempt): void;
-  /** Called once, within `runCall` only if the deadline has already passed. The outcome is in the call. */
+  /** Called once; synchronously only if the deadline has already passed. Read the outcome from the `Call`. */
   ended(): void;
 }
 
-/** @returns a function that ends the call without calling `ended`; a write may still take effect */
+/** @returns a function that aborts the call without calling `ended`; a write may still take effect */
 export function runCall(call: Call, http: HttpPort, clock: ClientClock, hooks: CallHooks): Cancel {
   const waiting = new Map<Attempt, Cancel>();
   let isOver = false;
@@ -26,7 +26,7 @@ export function runCall(call: Call, http: HttpPort, clock: ClientClock, hooks: C
     isOver = true;
     cancelTimer();
     const open = Array.from(waiting);
-    // Before the hooks, which may call this again.
+    // Clear before calling the hooks, which may call `stop` again.
     waiting.clear();
     open.forEach(([attempt, cancel]) => {
       cancel();

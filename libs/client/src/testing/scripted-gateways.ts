@@ -1,4 +1,4 @@
-/** A client whose gateways are a script, in virtual time. */
+/** A client with scripted gateways, running in virtual time. */
 import { SimClock } from '@app/time';
 import { type Client, clientOver, type ClientOptions } from '../client.js';
 import type { Cancel, HttpRequest, HttpResult } from '../core/index.js';
@@ -13,7 +13,7 @@ export interface Sent {
   isCancelled: boolean;
 }
 
-/** A stream that the client has opened, played by the test. */
+/** A stream that the client has opened. The test drives it by calling its handlers. */
 export interface OpenedStream extends Sent, StreamHandlers {}
 
 export class ScriptedGateways {
@@ -25,7 +25,7 @@ export class ScriptedGateways {
   readonly #woken = new Set<() => void>();
   #isHidden = false;
 
-  /** @param reply what a gateway (0, 1 or 2) answers to a request */
+  /** @param reply returns the response of a gateway (0, 1 or 2) to a request */
   constructor(
     public reply: (request: HttpRequest, gateway: number, attempt: number) => Reply,
     options: Partial<ClientOptions> = {},
@@ -75,7 +75,7 @@ export class ScriptedGateways {
     for (const listener of this.#woken) listener();
   }
 
-  /** The user turns to another tab, or back to this one. */
+  /** Simulates the user switching to another tab, or back to this one. */
   hidePage(isHidden: boolean): void {
     this.#isHidden = isHidden;
     for (const listener of this.#woken) listener();
@@ -99,7 +99,7 @@ export class ScriptedGateways {
   }
 }
 
-/** Promises that depend on each other take several turns. */
+/** Chained promises need several microtask turns to settle. */
 async function microtasks(): Promise<void> {
   for (let turn = 0; turn < 20; turn++) await Promise.resolve();
 }
