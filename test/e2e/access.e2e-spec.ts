@@ -84,7 +84,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
       await stranger.goto(cluster.tvUrl!.replace(/#.*/, ''));
       await stranger
         .getByRole('status')
-        .filter({ hasText: 'Open this page with the address that the start of the cluster printed' })
+        .filter({ hasText: 'Open this page with the URL that the cluster printed at startup' })
         .waitFor();
     } finally {
       await browser.close();

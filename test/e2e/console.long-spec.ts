@@ -165,7 +165,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     await page.getByRole('button', { name: 'Add' }).click();
     await replicas()
       .getByRole('row', { name: /^brazil-1985/ })
-      .filter({ hasText: 'no answer' })
+      .filter({ hasText: 'no response' })
       .waitFor();
     await page.emulateMedia({ colorScheme: 'dark' });
     await picture('dark');
@@ -176,7 +176,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the console', () => {
     // Hints deliver what it missed.
     await replicas()
       .getByRole('row', { name: /^brazil-1985/ })
-      .filter({ hasNotText: 'no answer' })
+      .filter({ hasNotText: 'no response' })
       .waitFor({ timeout: 120_000 });
     await page.getByText('All 3 replicas agree.').waitFor({ timeout: 120_000 });
   });

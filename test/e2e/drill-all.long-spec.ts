@@ -1,7 +1,7 @@
 /**
- * Runs drills, each on a cluster of its own, at 30% of this machine's capacity: `npm run drill -- --all`. Each must keep all promises. The
- * loss and the partition of a zone run every time, the others in rotation (rotation.ts).
- * Latency goals may be missed here, since they depend on the machine and its load; docs/DRILL.md has figures of an idle one.
+ * Runs `triptych drill --all` on temporary clusters, at 30% of this machine's capacity. Every drill must uphold all guarantees.
+ * The zone kill and the zone partition always run, and the other drills run in rotation (rotation.ts). Latency goals are not
+ * asserted, because they depend on the machine and its load; docs/operate/drill.md has measurements from an idle machine.
  * Set TRIPTYCH_DRILL_REPORT to a directory to keep the reports.
  */
 import { spawn } from 'node:child_process';
@@ -27,7 +27,7 @@ const IN_TURN = [
   'overload',
 ];
 const DRILLS = [...ALWAYS, ...IN_TURN.filter((_, index) => isSelected('test/e2e/drill-all.long-spec.ts', index))];
-/** The figures of a drill that do not depend on the machine's speed. */
+/** The measurements that do not depend on the machine's speed. */
 const PROMISES = /^(promises\.|divergence\.|undo\.)/;
 
 interface Report {
@@ -77,7 +77,7 @@ describe('drills', () => {
     }
   });
 
-  it('show how far the start of their cluster is', () => {
+  it('report progress while their cluster starts', () => {
     for (const { output } of runs) expect(output).toMatch(/^ {2}Loaded \d+ films/m);
   });
 

@@ -50,7 +50,7 @@ function scriptOf(name: string, durationS: number, ...steps: object[]): string {
   return file;
 }
 
-/** The only goal is that no operation fails, which a busy machine can meet too. Promises are always checked. */
+/** The only goal is that no operation fails, which a busy machine can meet too. Guarantees are always checked. */
 function goals(): string {
   const file = path.join(scratch, 'goals.json');
   writeFileSync(file, JSON.stringify({ goals: [{ drills: ['*'], figure: 'device.failed', atMost: 0 }] }));
@@ -69,7 +69,7 @@ describe('a drill', () => {
   it('takes a zone away, brings it back, and ends with a verdict and a report', async () => {
     const script = scriptOf('brief', 10, { atS: 3, forS: 3, fault: { kind: 'kill', target: 'zone-b' } });
     const { said, code } = drill('--data', cluster.dataDirectory, '--script', script, '--slo', goals(), ...LIGHT);
-    // If the load generator was delayed on a busy machine, the drill exits with 3, "not measured". It checks the promises all the same.
+    // If the load generator was delayed on a busy machine, the drill exits with 3, "not measured". It still checks the guarantees.
     expect([0, 3], said()).toContain(await code);
     const report = JSON.parse(readFileSync(path.join(scratch, 'brief.json'), 'utf8')) as {
       outcome: string;
@@ -125,7 +125,7 @@ describe('a drill', () => {
     await eventually(
       async () => state('c1') === 'paused' && state('gateway-b') === 'exited' && (await faultsAt('a1')).length > 0,
       60_000,
-      `all is broken\n${said()}`,
+      `all faults are active\n${said()}`,
     );
     child.kill(signal);
     expect(await code).toBe(ended);
@@ -134,7 +134,7 @@ describe('a drill', () => {
         ['c1', 'gateway-b', 'a1'].every((name) => state(name) === 'running') &&
         (await faultsAt('a1')).length + (await faultsAt('gateway-a')).length === 0,
       30_000,
-      'all is mended',
+      'all faults are undone',
     );
   });
 });
@@ -170,7 +170,7 @@ describe('an invalid drill exits with 2 and one line', () => {
   });
 });
 
-/** A proxy for a gateway. A lying one drops every third add of a `kept-` film, and acknowledges it. */
+/** A proxy for a gateway. With `isLying`, it acknowledges but drops every third add of a `kept-` film. */
 async function proxy(url: string, isLying: boolean): Promise<string> {
   let adds = 0;
   const server = createServer((incoming, outgoing) => {

@@ -107,7 +107,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
     const zone = /through (zone-[abc])/.exec(await tv.getByRole('region', { name: 'Zones' }).innerText())![1]!;
     const before = await focused(tv);
     await press(String('abc'.indexOf(zone.at(-1)!) + 1));
-    await tv.getByRole('button', { name: `${zone} gone` }).waitFor();
+    await tv.getByRole('button', { name: `${zone} down` }).waitFor();
     expect(await focused(tv)).toEqual(before);
 
     await press('ArrowDown', 'ArrowRight', 'ArrowRight', 'Enter', 'Enter');
@@ -130,7 +130,7 @@ describe.skipIf(lacks('chromium', NO_BROWSER))('the TV', () => {
 
   it('finds a film although its title is mistyped', async () => {
     await tv.keyboard.type('casablnca');
-    await row(tv, 'Films like “casablnca”')
+    await row(tv, 'Results for “casablnca”')
       .getByRole('gridcell', { name: /^Casablanca, / })
       .waitFor();
     await press('ArrowDown', 'Enter', 'Enter', 'Escape', 'ArrowDown');

@@ -41,7 +41,7 @@ describe('the page', () => {
     const processes: ConsoleState['processes'] = [{ name: 'a1', role: 'store', zone: 'zone-a', state: 'running' }];
     const live = withEvent(begun, 'changed', JSON.stringify({ processes }));
     expect(summaryOf(live)).toBe('zone-a up');
-    expect(summaryOf({ ...live, connection: 'lost' })).toBe('The connection is lost. Below is the last known state.');
+    expect(summaryOf({ ...live, connection: 'lost' })).toBe('Connection lost. Showing the last known state.');
     expect(summaryOf(initialModel('ann'))).toBe('');
   });
 

@@ -114,12 +114,12 @@ describe('one list side by side', () => {
   });
 
   it.each<[(string | null)[], string, string]>([
-    [[], 'No replica has answered yet.', 'quiet'],
-    [[null, null, null], 'No replica answers.', 'bad'],
+    [[], 'No replica has responded yet.', 'quiet'],
+    [[null, null, null], 'No replica is responding.', 'bad'],
     [['d1'], 'There is only one replica.', 'quiet'],
     [['d1', 'd2', null], 'The replicas differ.', 'bad'],
     [['d1', 'd1', 'd1'], 'All 3 replicas agree.', 'alike'],
-    [['d1', null, null], '1 replica has this; a1, a2 do not answer.', 'alike'],
+    [['d1', null, null], '1 replica has this list; a1, a2 are not responding.', 'alike'],
   ])('of %j is summed up: %s', (digests, text, tone) => {
     expect(summarize(shown(...digests.map((digest, i) => replica(`a${i}`, digest === null ? null : row(digest)))))).toEqual({
       text,

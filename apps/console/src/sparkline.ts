@@ -12,7 +12,7 @@ export interface Sparkline {
 
 export const SAMPLES_KEPT = 60;
 const SHOWN_MS = 60_000;
-/** Samples arrive once per second. An interval longer than this leaves a gap in the line. */
+/** Longest interval between samples that is drawn without a gap. Samples arrive once per second. */
 const GAP_MS = 2_500;
 
 /** @param nowMs the time at the right edge */

@@ -66,7 +66,7 @@ function nodeLine({ node, zone, share, told }: ConsoleNode, state: string): JSX.
   ]);
 }
 
-/** Merkle trees are compared every few seconds. No match for this long means that they differ or the peer is unreachable. */
+/** Time without a Merkle tree match after which a peer is flagged. Trees are compared every few seconds. */
 const AGREED_WITHIN_MS = 60_000;
 
 /** Describes the peer whose Merkle tree has gone longest without a match. */

@@ -125,9 +125,7 @@ class Generator implements GeneratorCalls {
     return Promise.resolve(this.#recorder.operations);
   }
 
-  /**
-   * QUORUM reads are recorded in the history, where a missing film counts as lost. Linearizable lists use LINEARIZABLE instead.
-   */
+  /** QUORUM reads enter the history, where a missing film counts as lost. Linearizable lists are read at their own level. */
   async #readList(user: string, gateway: number, level: 'QUORUM' | 'ONE'): Promise<readonly string[] | null> {
     const asked: Level = level === 'QUORUM' && linearizableUsers(this.#plan).includes(user) ? 'LINEARIZABLE' : level;
     const untilMs = clock.monotonicMs() + READ_WITHIN_MS;

@@ -35,5 +35,5 @@ it('sends every measured figure in base units, under the name of the drill', asy
 });
 
 it('says what the Pushgateway answered', async () => {
-  await expect(pushFigures(`${gateway()}/full`, madeUpReport())).rejects.toThrow(/answered 507: no room/);
+  await expect(pushFigures(`${gateway()}/full`, madeUpReport())).rejects.toThrow(/responded with status 507: no room/);
 });

@@ -1,6 +1,4 @@
-/**
- * Maps remote control and keyboard keys to actions. TVs use different names for the same key, and old ones send only a key code.
- */
+/** Maps keys to actions. TVs use different names for the same remote control key, and old TVs send only a key code. */
 export type Press =
   | { readonly type: 'go'; readonly to: Direction }
   | { readonly type: 'enter' | 'back' | 'play' }

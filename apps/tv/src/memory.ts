@@ -25,7 +25,7 @@ export function load(user: string): Partial<TvModel> {
     return {
       films: new Map(films.map((film): [string, TvFilm] => [film.id, film])),
       home: { rows, isPartial: true },
-      list: { items: list, wishes: [] },
+      list: { items: list, edits: [] },
       begun: new Map(begun),
     };
   } catch {

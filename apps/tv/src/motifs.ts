@@ -33,7 +33,7 @@ const rect = (x: number, y: number, width: number, height: number, fill: string)
   { x: round(x), y: round(y), width: round(width), height: round(height), fill },
 ];
 const path = (d: string, fill: string): Shape => ['path', { d, fill }];
-const polygon = (points: readonly (readonly [number, number])[], fill: string): Shape =>
+const polygon = (fill: string, ...points: readonly (readonly [number, number])[]): Shape =>
   path(`M${points.map(([x, y]) => `${round(x)} ${round(y)}`).join('L')}Z`, fill);
 const round = (value: number): number => Math.round(value * 10) / 10;
 const times = <T>(count: number, make: (index: number) => T): T[] => Array.from({ length: count }, (_, index) => make(index));
@@ -76,7 +76,7 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const at = (turn: number): readonly [number, number] => [x + 320 * Math.cos(turn), y - 320 * Math.sin(turn)];
     const width = Math.PI / count;
     return [
-      ...times(count, (index) => polygon([[x, y], at(index * width), at((index + 0.5) * width)], index % 3 === 1 ? b : a)),
+      ...times(count, (index) => polygon(index % 3 === 1 ? b : a, [x, y], at(index * width), at((index + 0.5) * width))),
       circle(x, y, between(draw, 22, 36), c),
     ];
   },
@@ -85,30 +85,9 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const x = between(draw, 60, 140);
     return [
       circle(x > 100 ? 45 : 155, between(draw, 35, 60), between(draw, 16, 26), c),
-      polygon(
-        [
-          [x - 130, HEIGHT],
-          [x, top],
-          [x + 130, HEIGHT],
-        ],
-        a,
-      ),
-      polygon(
-        [
-          [x, top],
-          [x + 130, HEIGHT],
-          [x + 12, HEIGHT],
-        ],
-        b,
-      ),
-      polygon(
-        [
-          [x - 160, HEIGHT],
-          [x - 78, top + 70],
-          [x - 4, HEIGHT],
-        ],
-        c,
-      ),
+      polygon(a, [x - 130, HEIGHT], [x, top], [x + 130, HEIGHT]),
+      polygon(b, [x, top], [x + 130, HEIGHT], [x + 12, HEIGHT]),
+      polygon(c, [x - 160, HEIGHT], [x - 78, top + 70], [x - 4, HEIGHT]),
     ];
   },
   /** Two overlapping circles. */
@@ -136,23 +115,14 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const [upper, lower] = [between(draw, 50, 70), between(draw, 45, 65)];
     return [
       ...times(count, (index) =>
-        polygon(
-          [
-            [index * width, 0],
-            [(index + 1) * width, 0],
-            [(index + 0.5) * width, upper + (index % 2) * 14],
-          ],
-          a,
-        ),
+        polygon(a, [index * width, 0], [(index + 1) * width, 0], [(index + 0.5) * width, upper + (index % 2) * 14]),
       ),
       ...times(count + 1, (index) =>
         polygon(
-          [
-            [(index - 0.5) * width, HEIGHT],
-            [(index + 0.5) * width, HEIGHT],
-            [index * width, HEIGHT - lower - (index % 2) * 12],
-          ],
           b,
+          [(index - 0.5) * width, HEIGHT],
+          [(index + 0.5) * width, HEIGHT],
+          [index * width, HEIGHT - lower - (index % 2) * 12],
         ),
       ),
       circle(between(draw, 70, 130), 100, 9, c),
@@ -223,26 +193,10 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     const width = between(draw, 26, 40);
     const lean = oneOf(draw, [-1, 1]) * between(draw, 30, 70);
     return [
-      polygon(
-        [
-          [x, 112],
-          [x + width, 112],
-          [x + width + lean + 50, HEIGHT],
-          [x + lean - 40, HEIGHT],
-        ],
-        b,
-      ),
+      polygon(b, [x, 112], [x + width, 112], [x + width + lean + 50, HEIGHT], [x + lean - 40, HEIGHT]),
       rect(x, 14, width, 98, a),
       circle(x + width / 2, 62, 6.5, c),
-      polygon(
-        [
-          [x + width / 2 - 5, 112],
-          [x + width / 2 + 5, 112],
-          [x + width / 2 + 7, 74],
-          [x + width / 2 - 7, 74],
-        ],
-        c,
-      ),
+      polygon(c, [x + width / 2 - 5, 112], [x + width / 2 + 5, 112], [x + width / 2 + 7, 74], [x + width / 2 - 7, 74]),
     ];
   },
   chevrons(draw, { shapes }) {
@@ -251,15 +205,13 @@ export const MOTIFS: Readonly<Record<Motif, (draw: Draw, palette: Palette) => Sh
     return times(5, (index) => {
       const y = index * thick * 1.7 - 10;
       return polygon(
-        [
-          [0, y + rise],
-          [x, y],
-          [WIDTH, y + rise],
-          [WIDTH, y + rise + thick],
-          [x, y + thick],
-          [0, y + rise + thick],
-        ],
         shapes[index % 3]!,
+        [0, y + rise],
+        [x, y],
+        [WIDTH, y + rise],
+        [WIDTH, y + rise + thick],
+        [x, y + thick],
+        [0, y + rise + thick],
       );
     });
   },

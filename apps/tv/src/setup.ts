@@ -7,9 +7,7 @@ export interface Setup {
   readonly hasAuth: boolean;
   readonly user: string;
   readonly device: string;
-  /**
-   * The console token, which can switch zones off and on and obtain a user token. Null limits the page to ordinary device calls.
-   */
+  /** The console token, which is needed to switch zones off and on and to obtain a user token. Null if it was not given. */
   readonly token: string | null;
 }
 

@@ -7,7 +7,7 @@ import type { Change, Favorite } from '@app/client';
 export type Place = 'first' | { readonly before: string } | { readonly after: string };
 
 /** An edit made on this TV that the cluster's list may not reflect yet. */
-export interface Wish {
+export interface PendingEdit {
   readonly id: number;
   readonly film: string;
   readonly type: 'add' | 'move' | 'remove';
@@ -23,10 +23,10 @@ export interface Wish {
 export interface ShownList {
   /** Null until the cluster has responded. */
   readonly items: readonly Favorite[] | null;
-  readonly wishes: readonly Wish[];
+  readonly edits: readonly PendingEdit[];
 }
 
-export const EMPTY: ShownList = { items: null, wishes: [] };
+export const EMPTY: ShownList = { items: null, edits: [] };
 
 const known = new WeakMap<ShownList, readonly string[]>();
 
@@ -34,7 +34,7 @@ const known = new WeakMap<ShownList, readonly string[]>();
 export function filmsOf(list: ShownList): readonly string[] {
   const before = known.get(list);
   if (before) return before;
-  const films = list.wishes.reduce(
+  const films = list.edits.reduce(
     carryOut,
     (list.items || []).map(({ filmId }) => filmId),
   );
@@ -42,10 +42,10 @@ export function filmsOf(list: ShownList): readonly string[] {
   return films;
 }
 
-export const isUnsure = ({ wishes }: ShownList, film: string): boolean =>
-  wishes.some((wish) => wish.film === film && wish.state === 'unsure');
+export const isUnsure = ({ edits }: ShownList, film: string): boolean =>
+  edits.some((edit) => edit.film === film && edit.state === 'unsure');
 
-function carryOut(films: readonly string[], { film, type, to }: Wish): readonly string[] {
+function carryOut(films: readonly string[], { film, type, to }: PendingEdit): readonly string[] {
   const has = films.indexOf(film) >= 0;
   if (type === 'remove') return has ? films.filter((other) => other !== film) : films;
   if (type === 'move' && !has) return films;
@@ -56,35 +56,35 @@ function carryOut(films: readonly string[], { film, type, to }: Wish): readonly 
   return [...others.slice(0, at), film, ...others.slice(at)];
 }
 
-export function withWish(list: ShownList, wish: Pick<Wish, 'id' | 'film' | 'type' | 'to'>): ShownList {
-  return { ...list, wishes: [...list.wishes, { ...wish, state: 'sent', sinceMs: 0, isSeen: false }] };
+export function withEdit(list: ShownList, edit: Pick<PendingEdit, 'id' | 'film' | 'type' | 'to'>): ShownList {
+  return { ...list, edits: [...list.edits, { ...edit, state: 'sent', sinceMs: 0, isSeen: false }] };
 }
 
 /** @param state `refused` discards the edit, which reverts its effect */
-export function withOutcome(list: ShownList, id: number, state: Wish['state'] | 'refused', nowMs: number = 0): ShownList {
-  if (state === 'refused') return { ...list, wishes: list.wishes.filter((wish) => wish.id !== id) };
-  return { ...list, wishes: keepOpen(list.wishes.map((wish) => (wish.id === id ? { ...wish, state, sinceMs: nowMs } : wish))) };
+export function withOutcome(list: ShownList, id: number, state: PendingEdit['state'] | 'refused', nowMs: number = 0): ShownList {
+  if (state === 'refused') return { ...list, edits: list.edits.filter((edit) => edit.id !== id) };
+  return { ...list, edits: keepOpen(list.edits.map((edit) => (edit.id === id ? { ...edit, state, sinceMs: nowMs } : edit))) };
 }
 
 /** @param changes null after a full reload, which includes every acknowledged edit */
 export function withList(list: ShownList, items: readonly Favorite[], changes: readonly Change[] | null): ShownList {
   const inList = (film: string): boolean => items.some(({ filmId }) => filmId === film);
   const heard = (changes || []).map(({ filmId }) => filmId);
-  const wishes = list.wishes.map((wish): Wish => {
-    if (changes === null) return wish.state === 'done' ? { ...wish, isSeen: true } : wish;
+  const edits = list.edits.map((edit): PendingEdit => {
+    if (changes === null) return edit.state === 'done' ? { ...edit, isSeen: true } : edit;
     // Each event confirms the earliest pending edit of its film.
-    const at = wish.isSeen ? -1 : heard.indexOf(wish.film);
-    const agrees = inList(wish.film) === (wish.type !== 'remove');
-    if (at < 0 || !(agrees || wish.state === 'done')) return wish;
+    const at = edit.isSeen ? -1 : heard.indexOf(edit.film);
+    const agrees = inList(edit.film) === (edit.type !== 'remove');
+    if (at < 0 || !(agrees || edit.state === 'done')) return edit;
     heard.splice(at, 1);
-    return { ...wish, isSeen: true };
+    return { ...edit, isSeen: true };
   });
-  return { items, wishes: keepOpen(wishes) };
+  return { items, edits: keepOpen(edits) };
 }
 
-/** The event for a write arrives within this time, unless the stream is dead. */
+/** Maximum delay between a write and its event on a healthy stream. */
 const EVENT_MS = 5_000;
-/** A dead stream is detected after 25 seconds, and without a stream the list is polled more often than this. */
+/** Maximum age of the list: a dead stream is detected within 25 seconds, and polling is more frequent than that. */
 const LIST_MS = 30_000;
 
 /**
@@ -95,11 +95,12 @@ const LIST_MS = 30_000;
  * @returns the same object if nothing has expired
  */
 export function withoutForgotten(list: ShownList, followedSinceMs: number, nowMs: number): ShownList {
-  const without = (isForgotten: (wish: Wish) => boolean): ShownList =>
-    list.wishes.some(isForgotten) ? { ...list, wishes: list.wishes.filter((wish) => !isForgotten(wish)) } : list;
+  const without = (isForgotten: (edit: PendingEdit) => boolean): ShownList =>
+    list.edits.some(isForgotten) ? { ...list, edits: list.edits.filter((edit) => !isForgotten(edit)) } : list;
   const quiet = without(({ state, sinceMs }) => state === 'done' && nowMs - sinceMs >= EVENT_MS);
   if (quiet === list || filmsOf(quiet).join() === filmsOf(list).join()) return quiet;
   return without(({ state, sinceMs }) => state === 'done' && nowMs - Math.max(sinceMs, followedSinceMs) >= LIST_MS);
 }
 
-const keepOpen = (wishes: readonly Wish[]): readonly Wish[] => wishes.filter(({ state, isSeen }) => state !== 'done' || !isSeen);
+const keepOpen = (edits: readonly PendingEdit[]): readonly PendingEdit[] =>
+  edits.filter(({ state, isSeen }) => state !== 'done' || !isSeen);

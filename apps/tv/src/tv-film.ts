@@ -1,6 +1,4 @@
-/**
- * A film as the TV shows it. Lists contain only ids, so the title and year are derived from the id until the catalog responds.
- */
+/** Lists contain only film ids, so the TV derives the title and year from the id until the catalog responds. */
 import type { Film } from '@app/client';
 
 export interface TvFilm extends Pick<Film, 'id' | 'title' | 'genre' | 'director' | 'runtimeMinutes' | 'imdbRating'> {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Direction } from './keys.js';
 import { CONTINUE, FOUND, MY_LIST } from './rows.js';
-import { withList, withWish } from './shown-list.js';
+import { withList, withEdit } from './shown-list.js';
 import { buttonsOf, moved, rowsOf, settled, START, type TvModel, wentBack, withChoice, withFound } from './tv-model.js';
 
 const favorites = (...films: string[]) =>
@@ -81,7 +81,7 @@ describe('the choice', () => {
 
   it('stays with a film that is removed with its own button, so that it can be added again', () => {
     const model = { ...withChoice(tv('x', 'y', 'z'), MY_LIST, 'y'), area: 'buttons' as const };
-    const removed = settled({ ...model, list: withWish(model.list, { id: 1, film: 'y', type: 'remove', to: 'first' }) });
+    const removed = settled({ ...model, list: withEdit(model.list, { id: 1, film: 'y', type: 'remove', to: 'first' }) });
     expect([at(removed), buttonsOf(removed)]).toEqual(['buttons my-list y', ['list', 'play']]);
     expect(at(go(removed, 'down'))).toBe('films my-list z');
   });
@@ -97,12 +97,12 @@ it('a search shows its films first and chooses the best, unless it is over or an
   const searching: TvModel = { ...tv('x'), area: 'search', search: 'go' };
   const found = withFound(searching, 'go', ['god', 'gone']);
   expect([rowsOf(found)[0], at(found), at(go(found, 'down', 'right'))]).toEqual([
-    { id: FOUND, title: 'Films like “go”', films: ['god', 'gone'] },
+    { id: FOUND, title: 'Results for “go”', films: ['god', 'gone'] },
     'search found god',
     'films found gone',
   ]);
   expect(withFound(searching, 'g', ['gas'])).toBe(searching);
-  expect(rowsOf(withFound(searching, 'go', []))[0]!.title).toBe('No film is called “go”');
+  expect(rowsOf(withFound(searching, 'go', []))[0]!.title).toBe('No films match “go”');
   expect([rowsOf(wentBack(found))[0]!.id, at(wentBack(found))]).toEqual([MY_LIST, 'films my-list x']);
   // Also from the films, in the end.
   const steps = [go(found, 'down', 'right')];

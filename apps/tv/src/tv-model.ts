@@ -190,9 +190,7 @@ function movedInFilms(model: TvModel, to: Direction): TvModel {
 
 const backToFilms = (model: TvModel): TvModel => settled({ ...model, area: 'films' });
 
-/**
- * Handles the Back key. Successive presses return to the films, go to the start of the row, go to the top row, and end a search.
- */
+/** Successive presses of Back return to the films, go to the start of the row, go to the top row, and end a search. */
 export function wentBack(model: TvModel): TvModel {
   if (model.area === 'search') return backToFilms({ ...model, search: '', found: null });
   if (model.area !== 'films') return backToFilms(model);

@@ -1,6 +1,4 @@
-/**
- * Renders the whole screen from the model. Elements carry data attributes instead of handlers; main.ts dispatches their events.
- */
+/** Renders the screen from the model. Elements carry data attributes instead of handlers; main.ts dispatches the events. */
 import { cardView, drawing, posterFor } from './poster-view.js';
 import { h, type JSX } from './preact.js';
 import { MY_LIST, type Row } from './rows.js';
@@ -139,10 +137,7 @@ function rowView(
   );
 }
 
-/**
- * Returns the columns near the row's current and target scroll positions, plus the selected column, which holds the browser's
- * focus.
- */
+/** Returns the columns near the current and target scroll positions, plus the selected column, which holds the focus. */
 function columnsToDraw(count: number, fit: number, places: readonly number[], chosen: number): number[] {
   const columns = new Set<number>(chosen < 0 || chosen >= count ? [] : [chosen]);
   for (const place of places)

@@ -19,9 +19,9 @@ import {
 } from './tv-model.js';
 import { tvView } from './tv-view.js';
 import { filmsIn, NO_HOME, withHome } from './rows.js';
-import { filmsOf, type Place, type Wish, withList, withOutcome, withoutForgotten, withWish } from './shown-list.js';
+import { filmsOf, type Place, type PendingEdit, withList, withOutcome, withoutForgotten, withEdit } from './shown-list.js';
 import { load, save } from './memory.js';
-import { WishSender } from './wish-sender.js';
+import { EditSender } from './edit-sender.js';
 import { answerOf, type LastAnswer, stateOf } from './zone-lights.js';
 import { userToken } from './user-token.js';
 import { switchZone, watchZones, type ZoneStates } from './zone-switches.js';
@@ -49,7 +49,7 @@ export class Tv {
   private readonly client: Client;
   /** Follows the list, through a different gateway if possible, to demonstrate that a write in one zone appears in another. */
   private readonly follower: Client;
-  private readonly sender: WishSender;
+  private readonly sender: EditSender;
   private readonly screen: Screen;
   private lastAnswer: LastAnswer | null = null;
   /** The gateway that is streaming the list. */
@@ -59,7 +59,7 @@ export class Tv {
   private followedSinceMs = Infinity;
   private zones: ZoneStates = { canSwitch: false, of: {} };
   private isDrawDue = false;
-  private wishCount = 0;
+  private editCount = 0;
   private ticks = 0;
   private searchStarts: ReturnType<typeof setTimeout> | undefined;
   private noticeEnds: ReturnType<typeof setTimeout> | undefined;
@@ -80,7 +80,7 @@ export class Tv {
     ) {
       this.follower = createClient(options);
     }
-    this.sender = new WishSender(
+    this.sender = new EditSender(
       this.client.favorites,
       (delayMs, task) => void setTimeout(task, delayMs),
       ({ id, film }, state, error) => {
@@ -246,12 +246,12 @@ export class Tv {
     return { ...this.model, films: known };
   }
 
-  private ask(film: string, type: Wish['type'], to: Place): void {
-    const wish = { id: ++this.wishCount, film, type, to };
+  private ask(film: string, type: PendingEdit['type'], to: Place): void {
+    const edit = { id: ++this.editCount, film, type, to };
     const { title } = filmOf(this.model, film);
-    this.show({ ...this.model, list: withWish(this.model.list, wish) });
+    this.show({ ...this.model, list: withEdit(this.model.list, edit) });
     this.say(type === 'add' ? `${title} is in my list.` : type === 'remove' ? `${title} is no longer in my list.` : '');
-    this.sender.send(wish);
+    this.sender.send(edit);
   }
 
   private switchZone(index: number): void {

@@ -83,7 +83,7 @@ describe('a call', () => {
   it('ends with its deadline, also one that the call brings itself', async () => {
     const gateways = new ScriptedGateways(() => refused, { deadlineMs: 3_000 });
     const { message } = await gateways.settle(errorOf(gateways.client.home()));
-    expect(message).toBe('no gateway answered GET /v1/users/ann/home: ECONNREFUSED');
+    expect(message).toBe('no gateway responded to GET /v1/users/ann/home: ECONNREFUSED');
     expect(gateways.clock.monotonicMs()).toBe(3_000);
     // With growing pauses.
     expect(gateways.sent.length).toBeLessThan(20);

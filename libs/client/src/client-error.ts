@@ -1,7 +1,4 @@
-/**
- * The client's only error class. `code` is the cause, `applied` says whether a write may have taken effect, and `advice` what to
- * do.
- */
+/** The client's only error class. `code` gives the cause, and `advice` tells the caller what to do. */
 import type { ErrorCode } from './api-types.js';
 
 export type ClientErrorCode =

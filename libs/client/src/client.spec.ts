@@ -111,18 +111,15 @@ describe('a mistake in the program', () => {
   const options = { gateways: ['http://a'], user: 'ann' };
 
   it.each([
-    [{ ...options, gateways: undefined }, '`gateways` is a list of URLs'],
-    [{ ...options, gateways: 'http://a' }, '`gateways` is a list of URLs'],
-    [
-      { ...options, gateways: ['a.example.com'] },
-      '"a.example.com" is not the URL of a gateway: it starts with http:// or https://',
-    ],
-    [{ ...options, gateways: ['https://ann:secret@a'] }, 'is not the URL of a gateway'],
-    [{ gateways: ['http://a'] }, 'undefined is not the id of a user'],
-    [{ ...options, token: 'eyJhbGciOi' }, '`token` is a function that returns the bearer token'],
+    [{ ...options, gateways: undefined }, '`gateways` must be a list of URLs'],
+    [{ ...options, gateways: 'http://a' }, '`gateways` must be a list of URLs'],
+    [{ ...options, gateways: ['a.example.com'] }, '"a.example.com" is not a valid gateway URL: expected http:// or https://'],
+    [{ ...options, gateways: ['https://ann:secret@a'] }, 'is not a valid gateway URL'],
+    [{ gateways: ['http://a'] }, 'undefined is not a valid user id'],
+    [{ ...options, token: 'eyJhbGciOi' }, '`token` must be a function that returns the bearer token'],
     [
       { ...options, user: 'ann@example.com' },
-      '"ann@example.com" is not the id of a user: it has 1 to 128 characters of A-Z a-z 0-9 . _ ~ -',
+      '"ann@example.com" is not a valid user id: expected 1 to 128 characters from A-Z a-z 0-9 . _ ~ -',
     ],
   ])('in the options %j is found when the client is made', (wrong, message) => {
     expect(() => createClient(wrong as never)).toThrow(message);
@@ -132,19 +129,19 @@ describe('a mistake in the program', () => {
     const gateways = new ScriptedGateways(() => refused);
     const { favorites, bookmarks, ratings, films, ...client } = gateways.client;
     for (const [call, message] of [
-      [() => favorites.add('Heat (1995)'), '"Heat (1995)" is not the id of a film'],
-      [() => favorites.add(undefined as never), 'undefined is not the id of a film'],
+      [() => favorites.add('Heat (1995)'), '"Heat (1995)" is not a valid film id'],
+      [() => favorites.add(undefined as never), 'undefined is not a valid film id'],
       [
         () => favorites.add('f', { position: 'top' as never }),
-        "a position is 'first', 'last', { before: film } or { after: film }, not \"top\"",
+        "position must be 'first', 'last', { before: film } or { after: film }, not \"top\"",
       ],
-      [() => favorites.move('f', { before: 'g', after: 'h' } as never), 'a position is'],
-      [() => favorites.move('f', { before: 'Heat (1995)' }), 'is not the id of a film'],
-      [() => bookmarks.set('f', 1.5), 'secondsWatched is a whole number from 0 to 86400, not 1.5'],
-      [() => ratings.set('f', '5' as never), 'stars is a whole number from 1 to 5, not "5"'],
-      [() => films.get('..'), '".." is not the id of a film'],
-      [() => films.getMany(['a', 'b,c']), '"b,c" is not the id of a film'],
-      [() => client.home({ deadlineMs: Number.NaN }), 'deadlineMs is a time in milliseconds, not NaN'],
+      [() => favorites.move('f', { before: 'g', after: 'h' } as never), 'position must be'],
+      [() => favorites.move('f', { before: 'Heat (1995)' }), 'is not a valid film id'],
+      [() => bookmarks.set('f', 1.5), 'secondsWatched must be a whole number from 0 to 86400, not 1.5'],
+      [() => ratings.set('f', '5' as never), 'stars must be a whole number from 1 to 5, not "5"'],
+      [() => films.get('..'), '".." is not a valid film id'],
+      [() => films.getMany(['a', 'b,c']), '"b,c" is not a valid film id'],
+      [() => client.home({ deadlineMs: Number.NaN }), 'deadlineMs must be a positive number of milliseconds, not NaN'],
     ] as [() => Promise<unknown>, string][]) {
       const error = await call().then(
         () => null,

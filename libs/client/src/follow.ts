@@ -78,10 +78,7 @@ export function makeFollow(
   let writes = 0;
   /** For each film, cancels the wait for a write to appear on the stream. */
   const waits = new Map<string, Cancel>();
-  /**
-   * Cancels the current stream, poll or pause. Any listener can trigger this, so code checks `isCurrent` after notifying
-   * listeners.
-   */
+  /** Cancels the current stream, poll or pause. A listener can trigger this, so check `isCurrent` after notifying one. */
   let cancel: Cancel = () => {};
   let stopListening: Cancel = () => {};
 

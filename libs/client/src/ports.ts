@@ -7,10 +7,7 @@ export interface StreamHandlers {
   opened(headers: Readonly<Record<string, string | undefined>>): void;
   /** Called with each chunk of the body. */
   text(piece: string): void;
-  /**
-   * Called once. `result` is null if an opened stream ended normally, and `unreadable` if the platform cannot stream response
-   * bodies.
-   */
+  /** Called once, with null if an opened stream ended normally, or `unreadable` if the platform cannot stream responses. */
   ended(result: HttpResult | 'unreadable' | null): void;
 }
 

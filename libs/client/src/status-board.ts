@@ -125,9 +125,7 @@ export function openStatusBoard(urls: readonly string[], clock: ClientClock, dra
   };
 }
 
-/**
- * Runs a caller's listener. An exception is rethrown asynchronously as an uncaught error, so that it cannot disrupt the client.
- */
+/** Runs a caller's listener. An exception is rethrown asynchronously, so that it cannot disrupt the client. */
 export function callSafely(clock: ClientClock, run: () => void): void {
   try {
     run();

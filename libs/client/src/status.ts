@@ -8,10 +8,7 @@ export interface ClientStatus {
   readonly zone: string | null;
   /** In the same order as the `gateways` option. */
   readonly gateways: readonly GatewayStatus[];
-  /**
-   * `live`: changes are streamed. `polling`: the list is read every few seconds. `off`: there is no listener, or the page is
-   * hidden.
-   */
+  /** `live`: changes are streamed. `polling`: the list is read every few seconds. `off`: no listener, or a hidden page. */
   readonly following: 'off' | 'connecting' | 'live' | 'polling';
 }
 
@@ -24,7 +21,7 @@ export interface GatewayStatus {
   readonly tookMs: number | null;
 }
 
-/** An event in one attempt of a request. */
+/** Reports the progress or the result of one attempt of a request. */
 export interface Activity {
   /**
    * - `answered`: the attempt succeeded.

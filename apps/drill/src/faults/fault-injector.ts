@@ -312,9 +312,7 @@ interface AdminState {
   readonly store?: { readonly nodes?: readonly { readonly node: string; readonly connection: string }[] };
 }
 
-/**
- * Returns the zones whose gateway is dead, paused, slow or cut off. Losing only a store node does not affect a zone's clients.
- */
+/** Returns the zones whose gateway is dead, paused, slow or cut off. A lost store node does not affect a zone's clients. */
 function harmedBy(fault: Fault, processes: readonly ProcessRecord[]): string[] {
   if (fault.kind === 'load' || fault.kind === 'disk-full' || fault.kind === 'clock-skew' || fault.kind === 'rolling-restart')
     return [];

@@ -1,8 +1,6 @@
 import type { Evidence } from './evidence.js';
 
-/**
- * Returns the users whose lists differ between gateways or nodes. A missing, unreadable or non-voting copy counts as different.
- */
+/** Returns the users whose lists differ between gateways or nodes, or have a missing, unreadable or non-voting copy. */
 export function divergentLists({
   lists,
   copies,

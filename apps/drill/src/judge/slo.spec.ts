@@ -50,7 +50,7 @@ describe('goals', () => {
   );
   it('for an unknown figure are missed, and list the known ones', () => {
     expect(judgeGoals('d', { a: 1 }, [{ drills: ['*'], except: [], figure: 'b', atMost: 1 }])).toEqual([
-      { figure: 'b', target: 'unknown figure; known are a', measured: null, passed: false, result: 'missed' },
+      { figure: 'b', target: 'unknown measurement; expected one of a', measured: null, passed: false, result: 'missed' },
     ]);
   });
 });

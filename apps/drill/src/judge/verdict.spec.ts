@@ -152,14 +152,14 @@ describe('single operations', () => {
       dueS: 12,
       tookMs: 900,
       ok: false,
-      trail: ['zone-b 503 STORE_QUORUM_UNAVAILABLE in 61 ms', 'zone-c no answer in 839 ms'],
+      trail: ['zone-b 503 STORE_QUORUM_UNAVAILABLE in 61 ms', 'zone-c no response in 839 ms'],
     });
     expect(operations.filter(({ ok }) => !ok).map(({ who }) => who)).toEqual([
       'devices that fail over',
       'clients of zone-a',
       'clients of zone-b',
     ]);
-    expect(failures.map(({ who }) => who)).toContain('clients of zone-b, harmed');
+    expect(failures.map(({ who }) => who)).toContain('clients of zone-b, affected');
   });
   it('in a cut-off zone count towards the slowest; home pages also have a figure of their own', () => {
     const samples = quietSamples().map((sample) =>
@@ -257,25 +257,25 @@ describe('a drill is not measured', () => {
   const faults = (made: MadeUp): readonly string[] => judge(evidence(made)).faultsOfTheDrill;
   it('when a zone, a node or a kind of request got no answer, or no list was read back', () => {
     expect(faults({ run: { claims: [claim(0), claim(1)] } })).toEqual([
-      'no request was answered through zone-c',
+      'no request was served through zone-c',
       'no request was coordinated by c1',
     ]);
     expect(faults({ samples: quietSamples().filter(({ kind }) => kind !== 'remove') })).toEqual(['no remove succeeded']);
     expect(faults({ more: { lapsed: ['b1', 'b1'] } })).toEqual([expect.stringMatching(/^a fault ended too early at b1/)]);
     expect(judge({ ...evidence(), history: [] }).faultsOfTheDrill).toEqual([
-      'no read was answered with a Session-Token',
-      'no write was answered with a Session-Token',
+      'no read returned a Session-Token',
+      'no write returned a Session-Token',
       'no list was read back',
     ]);
   });
   it('when answers lack session tokens or a valid Consistency-Achieved, so that their rules cannot be checked', () => {
     const history = evidence().history.map((operation) => ({ ...operation, keptToken: false }));
     expect(judge({ ...evidence(), history }).faultsOfTheDrill).toEqual([
-      'no read was answered with a Session-Token',
-      'no write was answered with a Session-Token',
+      'no read returned a Session-Token',
+      'no write returned a Session-Token',
     ]);
     expect(faults({ run: { claims: [claim(0), claim(1), claim(2), claim(2, { achieved: 'surely' })] } })).toEqual([
-      '1 answers have an invalid Consistency-Achieved header: surely',
+      '1 responses have an invalid Consistency-Achieved header: surely',
     ]);
   });
   it('when the load ended before a fault did', () => {

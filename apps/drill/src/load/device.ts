@@ -15,13 +15,15 @@ import {
   gatewayOrder,
   type GatewayRecord,
   type HttpAnswer,
+  type HttpPort,
+  type HttpRequest,
+  type HttpResult,
   newGateway,
   runCall,
   type Verdict,
 } from '@app/client/core';
 import type { HistoryRecorder, Level, Operation } from '@app/history';
 import type { Clock } from '@app/time';
-import type { HttpPort, HttpRequest, HttpResult } from './http-port.js';
 import { type Attempt, type ClaimedAnswer, type DeviceKind, type Sample, TRAIL_FROM_MS } from './sample.js';
 
 export interface PatiencePolicy {

@@ -1,7 +1,4 @@
-/**
- * The protocol between the drill and its load generator, which is a separate process so that the drill cannot block its event
- * loop.
- */
+/** The calls of the load generator, which is a separate process so that the drill cannot block its event loop. */
 import type { Operation } from '@app/history';
 import type { Stall } from './stall-detector.js';
 import type { LiveFigures } from './live-figures.js';

@@ -1,6 +1,4 @@
-/**
- * Describes the load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses.
- */
+/** The load of a run. The same plan and seed produce the same requests at the same times, regardless of the responses. */
 import type { ArrivalPlan } from './arrivals.js';
 import type { PatiencePolicy } from './device.js';
 

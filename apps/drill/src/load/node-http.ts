@@ -1,5 +1,5 @@
 import { Agent, request as httpRequest } from 'node:http';
-import type { HttpPort, HttpRequest, HttpResult } from './http-port.js';
+import type { HttpPort, HttpRequest, HttpResult } from '@app/client/core';
 
 /** Maximum connections per gateway. An open loop needs far fewer as long as the cluster keeps up. */
 const SOCKETS_MAX = 2_048;

@@ -2,7 +2,7 @@
 import type { Cancel, Clock } from '@app/time';
 
 const TICK_MS = 5;
-/** A timer that fires more than this late indicates a stall. */
+/** Timer delay above which the generator counts as stalled. */
 export const STALL_MS = 20;
 
 export interface Stall {

@@ -54,14 +54,14 @@ describe('results', () => {
   ])('%s', async (_, content, name) => expect(await read(content, name)).toEqual(TWO));
 
   it.each<[string, string, RegExp]>([
-    ['something else', 'a,b\n1,2\n', /results begins with "a,b": expected what k6 writes/],
+    ['something else', 'a,b\n1,2\n', /results begins with "a,b": expected k6 output/],
     ['an empty file', '', /results begins with "": expected/],
-    ['JMeter as XML', '<?xml version="1.0"?>', /results is XML: let JMeter save CSV/],
-    ['JMeter without a duration', JTL.replace(',20,', ',,'), /results, line 2: a request without time and duration/],
+    ['JMeter as XML', '<?xml version="1.0"?>', /results is XML: configure JMeter to save CSV/],
+    ['JMeter without a duration', JTL.replace(',20,', ',,'), /results, line 2: the request has no valid time or duration/],
     ['damaged JSON', `${K6_JSON}\n{"metric":"http_req_duration","type":"Point"`, /results, line 5 is not valid JSON/],
   ])('%s is refused, with the place', async (_, content, message) => expect(read(content)).rejects.toThrow(message));
   it('that do not exist are refused', async () =>
-    expect(readResults(path.join(directory, 'none'), () => true)).rejects.toThrow(/none cannot be read: ENOENT/));
+    expect(readResults(path.join(directory, 'none'), () => true)).rejects.toThrow(/cannot read .*none: ENOENT/));
 });
 
 describe('a report takes them in', () => {

@@ -19,7 +19,8 @@ export function withOtherLoad(report: DrillReport, name: string, requests: reado
   const samples = ofRun.map(({ startMs, endMs, ok }) => ({ dueMs: startMs, endMs, ok }));
   const faultFromMs = run.fromMs + 1_000 * Math.min(...report.bands.map(({ fromS }) => fromS));
   const faultToMs = run.fromMs + 1_000 * Math.max(...report.bands.map(({ toS }) => toS));
-  const part = (when: string, of: readonly OtherRequest[]): OtherLoad['parts'][number] => {
+  const part = (when: string, isDuring: (startMs: number) => boolean): OtherLoad['parts'][number] => {
+    const of = ofRun.filter(({ startMs }) => isDuring(startMs));
     const latencies = of.map(({ startMs, endMs }) => endMs - startMs).sort((a, b) => a - b);
     return {
       when,
@@ -32,18 +33,9 @@ export function withOtherLoad(report: DrillReport, name: string, requests: reado
   const load: OtherLoad = {
     name,
     parts: [
-      part(
-        'before the fault',
-        ofRun.filter(({ startMs }) => startMs < faultFromMs),
-      ),
-      part(
-        'during the fault',
-        ofRun.filter(({ startMs }) => startMs >= faultFromMs && startMs < faultToMs),
-      ),
-      part(
-        'after the fault',
-        ofRun.filter(({ startMs }) => startMs >= faultToMs),
-      ),
+      part('before the fault', (ms) => ms < faultFromMs),
+      part('during the fault', (ms) => ms >= faultFromMs && ms < faultToMs),
+      part('after the fault', (ms) => ms >= faultToMs),
     ].filter((one) => one.requests > 0),
   };
   const series = seriesOf(name, samples, { startMs: run.fromMs, endMs: run.toMs, stalls: [] });

@@ -41,21 +41,8 @@ function summary(reports: readonly DrillReport[]): string {
 }
 
 function section(report: DrillReport): string {
-  const {
-    drill,
-    about,
-    outcome,
-    answers,
-    goals,
-    figures,
-    violations,
-    faultsOfTheDrill,
-    failures,
-    operations,
-    bands,
-    load,
-    others = [],
-  } = report;
+  const { drill, about, outcome, answers, goals, figures, load, bands, others = [] } = report;
+  const { violations, faultsOfTheDrill, failures, operations } = report;
   const texts = answerTexts(report);
   const peak = load.peakPerS === null ? '' : `, with a measured peak of ${Math.round(load.peakPerS)}`;
   return [

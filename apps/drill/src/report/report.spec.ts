@@ -38,7 +38,7 @@ describe('a report', () => {
       expect.arrayContaining([
         expect.stringMatching(/^device\.slowestMs\s+100 to 500\s+<= 300\s+not measured$/),
         expect.stringMatching(
-          /^service: not measured, because the load generator was late in 2\.\d% of the run, which leaves device\.slowestMs open/,
+          /^service: not measured, because the load generator stalled during 2\.\d% of the run, which makes device\.slowestMs inconclusive/,
         ),
       ]),
     );
@@ -72,7 +72,7 @@ describe('the page', () => {
       'MISSED',
       'abc1234',
       'some &#60;cpu&#62;',
-      'npm run drill -- zone-kill --seed 1',
+      'npx triptych drill zone-kill --seed 1',
       'kill</td><td class="n">10.0 s',
     ])
       expect(page).toContain(text);
@@ -180,7 +180,7 @@ describe('report files', () => {
     writeReport(directory, { name: reportName('zone-kill', new Date(at)), latest: 'zone-kill' }, content, pageOf([content]));
 
   it('keep every run, and the newest under a name of its own', () => {
-    expect(() => lastRuns(directory, 2)).toThrow('has reports of 0 runs, and this needs 2');
+    expect(() => lastRuns(directory, 2)).toThrow('has reports of 0 runs, but this command needs 2');
     const first = write('2026-12-24T18:00:00Z', report());
     const second = write('2026-12-24T18:00:01Z', broken());
     utimesSync(first.replace('.html', '.json'), 1, 1);
@@ -200,8 +200,8 @@ describe('report files', () => {
   });
   it('that are no reports are refused by name', () => {
     writeFileSync(path.join(directory, 'other.json'), '{"a": 1}');
-    expect(() => readReports(path.join(directory, 'other.json'))).toThrow(/other\.json is no report of a drill/);
-    expect(() => readReports(path.join(directory, 'none.html'))).toThrow(/none\.json cannot be read/);
+    expect(() => readReports(path.join(directory, 'other.json'))).toThrow(/other\.json is not a drill report/);
+    expect(() => readReports(path.join(directory, 'none.html'))).toThrow(/cannot read .*none\.json/);
   });
   it('are compared figure by figure, after the conditions that differ', () => {
     const [older, newer] = lastRuns(directory, 2).map(readReports);

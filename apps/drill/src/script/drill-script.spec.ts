@@ -17,10 +17,10 @@ describe('a script', () => {
     });
   });
   it.each<[over: object, message: RegExp]>([
-    [{ name: 'Mine!' }, /^mine\.json: name: lower-case letters/],
+    [{ name: 'Mine!' }, /^mine\.json: name: expected lowercase letters/],
     [{ steps: [] }, /^mine\.json: steps: /],
     [step({ kind: 'explode', target: 'zone-b' }), /^mine\.json: steps\.0\.fault\.kind: /],
-    [step({ kind: 'kill', target: 'zone b' }), /^mine\.json: steps\.0\.fault\.target: the name of a zone/],
+    [step({ kind: 'kill', target: 'zone b' }), /^mine\.json: steps\.0\.fault\.target: expected the name of a zone/],
     [step({ kind: 'slow', target: 'zone-b' }), /steps\.0\.fault\.delayMs/],
     [step({ kind: 'lossy', target: 'zone-b', loss: 2 }), /steps\.0\.fault\.loss/],
     [step({ kind: 'kill', target: 'zone-b' }, { forS: 25 }), /steps\.0: ends at 35 s, after the run/],

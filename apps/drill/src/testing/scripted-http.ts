@@ -1,6 +1,6 @@
 /** Scripted gateways in virtual time. The script returns each response and its delay, or 'never'. */
 import type { Cancel, SimClock } from '@app/time';
-import type { HttpPort, HttpRequest, HttpResult } from '../load/http-port.js';
+import type { HttpPort, HttpRequest, HttpResult } from '@app/client/core';
 
 export type Scripted = { readonly afterMs: number; readonly result: HttpResult } | 'never';
 

@@ -58,9 +58,7 @@ export class Call {
   answer: HttpAnswer | null = null;
   /** The most recent unsuccessful result. */
   failure: { readonly result: HttpResult; readonly verdict: Verdict } | null = null;
-  /**
-   * Each gateway's `Retry-After`. It applies only to this call, because a busy gateway rejects reads before it rejects writes.
-   */
+  /** Each gateway's `Retry-After`. It applies only to this call, because a busy gateway rejects reads before writes. */
   private readonly closedUntilMs = new Map<number, number>();
   private isOver = false;
   private strangers = 0;

@@ -1,6 +1,4 @@
-/**
- * The device client's failover logic and event parser, without promises. The drill and the web pages share them with the client.
- */
+/** The device client's failover logic and event parser, without promises. The drill and the web pages also use them. */
 export { eventParser } from './event-parser.js';
 export { type Attempt, Call, type CallPlan, type CallPolicy, type Step } from './call.js';
 export { gatewayOrder, type GatewayRecord, newGateway } from './gateways.js';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { answer, lost, problem, ScriptedGateways } from '../../../libs/client/src/testing/scripted-gateways.js';
-import type { Wish } from './shown-list.js';
-import { WishSender } from './wish-sender.js';
+import type { PendingEdit } from './shown-list.js';
+import { EditSender } from './edit-sender.js';
 
 /** A TV, and a list at gateways that can be out of reach. */
 function scene(...films: string[]) {
@@ -15,38 +15,39 @@ function scene(...films: string[]) {
   });
   const online = gateways.reply;
   const ends: string[] = [];
-  const sender = new WishSender(
+  const sender = new EditSender(
     gateways.client.favorites,
     (delayMs, task) => void gateways.clock.after(delayMs, task),
     ({ id }, state, error) => {
       ends.push(`${id} ${state}${error === null ? '' : `: ${error.message}`}`);
     },
   );
-  const wish = (id: number, type: Wish['type'], film = 'x', to: Wish['to'] = 'first') => sender.send({ id, film, type, to });
+  const edit = (id: number, type: PendingEdit['type'], film = 'x', to: PendingEdit['to'] = 'first') =>
+    sender.send({ id, film, type, to });
   const setReachable = (isReachable: boolean) => void (gateways.reply = isReachable ? online : () => lost);
-  return { gateways, list, ends, wish, setReachable };
+  return { gateways, list, ends, edit, setReachable };
 }
 
-describe('a wish', () => {
+describe('an edit', () => {
   it('is repeated until a gateway answers', async () => {
-    const { gateways, list, ends, wish, setReachable } = scene();
+    const { gateways, list, ends, edit, setReachable } = scene();
     setReachable(false);
-    wish(1, 'add');
+    edit(1, 'add');
     await gateways.advance(25_000);
     setReachable(true);
     await gateways.advance(10_000);
     expect([[...list], ends]).toEqual([['x'], ['1 unsure', '1 unsure', '1 done']]);
   });
 
-  it.each<[Wish['type'], Wish['type'], string[], string[]]>([
+  it.each<[PendingEdit['type'], PendingEdit['type'], string[], string[]]>([
     ['add', 'remove', [], []],
     ['remove', 'add', ['x'], ['x']],
   ])('that failed is not repeated after a later one: %s, then %s', async (first, second, before, after) => {
-    const { gateways, list, ends, wish, setReachable } = scene(...before);
+    const { gateways, list, ends, edit, setReachable } = scene(...before);
     setReachable(false);
-    wish(1, first);
+    edit(1, first);
     await gateways.advance(4_000);
-    wish(2, second);
+    edit(2, second);
     await gateways.advance(6_200);
     setReachable(true);
     await gateways.advance(30_000);
@@ -54,12 +55,12 @@ describe('a wish', () => {
   });
 
   it('is still repeated after a later move of its film, but an earlier move is not', async () => {
-    const { gateways, list, ends, wish, setReachable } = scene('y');
+    const { gateways, list, ends, edit, setReachable } = scene('y');
     setReachable(false);
-    wish(1, 'add');
-    wish(2, 'move');
-    wish(3, 'move', 'y', { before: 'a' });
-    wish(4, 'move', 'y', { before: 'b' });
+    edit(1, 'add');
+    edit(2, 'move');
+    edit(3, 'move', 'y', { before: 'a' });
+    edit(4, 'move', 'y', { before: 'b' });
     await gateways.advance(10_500);
     setReachable(true);
     await gateways.advance(30_000);
@@ -68,11 +69,11 @@ describe('a wish', () => {
   });
 
   it('of unknown outcome is continued as the same operation, whatever came after it', async () => {
-    const { gateways, wish, setReachable } = scene();
+    const { gateways, edit, setReachable } = scene();
     gateways.reply = () => problem(504, 'STORE_WRITE_TIMEOUT', { 'retry-token': 'r1' });
-    wish(1, 'add');
+    edit(1, 'add');
     await gateways.advance(5_000);
-    wish(2, 'remove');
+    edit(2, 'remove');
     await gateways.advance(5_010);
     setReachable(true);
     const { length } = gateways.sent;
@@ -82,9 +83,9 @@ describe('a wish', () => {
   });
 
   it('that is refused says why', async () => {
-    const { gateways, ends, wish } = scene();
+    const { gateways, ends, edit } = scene();
     gateways.reply = () => problem(409, 'LIST_FULL');
-    wish(1, 'add');
+    edit(1, 'add');
     await gateways.advance(10);
     expect(ends).toEqual(['1 refused: LIST_FULL: because']);
   });
