@@ -1,4 +1,4 @@
-/** Measures how long a backup of a whole cluster and its restore take, and how slow adds are meanwhile. */
+/** Measures how long it takes to back up and restore a cluster, and how a backup affects the latency of adds. */
 import { spawn } from 'node:child_process';
 import { readdirSync, rmSync, statSync } from 'node:fs';
 import path from 'node:path';
@@ -12,7 +12,7 @@ import { type Finding, median } from './report.js';
 import { timedStart } from './start-time.js';
 import { add, SHORT_LIST, startTriptych, type TriptychServer } from './targets.js';
 
-/** With more adds the machine is measured, not the backup. */
+/** A higher rate would saturate the machine and hide the effect of the backup. */
 const SHARE_OF_PEAK = 1 / 2;
 const BACKUP_MAX_SECONDS = 600;
 const UP_TO_DATE_WITHIN_MS = 120_000;
@@ -66,18 +66,18 @@ export async function backupCost(bench: Bench): Promise<Finding> {
     name: 'Backup and restore',
     how: [
       `A cluster of ${zones} zones with ${nodesPerZone} store nodes each holds ${favorites.toLocaleString('en')} favorites, and receives ${perSecond} adds per second.`,
-      `${rounds} first backups, which copy everything, and as many periods without one, by turns. The load generator runs on the same cores.`,
-      `Failed adds during a backup: ${failed(during)}. Without one: ${failed(quiet)}.`,
-      'A restore counts from `npm start -- --restore` until "ready".',
+      `The benchmark alternates ${rounds} full backups with equally many periods without a backup.`,
+      `Failed adds during a backup: ${failed(during)}. Failed adds without a backup: ${failed(quiet)}.`,
+      'The restore time runs from starting a cluster from the backup until it prints "ready".',
     ].join('\n'),
-    goals: [{ what: 'p99 of adds during a backup, relative to before', value: median(ratios), atMost: 1.2, unit: '' }],
+    goals: [{ what: 'p99 of adds during a backup, relative to no backup', value: median(ratios), atMost: 1.2, unit: '' }],
     table: [
-      ['what', 'figure'],
-      ['first backup, s', median(fullSeconds)],
-      ['its size, MB', bytes / 1e6],
-      ['backup of what was written since, s', laterSeconds],
+      ['measurement', 'result'],
+      ['full backup, s', median(fullSeconds)],
+      ['size of the full backup, MB', bytes / 1e6],
+      ['incremental backup, s', laterSeconds],
       ['restore, s', restoreSeconds],
-      ['p99 of adds during a first backup, ms', median(during.map(p99))],
+      ['p99 of adds during a full backup, ms', median(during.map(p99))],
       ['p99 of adds without a backup, ms', median(quiet.map(p99))],
     ],
   };
@@ -94,7 +94,9 @@ interface StoreState {
   };
 }
 
-/** The load that went before may have been more than the machine can do. Until all replicas are up to date again, a backup is refused. */
+/**
+ * Waits for all replicas to catch up. The preceding load may have left some behind, and a backup is rejected until they recover.
+ */
 const upToDate = ({ cluster }: TriptychServer): Promise<void> =>
   untilNone('store nodes are not up to date', UP_TO_DATE_WITHIN_MS, async () => {
     const states = await askStores<StoreState>(cluster, 'state');
@@ -103,7 +105,7 @@ const upToDate = ({ cluster }: TriptychServer): Promise<void> =>
     ).length;
   });
 
-/** As a user does it: in a process of its own. Returns how long it took, s. */
+/** Runs `triptych backup` in a separate process, and returns its duration in seconds. */
 async function backUp(programs: string, { cluster }: TriptychServer, to: string): Promise<number> {
   const beganMs = performance.now();
   const child = spawn(
@@ -113,7 +115,7 @@ async function backUp(programs: string, { cluster }: TriptychServer, to: string)
   );
   endWithBench(child);
   await ended(child, () => {});
-  if (child.exitCode !== 0) throw new Error(`the backup ended with ${child.exitCode ?? child.signalCode}`);
+  if (child.exitCode !== 0) throw new Error(`the backup exited with ${child.exitCode ?? child.signalCode}`);
   return (performance.now() - beganMs) / 1_000;
 }
 

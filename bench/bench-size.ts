@@ -1,33 +1,38 @@
-/** The sizes of the bench: the full one, and a small one with which `npm test` runs every part. */
+/** The parameters of the benchmark. Each has a value for a full run, and one for the `--small` run that the tests use. */
 import { parseArgs } from 'node:util';
 
 const SIZES = {
   seconds: [4, 0.3],
   rounds: [5, 1],
   /**
-   * Warm-up of each server over all its loads, s. Nine processes that share a load need most of a minute to compile their code, and
-   * cost a fifth more until then; in production that happens once in months.
+   * Warm-up time per server, across all its workloads. Nine processes that share a load need almost a minute to compile their
+   * code, and use a fifth more CPU until then. In production, this happens only after a restart.
    */
   warmSeconds: [60, 0.3],
-  /** Load before each measurement that does not count, s: at first the processor's caches still hold the previous server's data. */
+  /** Unmeasured load before each measurement, which flushes the previous server's data from the CPU caches. */
   settleSeconds: [3, 0],
   inFlight: [64, 8],
-  /** Number of lists that are read, and of those that are added to. */
+  /** The number of lists that are read, and also the number that are added to. */
   users: [500, 20],
   nodesPerZone: [2, 1],
-  /** Zones of clusters that are started for a single part; the shared cluster has three. */
+  /** Zones in a cluster that is started for a single part. The shared cluster always has three. */
   ownZones: [3, 1],
-  /** How long a replica is down, s, and the rate of adds. */
+  /** How long a replica is down. */
   awaySeconds: [60, 1],
   addsPerSecond: [500, 50],
-  /** Requests a second of all users but the noisy one: a tenth of the peak of two cores, which busy ones can still serve. */
+  /**
+   * The combined rate of all users except the noisy one. It is a tenth of the peak on two cores, so that a busy machine can still
+   * serve it.
+   */
   othersPerSecond: [100, 20],
   starts: [3, 1],
   favorites: [1_000_000, 2_000],
-  /** Users of the two clusters that are compared, with one favorite each. */
+  /** The number of users in the two clusters that are compared. Each user has one favorite. */
   fewUsers: [1_000, 20],
   manyUsers: [1_000_000, 200],
-  /** Wait before memory is measured, s: a process starts to return memory after five idle minutes, and takes half a minute for it. */
+  /**
+   * The wait before memory is measured. A process starts to release memory after five idle minutes, which takes half a minute.
+   */
   idleSeconds: [360, 0],
 } as const;
 type SizeName = keyof typeof SIZES;
@@ -55,11 +60,11 @@ export function benchOptions(args: readonly string[]): BenchOptions {
   const { values } = parseArgs({ args: [...args], options: { only: text, json: text, write: flag, small: flag, ...named } });
   const besideWrite = Object.keys(values).find((name) => !['write', 'json', 'only'].includes(name));
   if (values.write === true && besideWrite !== undefined)
-    throw new Error(`--write needs parts at full size: omit --${besideWrite}`);
+    throw new Error(`--write requires a full-size run: omit --${besideWrite}`);
   const only = values.only?.split(',') ?? null;
-  // Its figures need others of the same run beside them.
+  // The ratios of `load` are meaningful only alongside results from the same run.
   if (values.write === true && only?.includes('load') === true)
-    throw new Error('--write needs all parts to replace the figures of load: omit --only');
+    throw new Error('--write can replace the results of load only in a complete run: omit --only');
   const given = values as Readonly<Record<string, string | undefined>>;
   const size = Object.fromEntries(NAMES.map((name) => [name, SIZES[name][values.small === true ? 1 : 0]])) as Record<
     SizeName,

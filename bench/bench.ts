@@ -1,11 +1,15 @@
-/** What the parts of the bench share: sizes, paths, and a cluster that starts when the first part needs it. */
+/** The state that all parts of the benchmark share: parameters, paths, and a cluster that starts on first use. */
 import type { BenchSize } from './bench-size.js';
 import { fillShort, type Filled, startTriptych, type TriptychServer } from './targets.js';
 
 export class Bench {
   #triptych: Promise<{ server: TriptychServer; filled: Filled }> | null = null;
 
-  /** @param root the repository  @param programs the built programs  @param directory for data of this run */
+  /**
+   * @param root the repository
+   * @param programs the directory of the built programs
+   * @param directory the data directory of this run
+   */
   constructor(
     readonly size: BenchSize,
     readonly root: string,

@@ -1,7 +1,9 @@
 /**
- * The server that the own engine is compared with: favorites in Cassandra behind Fastify, written in the usual way. An add is a single
- * write, so it also changes the date of a film that is there already; to leave it would take a read before each add. The arguments are
- * contact points (`127.0.0.1:9042`). Creates its keyspace, prints its port, and exits when its input closes.
+ * A conventional Fastify and Cassandra implementation of favorites, for comparison with the built-in engine. An add is a single
+ * write, so adding a film again changes its date; preventing that would require a read before each add.
+ *
+ * The arguments are contact points, such as `127.0.0.1:9042`. The program creates its keyspace, prints its port, and exits when
+ * standard input closes.
  */
 import { DATACENTER } from '../libs/local-cluster/src/cassandra/node-settings.js';
 import { Client, types } from 'cassandra-driver';

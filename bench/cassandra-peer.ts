@@ -1,4 +1,4 @@
-/** Compares the cost of a request with Fastify over Cassandra: each with one API process in front of three copies, under the same load, in turns. */
+/** Compares the cost per request with Fastify and Cassandra. Each system has one API process and three replicas. */
 import { lacks } from '../test/support/capability.js';
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
@@ -16,18 +16,18 @@ import {
   throughOneGateway,
 } from './targets.js';
 
-/** The just-in-time compiler of Java needs some 200,000 requests, five times as long as that of Node. */
+/** Java's JIT compiler needs about 200,000 requests to warm up, which takes five times as long as for Node. */
 const JAVA_WARMS_LONGER = 5;
-/** Syncs writes together before they are acknowledged. With the default, those of the last 10 s can be lost. */
+/** Syncs writes in groups before acknowledging them. The default mode can lose the last 10 s of writes. */
 const SYNCED_BY_GROUP = { commitlog_sync: 'group', commitlog_sync_period: undefined, commitlog_sync_group_window: '10ms' };
 
-/** @returns null without Java 17 or Maven */
+/** Returns null if Java 17 or Maven is not installed. */
 export async function cassandraPeer({ programs, directory, log, size }: Bench): Promise<Finding | null> {
   const { seconds, settleSeconds, rounds, warmSeconds, inFlight, ownZones: copies, users } = size;
-  // Fetches Cassandra when it is loaded.
+  // Importing this module downloads Cassandra.
   const { NO_CASSANDRA, runCassandra } = await import('../test/support/cassandra.js');
   if (lacks('cassandra', NO_CASSANDRA)) return null;
-  log(`starting ${copies} nodes of Cassandra`);
+  log(`starting ${copies} Cassandra nodes`);
   const cassandra = await runCassandra({ nodeCount: copies, isLean: copies === 1, settings: SYNCED_BY_GROUP });
   const servers: Server[] = [];
   try {
@@ -41,7 +41,7 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
     const loads: Omit<Load, 'name'>[] = [];
     for (const server of servers)
       loads.push({ server, next: halfAndHalf(add(server, users), list(server, users, await fillShort(server, users))) });
-    // Triptych last: while Java warms up, it would be idle for long enough to drop its compiled code.
+    // Warm up Triptych last, or it would be idle long enough to discard its compiled code.
     for (const [index, { server, next }] of [...loads.entries()].reverse()) {
       log(`warming up: ${server.name}`);
       await measureLoad({ server, next }, inFlight, warmSeconds * (index === 0 ? 1 : JAVA_WARMS_LONGER));
@@ -59,11 +59,11 @@ export async function cassandraPeer({ programs, directory, log, size }: Bench): 
     const ofAll = (all: readonly Measurement[], figure: 'cpuUsPerRequest' | 'requestsPerSecond' | 'p99Ms'): number =>
       median(all.map((one) => one[figure]));
     return {
-      name: 'Beside Cassandra',
+      name: 'Comparison with Cassandra',
       how: [
-        `One API process in front of ${copies} copies, each in a process of its own. Fastify asks Cassandra 5 with its driver at LOCAL_QUORUM, and Cassandra`,
-        `syncs its log before it acknowledges (\`commitlog_sync: group\`). Half of the requests add a film, half read a list of 20, for ${users} users;`,
-        `${inFlight} in flight, ${rounds} rounds of ${seconds} s in turn.`,
+        `Each system has one API process and ${copies} replica processes. Fastify queries Cassandra 5 through its driver at LOCAL_QUORUM,`,
+        'and Cassandra syncs its log before it acknowledges a write (`commitlog_sync: group`).',
+        `The mixed workload runs for ${users} users with lists of 20, and ${inFlight} requests in flight, in ${rounds} interleaved rounds of ${seconds} s.`,
       ].join('\n'),
       goals: [
         {

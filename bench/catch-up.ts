@@ -1,4 +1,4 @@
-/** Measures how a replica catches up after an outage: the time until no hint is left for it, and the latency of adds meanwhile. */
+/** Measures how long a replica takes to receive all its hints after an outage, and the latency of adds in the meantime. */
 import type { HeldRow } from '@app/contracts';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 import type { Bench } from './bench.js';
@@ -10,9 +10,9 @@ import { add } from './targets.js';
 
 const REPLICA = 'b1';
 const CAUGHT_UP_WITHIN_MS = 120_000;
-/** Length of the load before the failure and after the return, relative to the outage. */
+/** The duration of the load before and after the outage, as a fraction of the outage. */
 const HEALTHY_SHARE = 1 / 4;
-/** With more adds the machine is measured, not the cluster. */
+/** A higher rate would saturate the machine and hide the effect of the outage. */
 const SHARE_OF_PEAK = 1 / 2;
 const ROWS_COMPARED_MAX = 100;
 
@@ -41,7 +41,7 @@ export async function catchUp(bench: Bench): Promise<Finding> {
     cluster.start(REPLICA).finally(() => (returnedMs = performance.now())),
   ]);
   const [back, caughtUpMs] = await Promise.all([load(`${REPLICA} back`, awaySeconds * HEALTHY_SHARE), untilNoHints(cluster)]);
-  // The last adds were acknowledged by two of three replicas, and may still be on their way to the third.
+  // The last adds were acknowledged by two replicas, and may not have reached the third yet.
   await untilNone('rows still differ', CAUGHT_UP_WITHIN_MS, () => rowsDiffering(cluster, users));
 
   const ms = ({ latencies }: OpenLoopResult, percentile: number): number => latencies.getValueAtPercentile(percentile) / 1_000;
@@ -54,13 +54,13 @@ export async function catchUp(bench: Bench): Promise<Finding> {
     ms(result, 99.9),
   ];
   const stores = cluster.plan.processes.filter(({ role }) => role === 'store').length;
-  const bounded = perSecond < wanted ? `, half of the peak of ${peakPerSecond.toFixed(0)}` : '';
+  const bounded = perSecond < wanted ? ` (half the peak of ${peakPerSecond.toFixed(0)})` : '';
   return {
     name: 'Catching up',
     how: [
-      `${REPLICA}, one of ${stores} store nodes, is killed and restarted after ${awaySeconds} s at ${perSecond} adds per second${bounded}.`,
-      `It takes ${((returnedMs! - beganMs) / 1_000).toFixed(1)} s to start on the same cores; its return counts from when it listens.`,
-      `${hints.toLocaleString('en')} hints waited for it. It has caught up when no hint is left and the compared rows are equal.`,
+      `Node ${REPLICA}, one of ${stores} store nodes, is killed and then restarted after ${awaySeconds} s, under ${perSecond} adds per second${bounded}.`,
+      `It takes ${((returnedMs! - beganMs) / 1_000).toFixed(1)} s to start, and ${hints.toLocaleString('en')} hints are waiting for it.`,
+      'The catch-up time runs from when the node listens until no hints are left. The benchmark then checks that sampled rows match on all replicas.',
     ].join('\n'),
     goals: [
       {
@@ -70,7 +70,7 @@ export async function catchUp(bench: Bench): Promise<Finding> {
         unit: 's',
       },
       {
-        what: 'p99 of adds once a replica is back, relative to before',
+        what: 'p99 of adds after a replica returns, relative to before the outage',
         value: ms(back, 99) / ms(healthy, 99),
         atMost: 1.5,
         unit: '',
@@ -95,13 +95,13 @@ async function hintsWaiting(cluster: ClusterHandle): Promise<number> {
   return states.reduce((sum, { store }) => sum + (store.hints.targets[REPLICA]?.waitingCount ?? 0), 0);
 }
 
-/** @returns the monotonic time when no hint was left, ms */
+/** Returns the monotonic time in ms at which no hints were left. */
 async function untilNoHints(cluster: ClusterHandle): Promise<number> {
   await untilNone('hints are left', CAUGHT_UP_WITHIN_MS, () => hintsWaiting(cluster));
   return performance.now();
 }
 
-/** The number of lists whose replicas differ. A replica without a copy has none of the row's films. */
+/** Counts the lists whose replicas differ. A missing copy counts as a difference. */
 async function rowsDiffering(cluster: ClusterHandle, users: number): Promise<number> {
   let differing = 0;
   for (let user = 0; user < Math.min(users, ROWS_COMPARED_MAX); user++) {

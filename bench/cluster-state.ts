@@ -1,10 +1,10 @@
-/** Asks the processes of a cluster at their admin ports, and waits for what they answer. */
+/** Queries and polls the admin API of a cluster's processes. */
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { adminCall } from '../libs/cluster-admin/src/admin-call.js';
 import type { ClusterHandle } from '../libs/local-cluster/src/local-cluster.js';
 
-/** Reading a process's state blocks it: shorter intervals would affect the figures. */
+/** Reading its state blocks a process, so polling more often would affect the measurements. */
 const LOOK_EVERY_MS = 500;
 
 type ClusterProcess = ClusterHandle['processes'][number];
@@ -23,7 +23,10 @@ export function askStores<T>(cluster: ClusterHandle, what: string): Promise<T[]>
   return Promise.all(stores.map((store) => ask<T>(cluster, store, what)));
 }
 
-/** Counts until nothing is left. @param what is counted, for the error when some are left after `withinMs` */
+/**
+ * Polls `count` until it returns zero.
+ * @param what describes the counted things in the timeout error
+ */
 export async function untilNone(what: string, withinMs: number, count: () => Promise<number>): Promise<void> {
   const deadlineMs = performance.now() + withinMs;
   for (let left = await count(); left > 0; left = await count()) {

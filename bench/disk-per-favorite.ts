@@ -1,4 +1,4 @@
-/** Measures the disk space of a favorite in one replica: all blocks of its directory after a checkpoint. */
+/** Measures the disk space per favorite in one replica, counting all blocks in its directory after a checkpoint. */
 import { readdirSync, statSync } from 'node:fs';
 import path from 'node:path';
 import type { Bench } from './bench.js';
@@ -39,23 +39,22 @@ export async function diskPerFavorite({ directory: parent, programs, log, size }
   return {
     name: 'Disk space',
     how: [
-      `One replica with ${favorites.toLocaleString('en')} favorites in lists of ${SHORT_LIST}: random films of 100,000, added days apart,`,
-      `each with its zone and device (${VALUE.length} bytes). They are written without requests, through the node's row store and engine.`,
-      'A checkpoint holds every record once, compressed.',
-      'The directory holds the live table, the last two checkpoints, and the log since the older one.',
+      `One replica holds ${favorites.toLocaleString('en')} favorites in lists of ${SHORT_LIST}, written directly through its row store and engine.`,
+      `The films are chosen at random from 100,000 and added days apart. Each favorite records its zone and device (${VALUE.length} bytes).`,
+      'The data directory contains the live table, the last two checkpoints, and the log since the older checkpoint.',
     ].join('\n'),
     goals: [
       {
-        what: 'disk per favorite: each record once, compressed, headers and order included',
+        what: 'disk per favorite in one compressed checkpoint, including headers and order',
         value: each(recordBytes),
         atMost: 250,
         unit: 'bytes',
       },
-      { what: 'disk per favorite: the whole directory of a replica', value: each(all), atMost: 250, unit: 'bytes' },
+      { what: 'disk per favorite in the whole data directory of a replica', value: each(all), atMost: 250, unit: 'bytes' },
     ],
     table: [
       ['part', 'bytes per favorite'],
-      ['every record once, compressed (the newest checkpoint)', each(recordBytes)],
+      ['newest checkpoint alone (every record, compressed)', each(recordBytes)],
       ...Object.entries(bytes).map(([kind, total]) => [kind, each(total)]),
       ['total', each(all)],
     ],

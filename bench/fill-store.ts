@@ -1,7 +1,7 @@
 /**
- * Fills the data directory of a store node that is not running. It uses the production row store and engine, with the deltas that
- * adds would make, one batch per list. The result is the same as after adds, at a tenth of the cost. Progress goes to standard error;
- * the output is the number of favorites that the node now holds.
+ * Fills the data directory of a stopped store node. It applies the deltas that adds would produce through the production row
+ * store and engine, in one batch per list. This gives the same result as real adds at a tenth of the cost. The program reports
+ * progress on standard error, and prints the number of favorites that it wrote.
  *
  *     node fill-store.js '{"directory": ..., "clusterId": ..., "nodeId": "a1", "users": 1000, "films": 20, "lists": "any", "ring": null}'
  */
@@ -18,12 +18,12 @@ export interface StoreFilling {
   readonly directory: string;
   readonly clusterId: string;
   readonly nodeId: string;
-  /** Number of users, from user-0. Only lists of which the node is a replica are written. */
+  /** The number of users, starting at user-0. Only the lists that this node replicates are written. */
   readonly users: number;
   readonly films: number;
-  /** `same`: the same films at the same times in every list, which compresses better than real lists. `any`: random ones. */
+  /** `same` gives every list identical films and times, which compresses better than real lists. `any` chooses them at random. */
   readonly lists: 'same' | 'any';
-  /** The ring that decides which rows belong to this node; null for all. */
+  /** The ring that determines this node's rows. Null writes all rows. */
   readonly ring: { readonly members: readonly RingMember[]; readonly replicationFactor: number } | null;
 }
 
@@ -37,7 +37,7 @@ const REPORT_EVERY_MS = 10_000;
 
 const { directory, clusterId, nodeId, users, films, lists, ring } = JSON.parse(process.argv[2]!) as StoreFilling;
 const { engine } = openLmdbEngine({ directory, clusterId, nodeId, clock: systemClock });
-// The same key as in the service.
+// The hash key must match the one that the store node uses.
 const rows = new RowStore(
   engine,
   new RowHasher(sipHash128(new Uint8Array(16), Buffer.from(clusterId))),
@@ -50,7 +50,7 @@ const tokens =
     : new TokenRing(initialMembership(ring.members, ring.replicationFactor, 'nothing').members, ring.replicationFactor);
 
 const isHere = (user: string): boolean => tokens === null || tokens.isReplica(nodeIdOf(nodeId), tokenOf('favorites', user));
-/** The same at each replica. */
+/** Returns a user's deltas, which are identical on every replica. */
 const listed = (number: number): Delta[] =>
   lists === 'any' ? anyFilms(new SeededRandom(number + 1), films) : new Films().many(films);
 const written = (number: number): Promise<void> =>
@@ -84,7 +84,7 @@ async function fill(from: number, to: number): Promise<void> {
   await Promise.all(waiting);
 }
 
-/** Waits for a checkpoint that holds everything written so far; one that is already under way may not. */
+/** Waits for a checkpoint that contains all writes so far. A checkpoint that is already in progress may miss some. */
 async function checkpointTaken(): Promise<void> {
   const lsn = engine.durableLsn;
   const { checkpointFailures } = engine.stats();

@@ -1,4 +1,4 @@
-/** Fills data directories without requests (fill-store.ts), as many at a time as there are cores. */
+/** Fills data directories directly with fill-store.ts, using one process per core. */
 import { execFile } from 'node:child_process';
 import { availableParallelism } from 'node:os';
 import path from 'node:path';
@@ -18,7 +18,10 @@ export async function fillStore({ programs, log }: Pick<Bench, 'programs' | 'log
   return (JSON.parse((await filled).stdout) as StoreFilled).favorites;
 }
 
-/** Gives every user a list at all its replicas. Takes the checkpoints that the store nodes would otherwise take while measured. @param lists as in StoreFilling */
+/**
+ * Writes a list for every user to all its replicas. Also takes checkpoints, so that the nodes do not take them during a
+ * measurement.
+ */
 export async function fillCluster(
   bench: Bench,
   { name: server, cluster }: TriptychServer,

@@ -1,6 +1,7 @@
 /**
- * Measures latency at half of the peak load, where a cluster is meant to run. A closed loop finds the peak; open loops send half as many
- * requests. The same load also goes to processes that only exchange messages, to show what the machine itself causes.
+ * Measures latency at half of peak throughput, the intended operating point. A closed loop finds the peak, and open loops then
+ * send half that rate. The same load is sent to processes that only exchange messages, to show how much latency the machine
+ * itself causes.
  */
 import type { LoopDelay } from '@app/admin-api';
 import type { Bench } from './bench.js';
@@ -59,11 +60,9 @@ export async function halfPeak(bench: Bench): Promise<Finding> {
   return {
     name: 'Latency at half of peak',
     how: [
-      `Half of the requests add a film, half read a list of 20. The peak is ${peak.toFixed(0)} requests per second,`,
-      `the median of ${peaks.length} closed loops of ${seconds} s with ${inFlight} in flight.`,
-      `The figures are medians of ${found.length} open loops of ${seconds * LONGER} s at half of that rate.`,
-      'Latency counts from when a request was due.',
-      `The load generator runs on the same cores. Failed requests: ${failuresText(found.flatMap(({ failures }) => failures))}.`,
+      `With lists of 20, the mixed workload peaks at ${peak.toFixed(0)} requests per second (the median of ${peaks.length} closed loops of ${seconds} s with ${inFlight} requests in flight).`,
+      `The table shows the medians of ${found.length} open loops of ${seconds * LONGER} s at half that rate.`,
+      `Failed requests: ${failuresText(found.flatMap(({ failures }) => failures))}.`,
     ].join('\n'),
     goals: [
       { what: 'p99 latency at half of peak', value: medianOf(({ p99 }) => p99), atMost: 15, unit: 'ms' },
@@ -76,7 +75,7 @@ export async function halfPeak(bench: Bench): Promise<Finding> {
       },
     ],
     table: [
-      ['what', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms'],
+      ['measurement', 'p50 ms', 'p99 ms', 'p99.9 ms', 'max ms'],
       ['requests', medianOf(({ p50 }) => p50), medianOf(({ p99 }) => p99), medianOf(({ p999 }) => p999), ''],
       ['messages and syncs only', ofAlone(({ p50 }) => p50), ofAlone(({ p99 }) => p99), ofAlone(({ p999 }) => p999), ''],
       ...processes.map(({ name, p99, most }) => [`event loop delay of ${name}`, '', p99, '', most]),
@@ -91,7 +90,7 @@ interface Latency {
   readonly failures: readonly string[];
 }
 
-/** Event loop delays since the last call, by process, without the round robin. */
+/** Returns each process's event loop delay since the last call, excluding the round robin. */
 async function loopDelays({ cluster }: TriptychServer): Promise<Record<string, LoopDelay>> {
   const asked = cluster.processes.filter(({ adminPort }) => adminPort !== null);
   const answers = await Promise.all(

@@ -1,4 +1,4 @@
-/** The baseline: a bare Fastify server that says hello. Prints its port, and exits when its input closes. */
+/** The baseline: a minimal Fastify server. It prints its port, and exits when standard input closes. */
 import fastify from 'fastify';
 
 const server = fastify();

@@ -1,4 +1,7 @@
-/** A closed-loop load over HTTP, for the cost per request and the peak rate. Its latencies are those of a saturated server. */
+/**
+ * A closed-loop HTTP load generator, for measuring cost per request and peak throughput. Its latencies reflect a saturated
+ * server.
+ */
 import { Agent, request as httpRequest, type IncomingHttpHeaders } from 'node:http';
 import { build, type Histogram } from 'hdr-histogram-js';
 
@@ -10,10 +13,10 @@ export interface LoadRequest {
 
 export interface LoadResult {
   readonly requests: number;
-  /** The reason for each failed request: status and code of the answer, or the error of the connection. */
+  /** The reason for each failure: the response's status and error code, or the connection error. */
   readonly failures: readonly string[];
   readonly seconds: number;
-  /** From sending a request to the end of its answer, microseconds. */
+  /** The time from sending a request to the end of its response, in microseconds. */
   readonly latencies: Histogram;
 }
 
@@ -43,7 +46,9 @@ export async function runLoad({ inFlight, seconds, next }: LoadOptions): Promise
   return { requests, failures, seconds: (performance.now() - beganMs) / 1_000, latencies };
 }
 
-/** Runs `task` with the numbers 0, 1, 2 ... while `goesOn`, at most `inFlight` at a time. Stops at the first failure. */
+/**
+ * Runs `task` for 0, 1, 2, ... while `goesOn` returns true, with at most `inFlight` running at once. Stops at the first failure.
+ */
 export async function inParallel(
   inFlight: number,
   goesOn: (index: number) => boolean,
@@ -70,7 +75,7 @@ export interface LoadAnswer {
   readonly headers: IncomingHttpHeaders;
 }
 
-/** Sends a request and reads the whole answer. Never rejects: a lost connection counts as a failure. */
+/** Sends a request and reads the whole response. Never rejects: a lost connection is returned as a failure. */
 export function send(agent: Agent, { url, method, headers = {} }: LoadRequest): Promise<LoadAnswer> {
   return new Promise((resolve) => {
     const lost = ({ message }: Error): void => resolve({ failure: message, headers: {} });
@@ -88,7 +93,7 @@ export function send(agent: Agent, { url, method, headers = {} }: LoadRequest): 
   });
 }
 
-/** The code of a problem document, or the start of any other body. */
+/** Returns the code of a problem document, or the start of any other body. */
 const codeOf = (body: string): string => /"code":"(\w+)"/.exec(body)?.[1] ?? body.slice(0, 80);
 
 export function failuresText(failures: readonly string[]): string {

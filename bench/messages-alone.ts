@@ -1,9 +1,9 @@
 /**
- * Measures the least that requests like Triptych's can cost on Node: the same number of processes exchange the same messages and sync
- * the same logs, and do nothing else. No data is kept or checked, and the answers are made up.
+ * A lower bound for the cost of Triptych's requests on Node. The same number of processes exchange the same messages and sync the
+ * same logs, but store and validate nothing, and return canned responses.
  *
- * Arguments: `stores` or `gateways`; the numbers of the zone, of the node in it and of nodes per zone; the first port of the store
- * nodes, which are numbered zone by zone; the directory for logs. Prints its port, and exits when its input closes.
+ * Arguments: `stores` or `gateways`, the zone index, the node index, the number of nodes per zone, the first store port (ports
+ * are assigned zone by zone), and the log directory. The program prints its port, and exits when standard input closes.
  */
 import { constants, open, write } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
@@ -12,10 +12,10 @@ import fastify from 'fastify';
 
 const HOST = '127.0.0.1';
 const ZONES = 3;
-/** Length of the payload, number of the request, kind of message. */
+/** The header contains the payload length, the request id and the message kind. */
 const HEAD_BYTES = 9;
 const ANSWER = 255;
-/** Bytes of each request and its answer, about the same as on Triptych's wire. */
+/** The size in bytes of each request and response, approximately as in Triptych's protocol. */
 const MESSAGES = [
   { name: 'LIST', asks: 90, answers: 1_400 },
   { name: 'PREPARE', asks: 120, answers: 150 },
@@ -34,7 +34,7 @@ const [role, ...rest] = process.argv.slice(2);
 const [zone, node, nodesPerZone, firstPort] = rest.slice(0, 4).map(Number) as [number, number, number, number];
 const portOf = (inZone: number, ofNode: number): number => firstPort + (inZone % ZONES) * nodesPerZone + ofNode;
 
-/** Sends all messages of one turn of the event loop together. */
+/** Batches the messages of one event loop iteration into a single write. */
 function sender(socket: Socket): (id: number, kind: number, bytes: number) => void {
   let frames: Buffer[] = [];
   const flush = (): void => {
@@ -110,7 +110,7 @@ function openLog(file: string): (done: Done) => void {
   };
 }
 
-/** Prints its port when it listens. Connects to the store nodes of other zones on first use. */
+/** Prints its port once it is listening. Connects to the store nodes of other zones on first use. */
 function serveStore(directory: string): void {
   const append = openLog(path.join(directory, `log-${zone}-${node}`));
   const replicas = new Map<number, Ask>();

@@ -1,6 +1,7 @@
 /**
- * The load of one noisy user, in a process of its own, so that it does not delay those who measure. It follows a `NoisyPlan`
- * from the parent, reports `refused` once every gateway refuses, and answers `end` with a `NoisyResult`. Then it can get another plan.
+ * Generates the noisy user's load in a separate process, so that it does not delay the measuring process. It receives a
+ * `NoisyPlan` from its parent, sends `refused` once all gateways are rejecting its requests, and replies to `end` with a
+ * `NoisyResult`. It then accepts another plan.
  */
 import { Agent } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -14,15 +15,15 @@ export interface NoisyPlan {
 
 export interface NoisyResult {
   readonly served: number;
-  /** For each refused request its status, and the code of the gateways' refusals. */
+  /** The status of each rejected request, with the error code if a gateway rejected it. */
   readonly refused: readonly string[];
 }
 
 const FILMS = 100;
 const TURN_MS = 10;
-/** So many refusals show that every gateway refuses. */
+/** After this many rejections, every gateway is assumed to be rejecting. */
 const REFUSED_FIRST = 50;
-/** Whoever answers too slowly for the rate is not asked more than this at a time. */
+/** Limits concurrency if the server is too slow for the requested rate. */
 const IN_FLIGHT_MAX = 200;
 
 async function load({ urls, headers, perSecond }: NoisyPlan, goesOn: () => boolean, isRefused: () => void): Promise<NoisyResult> {

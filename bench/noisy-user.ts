@@ -1,7 +1,7 @@
 /**
- * Measures whether a user who asks far more than its limit slows the others. Two figures: what a refusal costs the cluster, and the others'
- * latency. The noisy client needs CPU time on the same cores, as it would not in production, so a third of the turns sends its requests to a
- * bare server: what is slower than that is the cluster's doing.
+ * Measures whether a user who far exceeds the rate limit slows down other users, and what a rejection costs. Unlike in
+ * production, the noisy client competes for the same cores. A third of the rounds therefore send its requests to a bare server as
+ * a control, and only the additional slowdown is attributed to the cluster.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -17,15 +17,17 @@ import { measureLoad } from './side-by-side.js';
 import { startHello, startTriptych, type Server } from './targets.js';
 import { halfAndHalfOf } from './users.js';
 
-/** Requests a second of each user at each gateway. Below the default, so that what is served to the noisy user hardly counts. */
+/**
+ * Requests per second per user and gateway. This is below the default, so that the noisy user's accepted requests are negligible.
+ */
 const USER_LIMIT = 2;
 const TIMES_LIMIT = 50;
-/** Each round is one turn of all. Short ones, and many, because the speed of a machine drifts. */
+/** Multiplies the number of rounds. Many short rounds cancel out drift in the machine's speed. */
 const TURNS = 4;
 
 interface Turns {
   readonly what: string;
-  /** Whom the noisy user asks. */
+  /** The server that receives the noisy user's requests. */
   readonly target: Server | null;
   readonly latencies: Histogram;
   requests: number;
@@ -59,7 +61,7 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
     const next = halfAndHalfOf(cluster, users, (user) => headers[user]!);
     const noisyHeaders = await headersOf('noisy');
 
-    // Services have no limit, so a closed loop of theirs is served.
+    // Services are exempt from rate limits, so their closed loop is never rejected.
     const serviceHeaders = { authorization: `Bearer ${await cluster.cluster.tokenFor({ user: 'bench', role: 'service' })}` };
     const served = { server: cluster, next: halfAndHalfOf(cluster, users, () => serviceHeaders) };
     const refused = {
@@ -78,7 +80,7 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
       servedUs.push((await measureLoad(served, inFlight, turnSeconds)).cpuUsPerRequest);
       refusedUs.push((await measureLoad(refused, inFlight, turnSeconds)).cpuUsPerRequest);
       log(
-        `round ${round + 1} of ${rounds}: served ${servedUs.at(-1)!.toFixed(0)} us, refused ${refusedUs.at(-1)!.toFixed(0)} us`,
+        `round ${round + 1} of ${rounds}: accepted ${servedUs.at(-1)!.toFixed(0)} us, rejected ${refusedUs.at(-1)!.toFixed(0)} us`,
       );
     }
 
@@ -94,10 +96,10 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
       served: 0,
       refused: [],
     });
-    const all = [turnsOf('nobody', null), turnsOf('a bare server', hello), turnsOf('the cluster', cluster)] as const;
+    const all = [turnsOf('none', null), turnsOf('a bare server', hello), turnsOf('the cluster', cluster)] as const;
     for (let round = 0; round < rounds * TURNS; round++) {
       for (let turn = 0; turn < all.length; turn++) {
-        // Each goes first as often as the others.
+        // Rotate the order, so that each target goes first equally often.
         const turns = all[(round + turn) % all.length]!;
         if (turns.target !== null) await noisy.begin({ urls: turns.target.urls, headers: noisyHeaders, perSecond });
         const { requests, latencies, failures } = await runOpenLoop({ perSecond: othersPerSecond, seconds, next });
@@ -110,7 +112,7 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
         turns.refused.push(...result.refused);
       }
       log(
-        `round ${round + 1} of ${rounds * TURNS}: p50 so far ${all.map((turns) => `${msAt(50, turns).toFixed(1)} ms with noise to ${turns.what}`).join(', ')}`,
+        `round ${round + 1} of ${rounds * TURNS}: p50 so far ${all.map((turns) => `${msAt(50, turns).toFixed(1)} ms (noisy user's target: ${turns.what})`).join(', ')}`,
       );
     }
     const [, elsewhere, here] = all;
@@ -119,22 +121,27 @@ export async function noisyUser(bench: Bench): Promise<Finding> {
     return {
       name: 'A noisy user',
       how: [
-        `A refused request costs ${median(refusedUs).toFixed(0)} us of CPU, and one that is served ${median(servedUs).toFixed(0)}: medians of ${rounds} closed loops of ${turnSeconds} s in turn.`,
-        `For the latencies, ${users} users send ${othersPerSecond} requests a second, half of them adds, half lists. One more user sends ${perSecond}, ${TIMES_LIMIT} times its limit:`,
-        `to nobody, to a bare server that refuses them all, and to the cluster, in ${rounds * TURNS} turns of ${seconds} s each. Its client runs on the same cores.`,
-        'Latencies and failures are those of the others. Latency counts from when a request was due.',
+        `A rejected request costs ${median(refusedUs).toFixed(0)} us of CPU, and an accepted request ${median(servedUs).toFixed(0)} us (medians of ${rounds} interleaved closed loops of ${turnSeconds} s).`,
+        `To measure latency, ${users} users send the mixed workload at ${othersPerSecond} requests per second in total. One noisy user sends ${perSecond} per second,`,
+        `${TIMES_LIMIT} times the rate limit, either to the cluster or to a bare server that rejects every request. Each case runs for ${rounds * TURNS} rounds of ${seconds} s.`,
+        'The latencies and failures are those of the other users.',
       ].join('\n'),
       goals: [
-        { what: 'CPU per request refused to a noisy user, relative to one that is served', value: share, atMost: 0.1, unit: '' },
         {
-          what: `median latency of the others while a user asks ${TIMES_LIMIT} times its limit, relative to the same requests to a bare server`,
+          what: 'CPU per request rejected by the rate limit, relative to an accepted request',
+          value: share,
+          atMost: 0.1,
+          unit: '',
+        },
+        {
+          what: `median latency of other users while one user sends ${TIMES_LIMIT} times the rate limit, relative to the bare server case`,
           value: relative(50),
           atMost: 1.2,
           unit: '',
         },
       ],
       table: [
-        ['the noisy user asks', 'p50 ms', 'p99 ms', 'failed', 'its requests: served', 'refused'],
+        ['target of the noisy user', 'p50 ms', 'p99 ms', 'failed', 'noisy requests accepted', 'noisy requests rejected'],
         ...all.map((turns) => [
           turns.what,
           msAt(50, turns),
@@ -160,14 +167,14 @@ function startNoisyLoad(programs: string): {
   const child = fork(path.join(programs, 'bench', 'noisy-load.js'));
   endWithBench(child);
   const lost = new AbortController();
-  child.once('exit', () => lost.abort(new Error('the load of the noisy user has ended')));
+  child.once('exit', () => lost.abort(new Error("the noisy user's load generator has exited")));
   const answerTo = async (message: NoisyPlan | 'end'): Promise<unknown> => {
     const answered = once(child, 'message', { signal: lost.signal });
     child.send(message);
     return ((await answered) as unknown[])[0];
   };
   return {
-    /** Settles once the user is refused. */
+    /** Resolves once the user's requests are being rejected. */
     begin: async (plan) => void (await answerTo(plan)),
     end: async () => (await answerTo('end')) as NoisyResult,
     stop: () => ended(child, () => child.disconnect()),

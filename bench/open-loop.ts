@@ -1,12 +1,12 @@
 /**
- * An open-loop load: requests are sent when they are due, evenly spaced, whether or not earlier ones were answered. Latency counts from
- * then, so it includes waiting behind a stall (Tene, "How NOT to Measure Latency").
+ * An open-loop load generator. It sends requests on a fixed schedule, without waiting for earlier responses. Latency is measured
+ * from the scheduled time, so it includes the wait behind a stall (Tene, "How NOT to Measure Latency").
  */
 import { Agent } from 'node:http';
 import { build } from 'hdr-histogram-js';
 import { type LoadOptions, type LoadResult, send } from './load.js';
 
-/** Requests that a late generator begins in one turn of the event loop. */
+/** The most requests to start in one event loop iteration when the generator is behind schedule. */
 const LATE_AT_ONCE = 16;
 
 export interface OpenLoopOptions extends Omit<LoadOptions, 'inFlight'> {
@@ -15,7 +15,7 @@ export interface OpenLoopOptions extends Omit<LoadOptions, 'inFlight'> {
   readonly goesOn?: () => boolean;
 }
 
-/** Latencies count from when a request was due. */
+/** Latencies are measured from each request's scheduled time. */
 export type OpenLoopResult = Omit<LoadResult, 'seconds'>;
 
 export async function runOpenLoop({ perSecond, seconds, next, goesOn = () => true }: OpenLoopOptions): Promise<OpenLoopResult> {
@@ -29,7 +29,7 @@ export async function runOpenLoop({ perSecond, seconds, next, goesOn = () => tru
     const dueMs = beganMs + (index * 1_000) / perSecond;
     const waitMs = dueMs - performance.now();
     if (waitMs > 0) await new Promise((resolve) => setTimeout(resolve, waitMs));
-    // A generator that is late must still send what it has begun, and read the answers.
+    // Yield even when behind schedule, so that pending requests are sent and responses are read.
     else if (index % LATE_AT_ONCE === 0) await new Promise((resolve) => setImmediate(resolve));
     answers.push(
       send(agent, next(index)).then(({ failure }) => {

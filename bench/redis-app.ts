@@ -1,7 +1,8 @@
 /**
- * The server that Triptych is compared with: favorites in Redis behind Fastify, written in the usual way. `WAIT 1` makes sure that a
- * replica has each add; it blocks its connection, so writes use a pool. The argument is the port of the Redis master. Prints its own port,
- * and exits when its input closes.
+ * A conventional Fastify and Redis implementation of favorites, for comparison with Triptych. `WAIT 1` ensures that each add
+ * reaches a replica. It blocks its connection, so writes use a pool.
+ *
+ * The argument is the port of the Redis primary. The program prints its own port, and exits when standard input closes.
  */
 import fastify from 'fastify';
 import { Redis } from 'ioredis';

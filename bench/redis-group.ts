@@ -1,4 +1,4 @@
-/** One Redis master and two replicas with append-only files: Debian's redis-server on free loopback ports. */
+/** Runs one Redis primary and two replicas with append-only files, using Debian's redis-server on free loopback ports. */
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import path from 'node:path';
@@ -16,12 +16,12 @@ export interface RedisGroup {
   stop(): Promise<void>;
 }
 
-/** Why Redis cannot run here; null when it can. */
+/** Returns why Redis cannot run here, or null if it can. */
 export function whyNoRedis(): string | null {
   return spawnSync('redis-server', ['--version']).status === 0 ? null : 'redis-server is not installed';
 }
 
-/** @param appendFsync for all three: `always` syncs before each answer, `everysec` once per second */
+/** @param appendFsync applies to all three servers: `always` syncs before each response, and `everysec` once per second */
 export async function startRedisGroup(directory: string, appendFsync: 'always' | 'everysec'): Promise<RedisGroup> {
   const first = await freePortBlock(HOST, 3);
   const servers = [0, 1, 2].map((index) =>
@@ -56,7 +56,7 @@ function start(directory: string, port: number, appendFsync: string, master: num
     appendFsync,
   ];
   const replica = master === null ? [] : ['--replicaof', `${HOST} ${master}`];
-  // No time is lost in gathering replicas for a first snapshot; nothing else differs from Debian's defaults.
+  // Start the first snapshot without waiting for more replicas. All other settings are Debian's defaults.
   const server = spawn('redis-server', [...settings, ...replica, '--repl-diskless-sync-delay', '0'], { stdio: 'ignore' });
   endWithBench(server);
   return server;
@@ -71,7 +71,7 @@ async function untilReplicated(port: number): Promise<void> {
       const said = await Promise.race([client.info('replication'), delay(READY_WITHIN_MS, '')]);
       if (said.match(/state=online/g)?.length === 2) return;
       if (performance.now() > deadlineMs)
-        throw new Error(`two replicas did not follow the Redis master within ${READY_WITHIN_MS / 1_000} s`);
+        throw new Error(`the Redis replicas did not connect within ${READY_WITHIN_MS / 1_000} s`);
       await delay(50);
     }
   } finally {

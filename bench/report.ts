@@ -1,15 +1,15 @@
-/** The results of a bench run, as JSON and as the sections of docs/PERFORMANCE.md. */
+/** The results of a benchmark run, as JSON and as the sections of docs/reference/benchmarks.md. */
 import { failuresText } from './load.js';
 
 export interface Measurement {
   readonly cpuUsPerRequest: number;
-  /** The same by role: gateways, stores, server, redis. */
+  /** CPU per request by role: gateways, stores, server or redis. */
   readonly cpuUsByRole: Readonly<Record<string, number>>;
   readonly requestsPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
   readonly p999Ms: number;
-  /** All traffic over loopback, including the requests and answers of the load. */
+  /** All loopback traffic, including the load generator's requests and responses. */
   readonly bytesOnWirePerRequest: number;
   readonly requests: number;
   readonly failures: readonly string[];
@@ -24,7 +24,7 @@ export interface GoalFigure {
   readonly what: string;
   readonly value: number | null;
   readonly atMost: number;
-  /** '' for a ratio. */
+  /** Empty for a ratio. */
   readonly unit: '' | 'ms' | 's' | 'MB' | 'bytes';
 }
 
@@ -32,7 +32,7 @@ export interface Finding {
   readonly name: string;
   readonly how: string;
   readonly goals: readonly GoalFigure[];
-  /** The detailed figures: a row of headings, then the rows. */
+  /** The detailed results. The first row contains the headings. */
   readonly table: readonly (readonly (string | number)[])[];
 }
 
@@ -44,10 +44,10 @@ export interface BenchReport {
   readonly cpus: number;
   readonly inFlight: number;
   readonly secondsPerRound: number;
-  /** Why servers or parts are missing; empty when none are. */
+  /** The reason for each server or part that was skipped. */
   readonly skipped: readonly string[];
   readonly rows: readonly BenchRow[];
-  /** Private memory after the run, MiB: the largest process of each role, by server. */
+  /** The private memory of the largest process after the run, by server and role. */
   readonly memoryMiB: Readonly<Record<string, Readonly<Record<string, number>>>>;
   readonly goals: readonly GoalFigure[];
   readonly findings: readonly (Finding & { readonly tookSeconds: number })[];
@@ -55,7 +55,7 @@ export interface BenchReport {
 
 export type SideBySide = Pick<BenchReport, 'skipped' | 'rows' | 'memoryMiB'>;
 
-/** An upper limit for the CPU of one row relative to another of the same run. */
+/** An upper limit for the CPU of one row relative to another row of the same run. */
 export interface Goal {
   readonly what: string;
   readonly of: string;
@@ -82,15 +82,15 @@ const spread = (row: BenchRow): string => {
 const failuresOf = (row: BenchRow): string[] => row.rounds.flatMap(({ failures }) => failures);
 const requestsOf = (row: BenchRow): number => row.rounds.reduce((sum, { requests }) => sum + requests, 0);
 
-/** A saturated server may refuse a few requests. With a larger share of failures, the figures describe refusals. */
+/** A saturated server may reject a few requests. Above this fraction, the results would mostly measure rejections. */
 const FAILED_MAX = 0.01;
 
 export const meaningless = (rows: readonly BenchRow[]): string[] =>
   rows
     .filter((row) => failuresOf(row).length > FAILED_MAX * requestsOf(row))
-    .map((row) => `${row.name}: too many failed, of ${requestsOf(row)} requests: ${failuresText(failuresOf(row))}`);
+    .map((row) => `${row.name}: too many of ${requestsOf(row)} requests failed: ${failuresText(failuresOf(row))}`);
 
-/** @param report its first row is the baseline */
+/** Formats the CPU table. The report's first row is the baseline. */
 export function tableOf(report: BenchReport): string {
   const baseline = cpuOf(report.rows[0]!);
   const lines = report.rows.map((row) => {
@@ -106,7 +106,7 @@ export function tableOf(report: BenchReport): string {
     return `| ${cells.join(' | ')} |`;
   });
   return [
-    '| load | CPU us per request: median (min-max) | times hello | requests/s | p50 ms | p99 ms | p99.9 ms | bytes on the wire | failed |',
+    '| workload | CPU us per request: median (min-max) | relative to hello | requests/s | p50 ms | p99 ms | p99.9 ms | bytes on the wire | failed |',
     '|---|---|---|---|---|---|---|---|---|',
     ...lines,
   ].join('\n');
@@ -134,7 +134,7 @@ export function goalTable(goals: readonly GoalFigure[]): string {
         : `${said(unit === '' ? value.toFixed(2) : rounded(value))}${value <= atMost ? '' : ', **missed**'}`;
     return `| ${what} | at most ${said(String(atMost))} | ${measured} |`;
   });
-  return ['| figure | goal | measured |', '|---|---|---|', ...lines].join('\n');
+  return ['| measurement | goal | result |', '|---|---|---|', ...lines].join('\n');
 }
 
 export function findingText({ name, how, table }: Finding): string {
@@ -144,5 +144,5 @@ export function findingText({ name, how, table }: Finding): string {
   return [`### ${name}`, how, '', line(heads), `|${'---|'.repeat(heads.length)}`, ...lines.map(line)].join('\n');
 }
 
-/** Rounds to three significant digits, or to an integer from 100. */
+/** Rounds to three significant digits, or to an integer for values of 100 or more. */
 const rounded = (value: number): string => (Math.abs(value) >= 100 ? value.toFixed(0) : String(Number(value.toPrecision(3))));

@@ -1,15 +1,9 @@
 /**
- * `npm run bench` measures what a request costs and how long users wait. Each part is a file of its own, and starts the servers that
- * it needs.
+ * `npm run bench` measures the cost and latency of requests. Each part has its own file, and starts the servers that it needs.
+ * docs/reference/benchmarks.md describes the options.
  *
- *     npm run bench -- [--only load,half-peak,catch-up,start,disk,users,tls,noisy-user,backup,cassandra]
- *                      [--small] [--seconds 4] [--rounds 5] [--in-flight 64] [--users 500]
- *                      [--away-seconds 60] [--many-users 1000000] ... [--json file] [--write]
- *
- * Linux only. Every size in bench-size.ts is an option. `--write` puts the figures into docs/PERFORMANCE.md, and with `--only` it replaces
- * the figures of these parts alone. It needs full size, and no failed part; a load fails when more than 1% of its requests do. A missed goal
- * is reported, but is no failure. Without redis-server the comparison with Redis is skipped with a message, and without Java 17 or Maven
- * that with Cassandra; they fail instead if TRIPTYCH_REQUIRE names redis or cassandra.
+ * A missing Redis or Cassandra skips that comparison, unless TRIPTYCH_REQUIRE names `redis` or `cassandra`, in which case it
+ * fails.
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
@@ -43,7 +37,7 @@ import { tls } from './tls.js';
 import { users } from './users.js';
 
 const LOAD = 'load';
-/** The parts in order: first those that share a cluster, then those that need the machine for themselves. */
+/** The parts run in order: first those that share a cluster, then those that need the machine to themselves. */
 const SHARED: Readonly<Record<string, (bench: Bench) => Promise<Finding | null>>> = {
   'half-peak': halfPeak,
   'catch-up': catchUp,
@@ -65,13 +59,13 @@ const log = (line: string): void => console.log(line);
 
 /** The file system type that statfs reports for tmpfs. */
 const TMPFS = 0x01021994;
-/** Why syncs would cost nothing here; null when the directory is on a disk. */
+/** Returns an error message if the temporary directory is in memory, where syncs cost nothing. */
 const whyNoSyncs = (): string | null =>
   statfsSync(tmpdir()).type === TMPFS
     ? `${tmpdir()} is in memory, where syncs cost nothing; set TMPDIR to a directory on a disk`
     : null;
 
-/** The options of the command line. Invalid ones print the usage and exit with 2. */
+/** Parses the command line. Prints the usage and exits with code 2 if it is invalid. */
 function optionsOrExit(): BenchOptions {
   const parts = [LOAD, ...Object.keys(SHARED), ...Object.keys(ALONE)];
   const usage = `Usage: npm run bench -- [--only ${parts.join(',')}] [--write] [--json FILE] [--small]\n  ${SIZE_OPTIONS.join(' N  ')} N`;
@@ -89,10 +83,10 @@ function optionsOrExit(): BenchOptions {
 
 async function main(): Promise<void> {
   const { size, isSmall, only, write, json, givenOptions } = optionsOrExit();
-  // A small run only checks that the bench works, so its figures do not matter.
+  // A small run only checks that the benchmark works, so it may use tmpfs.
   const obstacle = whyNoCounters() ?? (isSmall ? null : whyNoSyncs());
   if (obstacle !== null) {
-    console.error(`the bench cannot run here: ${obstacle}`);
+    console.error(`the benchmark cannot run here: ${obstacle}`);
     process.exitCode = 1;
     return;
   }
@@ -106,7 +100,7 @@ async function main(): Promise<void> {
     let loads: SideBySide = { rows: [], skipped: [], memoryMiB: {} };
     const findings: BenchReport['findings'][number][] = [];
     const failed: string[] = [];
-    /** Runs a part; if it fails, the others still run. */
+    /** Runs a part. A failure does not prevent the other parts from running. */
     const attempt = async (name: string, part: () => Promise<void>): Promise<void> => {
       if (!isWanted(name)) return;
       try {
@@ -151,7 +145,7 @@ async function main(): Promise<void> {
       log(['failed:', ...failed].join('\n  '));
       process.exitCode = 1;
     }
-    if (write && failed.length > 0) log('docs/ was not changed, because not every part succeeded');
+    if (write && failed.length > 0) log('the results were not written, because a part failed');
     else if (write && only !== null) writeParts(report);
     else if (write) writeDocs(report, text, minutes);
   } finally {
@@ -185,7 +179,7 @@ const conditionsOf = ({ command, date, commit }: BenchReport): string =>
 const machineOf = ({ cpus, node }: BenchReport): string => `${cpus} cores, Node ${node}`;
 
 function rewritePage(change: (page: string) => string): void {
-  const file = path.join(root, 'docs', 'PERFORMANCE.md');
+  const file = path.join(root, 'docs', 'reference', 'benchmarks.md');
   writeFileSync(file, change(readFileSync(file, 'utf8')));
 }
 

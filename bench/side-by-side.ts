@@ -1,4 +1,7 @@
-/** Runs the same loads against Triptych and its alternatives, in turn. Absolute figures vary by a third between runs, ratios much less. */
+/**
+ * Runs the same workloads against Triptych and its alternatives in interleaved rounds. Ratios vary much less between runs than
+ * absolute values.
+ */
 import { lacks } from '../test/support/capability.js';
 import type { Bench } from './bench.js';
 import { runLoad } from './load.js';
@@ -26,36 +29,42 @@ import {
 
 const SHORT = `Triptych: list of ${SHORT_LIST}`;
 const LONG = `Triptych: list of ${LONG_LIST}`;
-/** As many processes as Redis and the messages alone have. */
+/** This layout has as many processes as the Redis and the messages-only setups. */
 const FEW = 'Triptych, three store nodes, one gateway';
 const FEW_PERIODIC = 'Triptych, three store nodes, periodic, one gateway';
 export const RATIOS: readonly Goal[] = [
   {
-    what: 'CPU per mixed request with one gateway and three store nodes, relative to hello',
+    what: 'CPU per mixed request with one gateway and three store nodes, relative to Fastify hello',
     of: `${FEW}: mixed`,
     to: 'Fastify hello',
     atMost: 9,
   },
   {
-    what: 'the same, relative to its messages and syncs only',
+    what: 'CPU per mixed request in that layout, relative to messages and syncs only',
     of: `${FEW}: mixed`,
     to: 'Messages and syncs only: mixed',
     atMost: 2.2,
   },
   {
-    what: 'the same, relative to Redis synced always',
+    what: 'CPU per mixed request in that layout, relative to Redis with `always`',
     of: `${FEW}: mixed`,
     to: 'Fastify + Redis, WAIT 1, always: mixed',
     atMost: 0.8,
   },
   {
-    what: 'the same with periodic syncs, relative to Redis synced each second',
+    what: 'CPU per mixed request in that layout with periodic syncs, relative to Redis with `everysec`',
     of: `${FEW_PERIODIC}: mixed`,
     to: 'Fastify + Redis, WAIT 1, everysec: mixed',
     atMost: 1.1,
   },
   { what: 'CPU per SESSION list, relative to a QUORUM list', of: `${SHORT}, SESSION`, to: `${SHORT}, QUORUM`, atMost: 0.85 },
-  { what: 'the same, store nodes only', of: `${SHORT}, SESSION`, to: `${SHORT}, QUORUM`, role: 'stores', atMost: 0.6 },
+  {
+    what: 'store node CPU per SESSION list, relative to a QUORUM list',
+    of: `${SHORT}, SESSION`,
+    to: `${SHORT}, QUORUM`,
+    role: 'stores',
+    atMost: 0.6,
+  },
   {
     what: `CPU per list of ${LONG_LIST}, relative to a list of ${SHORT_LIST}`,
     of: `${LONG}, QUORUM`,
@@ -64,7 +73,7 @@ export const RATIOS: readonly Goal[] = [
   },
 ];
 
-/** Servers take turns while they warm up: a cluster that is idle for five minutes drops its compiled code. */
+/** Servers warm up in turns, because a cluster that is idle for five minutes discards its compiled code. */
 const WARM_TURN_SECONDS = 5;
 
 export async function sideBySide(bench: Bench): Promise<SideBySide> {
@@ -82,7 +91,7 @@ export async function sideBySide(bench: Bench): Promise<SideBySide> {
     return others.at(-1)!;
   };
   try {
-    const hello = await started('a bare Fastify', startHello(programs));
+    const hello = await started('a bare Fastify server', startHello(programs));
     load(hello, '', () => ({ method: 'GET', url: `${hello.urls[0]}/` }));
     await fillLong(triptych, users);
     load(triptych, 'add, QUORUM', add(triptych, users));
@@ -98,7 +107,7 @@ export async function sideBySide(bench: Bench): Promise<SideBySide> {
     const starts = [
       fewProcesses('three store nodes', 'commit'),
       fewProcesses('three store nodes, periodic', 'periodic'),
-      async () => started('the same processes with messages and syncs only', startMessagesAlone(programs, directory, 1, 1)),
+      async () => started('the messages-and-syncs-only processes', startMessagesAlone(programs, directory, 1, 1)),
     ];
     const whyNot = whyNoRedis();
     if (lacks('redis', whyNot)) skipped.push(`Redis: ${whyNot}`);
@@ -129,7 +138,7 @@ async function measure(
   const turns = Math.ceil(warmSeconds / WARM_TURN_SECONDS);
   for (let turn = 1; turn <= turns; turn++) {
     log(`warming up: ${turn} of ${turns}`);
-    // Each server is warmed up equally long, however many loads it has.
+    // Each server warms up for the same total time, regardless of its number of workloads.
     for (const load of loads)
       await measureLoad(load, inFlight, warmSeconds / turns / loads.filter(({ server }) => server === load.server).length);
   }

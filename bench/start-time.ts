@@ -1,4 +1,7 @@
-/** Measures the time from `npm start` until it prints "ready", with the programs built, the data directory empty and the catalog loaded. */
+/**
+ * Measures the time from `npm start` to "ready", with an existing build and an empty data directory. This includes loading the
+ * catalog.
+ */
 import { spawn } from 'node:child_process';
 import { mkdtempSync } from 'node:fs';
 import path from 'node:path';
@@ -24,14 +27,17 @@ export async function startTime({ directory, root, log, size: { starts, ownZones
     log(`npm start, ${start + 1} of ${starts}: ready after ${seconds.at(-1)!.toFixed(1)} s`);
   }
   return {
-    name: 'Start-up',
-    how: `From \`npm start\` until "ready", built and with the catalog loaded: ${ownZones} zones with a gateway and ${nodesPerZone} store nodes each, round robin and console.`,
+    name: 'Startup',
+    how: [
+      'The table shows the time from `npm start` to "ready" with an existing build, including loading the catalog.',
+      `The cluster has ${ownZones} zones, each with a gateway and ${nodesPerZone} store nodes, plus the round robin and the console.`,
+    ].join('\n'),
     goals: [{ what: 'time from `npm start` to ready', value: median(seconds), atMost: 8, unit: 's' }],
     table: [['run', 's'], ...seconds.map((each, index) => [index + 1, each])],
   };
 }
 
-/** How long it takes until the cluster is ready, s. Settles when all its processes have exited. */
+/** Returns the seconds until the cluster was ready. Resolves after all its processes have exited. */
 export function timedStart(root: string, options: readonly string[], withinMs = READY_WITHIN_MS): Promise<number> {
   const beganMs = performance.now();
   const child = spawn('npm', ['start', '--', '--port', '0', ...options], { cwd: root, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -1,6 +1,6 @@
 /**
- * Measures the storage engine on this machine: CPU-microseconds (user and system, all threads) per durable put with many writers, per
- * get and per scan, with random 38-byte keys and 120-byte values; and how a checkpoint affects concurrent writers.
+ * Measures the storage engine: CPU microseconds (user and system, all threads) per durable put with many writers, per get and per
+ * scan, and the effect of a checkpoint on concurrent writers. Keys are 38 bytes in random order, and values are 120 bytes.
  *
  *     node --import ./libs/wire/src/testing/typescript-hooks.mjs bench/storage.bench.ts [records] [writers]
  */
@@ -20,12 +20,15 @@ export interface StorageBenchFigures {
   readonly getUs: number;
   /** Per scan of 50 records. */
   readonly scanUs: number;
-  /** Time for a checkpoint of all records during writes. */
+  /** The time to checkpoint all records while writes continue. */
   readonly checkpointMs: number;
   readonly putP99DuringCheckpointMs: number;
-  /** The longest turn of the event loop during that time. */
+  /** The longest event loop iteration during the checkpoint. */
   readonly longestTurnMs: number;
-  /** Time to open after a clean stop, and after a crash, with a checkpoint and half as many batches in the log. */
+  /**
+   * The time to open the engine after a clean stop, and after a crash with a log that holds half as many batches as there are
+   * records.
+   */
   readonly cleanOpenMs: number;
   readonly recoverMs: number;
 }
@@ -65,7 +68,7 @@ export async function storageBench({
   try {
     let engine = open(Infinity);
     let written = 0;
-    await put(engine, written, (written = Math.ceil(records / 4)), writers); // to warm up
+    await put(engine, written, (written = Math.ceil(records / 4)), writers); // warm-up
     const before = engine.stats();
     const [startCpu, startMs] = [process.cpuUsage(), performance.now()];
     const putTimes = await put(engine, written, records, writers);
@@ -143,7 +146,9 @@ export async function storageBench({
   }
 }
 
-/** Writes records `from` to `to`, one per batch; each writer waits for its own before the next. @returns the duration of each put, ms */
+/**
+ * Writes records `from` to `to`, one per batch, and returns the duration of each put in ms. Each writer has one put in flight.
+ */
 function put(engine: StorageEngine, from: number, to: number, writers: number): Promise<number[]> {
   return new Promise((resolve, reject) => {
     const times: number[] = [];

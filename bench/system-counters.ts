@@ -3,13 +3,13 @@ import { readFileSync } from 'node:fs';
 export const whyNoCounters = (): string | null =>
   process.platform === 'linux' ? null : 'it reads CPU time, memory and traffic from /proc, which only Linux has';
 
-/** /proc reports CPU time in hundredths of a second, whatever the kernel's own tick. */
+/** /proc reports CPU time in hundredths of a second, regardless of the kernel's tick rate. */
 const TICKS_PER_SECOND = 100;
 
-/** CPU time of a process since its start, microseconds, user and kernel, all threads; 0 if it is gone. */
+/** Returns the total CPU time of a process (user and system, all threads), or 0 if it has exited. */
 export function cpuMicroseconds(pid: number): number {
   const stat = readIfThere(`/proc/${pid}/stat`);
-  // The second field is the program's name in brackets, which may contain spaces.
+  // The second field is the program name in parentheses, and may contain spaces.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   return stat === '' ? 0 : ((Number(fields[11]) + Number(fields[12])) * 1_000_000) / TICKS_PER_SECOND;
 }
@@ -24,13 +24,13 @@ export function eachOf<T>(byRole: Readonly<Record<string, T>>, figure: (of: T, r
   return Object.fromEntries(Object.entries(byRole).map(([role, of]) => [role, figure(of, role)]));
 }
 
-/** Private memory of a process (heap, stacks, buffers, but no mapped files), bytes; 0 if it is gone. */
+/** Returns the private memory of a process (heap, stacks and buffers, without mapped files), or 0 if it has exited. */
 export function anonymousBytes(pid: number): number {
   const kilobytes = /^RssAnon:\s+(\d+) kB/m.exec(readIfThere(`/proc/${pid}/status`))?.[1];
   return Number(kilobytes ?? 0) * 1_024;
 }
 
-/** Bytes sent over loopback by all processes of the machine, including IP and TCP headers. */
+/** Returns the bytes that all processes on the machine have sent over loopback, including IP and TCP headers. */
 export function loopbackBytes(): number {
   const line = /^\s*lo:\s*(\d+)/m.exec(readFileSync('/proc/net/dev', 'utf8'));
   return Number(line?.[1] ?? 0);

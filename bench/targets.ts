@@ -1,6 +1,6 @@
 /**
- * The servers under test, and the loads. Each add names a film that is new to its list but, after the first time, known to the gateway: an
- * unknown film costs a third call to the store, for its genre.
+ * The servers under test, and the workloads. Each add uses a film that is new to its list but, after its first use, known to the
+ * gateway. An unknown film would cost a third store call to look up its genre.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
@@ -20,14 +20,14 @@ import type { PidsByRole } from './system-counters.js';
 export const SHORT_LIST = 20;
 export const LONG_LIST = 500;
 const FILL_TRIES = 5;
-/** As long as a circuit stays open. */
+/** The time that a circuit stays open. */
 const FILL_AGAIN_AFTER_MS = 1_000;
 
 export interface Server {
   readonly name: string;
-  /** Requests go to these in turn. */
+  /** Requests are distributed over these URLs round robin. */
   readonly urls: readonly string[];
-  /** Ids of the processes that count, by role. */
+  /** Returns the ids of the processes that are measured, by role. */
   readonly pids: () => PidsByRole;
   stop(): Promise<void>;
 }
@@ -56,12 +56,12 @@ export interface TriptychOptions {
   readonly tls?: TlsMode;
   /** Whether requests need a token. */
   readonly auth?: boolean;
-  /** More settings of its processes. */
+  /** Additional environment variables for the processes. */
   readonly more?: Readonly<Record<string, string>>;
   readonly durability?: 'commit' | 'periodic';
 }
 
-/** Like `npm start` but without the round robin: requests go to the gateways in turn. */
+/** Starts a local cluster. Requests bypass the round robin process and go directly to the gateways. */
 export async function startTriptych({
   programs,
   directory,
@@ -96,7 +96,7 @@ export async function startTriptych({
   };
 }
 
-/** For comparisons with a peer that has one API process. The other gateways have nothing to do, and do not count. */
+/** Uses a single gateway, for comparison with systems that have one API process. The idle gateways are not measured. */
 export const throughOneGateway = (server: TriptychServer): Server => ({
   ...server,
   name: `${server.name}, one gateway`,
@@ -104,7 +104,7 @@ export const throughOneGateway = (server: TriptychServer): Server => ({
   pids: () => ({ ...server.pids(), gateways: server.pids()['gateways']!.slice(0, 1) }),
 });
 
-/** @param gatewayCount 1 to 3, each for another zone */
+/** @param gatewayCount 1 to 3, each in a different zone */
 export async function startMessagesAlone(
   programs: string,
   directory: string,
@@ -166,10 +166,10 @@ export async function startCassandraApp(
   };
 }
 
-/** Session token for each user's short list; undefined if the server has no such tokens. */
+/** The session token of each user's short list, or undefined if the server does not issue tokens. */
 export type Filled = readonly (string | undefined)[];
 
-/** Adds to each list one after another, so that the last token covers the whole list. */
+/** Fills each list sequentially, so that the last session token covers the whole list. */
 export async function fillShort(server: Server, users: number): Promise<Filled> {
   const sessionTokens: (string | undefined)[] = [];
   await inParallel(
@@ -194,7 +194,7 @@ export async function fillLong(server: Server, users: number): Promise<void> {
   );
 }
 
-/** Adds a film, and repeats it if the server refuses it for a moment. @returns the session token of the answer */
+/** Adds a film, retrying after temporary failures, and returns the session token of the response. */
 async function put(agent: Agent, { name, urls }: Server, index: number, what: string): Promise<string | undefined> {
   for (let tries = 1; ; tries++) {
     const { failure, headers } = await send(agent, { method: 'PUT', url: `${urls[index % urls.length]}/v1/users/${what}` });
@@ -223,7 +223,7 @@ export const list =
     const token = sessionTokens[user];
     const headers: Record<string, string> =
       level === undefined ? {} : { consistency: level, ...(token !== undefined && { 'session-token': token }) };
-    // Not through the gateway that filled it.
+    // Read through a different gateway from the one that filled the list.
     return { method: 'GET', url: `${urls[(user + 1) % urls.length]}/v1/users/list-${user}/favorites?limit=50`, headers };
   };
 

@@ -1,4 +1,4 @@
-/** Compares the cost of a request with and without TLS between processes: two clusters under the same load, in turns. */
+/** Compares the cost per request with and without TLS between processes, using two clusters in interleaved rounds. */
 import type { Bench } from './bench.js';
 import { failuresText } from './load.js';
 import { type Finding, median } from './report.js';
@@ -6,7 +6,7 @@ import { measureLoad } from './side-by-side.js';
 import { startTriptych, type TriptychServer } from './targets.js';
 import { halfAndHalfOf } from './users.js';
 
-/** Each round is one turn of both. Short ones, and many, because the speed of a machine drifts. */
+/** Multiplies the number of rounds. Many short rounds cancel out drift in the machine's speed. */
 const TURNS = 4;
 
 export async function tls(bench: Bench): Promise<Finding> {
@@ -23,7 +23,7 @@ export async function tls(bench: Bench): Promise<Finding> {
     const failures: [string[], string[]] = [[], []];
     const turnSeconds = seconds / 2;
     for (let round = -TURNS; round < rounds * TURNS; round++) {
-      // Each goes first as often as the other.
+      // Alternate the order, so that each cluster goes first equally often.
       const order = round % 2 === 0 ? [0, 1] : [1, 0];
       for (const index of order) {
         const measured = await measureLoad(loads[index]!, inFlight, round < 0 ? warmSeconds / TURNS : turnSeconds);
@@ -39,12 +39,12 @@ export async function tls(bench: Bench): Promise<Finding> {
     return {
       name: 'TLS between processes',
       how: [
-        `Two clusters, with and without TLS, that are otherwise equal. Half of the requests add a film, half read a list,`,
-        `for ${users} users; ${inFlight} in flight, ${ratios.length} rounds of ${turnSeconds} s in turn.`,
-        `The ratio is the median over the rounds; half of them lie between ${ratios[quarter]!.toFixed(2)} and ${ratios.at(-1 - quarter)!.toFixed(2)}.`,
+        `Two clusters differ only in TLS. The mixed workload runs for ${users} users with ${inFlight} requests in flight,`,
+        `in ${ratios.length} interleaved rounds of ${turnSeconds} s. The table shows the median cost of each cluster. The goal uses the median of the`,
+        `per-round ratios, whose interquartile range is ${ratios[quarter]!.toFixed(2)} to ${ratios.at(-1 - quarter)!.toFixed(2)}.`,
       ].join('\n'),
       goals: [
-        { what: 'CPU per request with TLS between processes, relative to none', value: median(ratios), atMost: 1.05, unit: '' },
+        { what: 'CPU per request with TLS between processes, relative to no TLS', value: median(ratios), atMost: 1.05, unit: '' },
       ],
       table: [
         ['TLS', 'CPU us per request', 'failed'],

@@ -25,8 +25,8 @@ export async function users(bench: Bench): Promise<Finding> {
       servers.push(server);
       await fillCluster(bench, server, count, FILMS);
       log(`${server.name}: waiting until the store nodes have read their rows`);
-      // They read them once after a start, to build their Merkle trees.
-      await untilNone('store nodes still read their rows', READY_WITHIN_MS, async () => {
+      // After startup, each node reads all its rows once to build its Merkle trees.
+      await untilNone('store nodes are still reading their rows', READY_WITHIN_MS, async () => {
         const states = await askStores<StoreState>(server.cluster, 'state');
         return states.filter(({ store }) => !store.antiEntropy.isReady).length;
       });
@@ -53,15 +53,14 @@ export async function users(bench: Bench): Promise<Finding> {
     return {
       name: 'Many users',
       how: [
-        `Two clusters with ${fewText} and ${manyText} users, ${FILMS} film each, written without requests through the nodes' row stores.`,
-        `Half of the requests add a film, half read a list, for random users;`,
-        `${inFlight} in flight, ${rounds} rounds of ${seconds} s in turn.`,
-        `Memory is the private memory of the largest process of its kind, ${idleSeconds} s after the last request.`,
+        `Two clusters hold ${fewText} and ${manyText} users with ${FILMS} film each, written directly through the row stores.`,
+        `The mixed workload picks users at random, with ${inFlight} requests in flight, in ${rounds} interleaved rounds of ${seconds} s.`,
+        `Memory is the private memory of the largest process of each kind, ${idleSeconds} s after the last request.`,
       ].join('\n'),
       goals: [
         { what: `CPU per request with ${manyText} users, relative to ${fewText}`, value: many / few, atMost: 1.3, unit: '' },
         {
-          what: `memory of the largest process, idle, with ${manyText} favorites`,
+          what: `memory of the largest idle process with ${manyText} favorites`,
           value: Math.max(...Object.values(memory[1]!)),
           atMost: 150,
           unit: 'MB',
@@ -78,7 +77,11 @@ export async function users(bench: Bench): Promise<Finding> {
   }
 }
 
-/** Each film is new to its list. @param headersOf the headers of each user's requests. One generator serves all rounds: a new one would choose the same users, whose rows are then in memory. */
+/**
+ * Returns a mixed workload in which each added film is new to its list. Reuse it for all rounds, because a new one would choose
+ * the same users, whose rows are then cached.
+ * @param headersOf returns the request headers for a user
+ */
 export function halfAndHalfOf(
   { urls }: Pick<TriptychServer, 'urls'>,
   count: number,

@@ -1,11 +1,11 @@
 /**
- * A service of your own behind the gateway: a Nest microservice that decides which rows of films the home page shows.
+ * A custom service behind the gateway: a Nest microservice that chooses the rows of films on the home page.
  *
- *     TRIPTYCH_SERVICES=rows=127.0.0.1:4100 npm start      the gateways ask this process for their rows
+ *     TRIPTYCH_SERVICES=rows=127.0.0.1:4100 npm start      the gateways get their rows from this process
  *     npm run example:service                              in another terminal
  *     curl http://127.0.0.1:3001/v1/users/ann/home
  *
- * While it is stopped, the home page shows the rows that it showed last, and marks them as degraded.
+ * While the service is stopped, the home page shows the most recent rows and marks them as degraded.
  */
 import 'reflect-metadata';
 import { readFileSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { NestFactory } from '@nestjs/core';
 import { defer, of } from 'rxjs';
 
 answerHelp(
-  'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nHosts the rows of the home page for a cluster of npm start.',
+  'Usage: [TRIPTYCH_DATA=.triptych] [PORT=4100] npm run example:service\nServes the rows of the home page for a local cluster.',
 );
 
 const HOLIDAYS = {

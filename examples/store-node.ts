@@ -1,6 +1,6 @@
 /**
- * The store by itself: starts a node with a table of its own, writes an item, reads it back, and stops.
- * From a clone: npm run example
+ * Uses the store without a gateway: starts a node with a custom table, writes an item, reads it back, and stops. Run it from a
+ * clone with `npm run example`.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +19,7 @@ const running = await startNode({
 });
 const { node, context } = running;
 
-// A write is two calls, so that it can be retried and still happen once: the first changes nothing, and returns what the second applies.
+// A write takes two calls, which makes it safe to retry. `prepare` changes nothing and returns a delta, and `commit` applies it.
 const row = { table: 'notes', row: 'ann' };
 const add = { kind: 'add', value: Buffer.from('two litres') } as const;
 const { delta } = await firstValueFrom(node.prepare({ ...row, item: 'milk', operation: add }, context()));

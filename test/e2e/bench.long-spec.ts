@@ -68,18 +68,18 @@ describe.skipIf(missing !== null)('the bench', () => {
     expect(findings.map(({ name }) => name)).toEqual([
       'Latency at half of peak',
       'Catching up',
-      'Start-up',
+      'Startup',
       'Disk space',
       'Many users',
       'TLS between processes',
       'A noisy user',
       'Backup and restore',
-      'Beside Cassandra',
+      'Comparison with Cassandra',
     ]);
     expect(goals).toHaveLength(22);
     for (const { what, value } of goals) {
       // The few refusals of a small run may take less than the hundredth of a second in which CPU time is counted.
-      if (what.includes('refused')) expect(value, what).toBeGreaterThanOrEqual(0);
+      if (what.includes('rejected')) expect(value, what).toBeGreaterThanOrEqual(0);
       else if (!withoutRedis(skipped) || !what.includes('Redis')) expect(value, what).toBeGreaterThan(0);
     }
     for (const { what, atMost, value } of goals.filter(({ unit }) => unit === '')) {

@@ -70,7 +70,7 @@ describe('a node that cannot start reports in one line', () => {
   it('that a directory or a file cannot be used', () => {
     writeFileSync(path.join(directory, 'file'), 'short', { mode: 0o644 });
     expect(saidOf(() => open(path.join(directory, 'file', 'data')))).toMatch(/^a1: ENOTDIR: .*file.*$/);
-    expect(saidOf(() => adminToken(path.join(directory, 'file')))).toMatch(/^a1: .*file may be read by others than its owner.*$/);
+    expect(saidOf(() => adminToken(path.join(directory, 'file')))).toMatch(/^a1: .*file is accessible to other users.*$/);
     expect(saidOf(() => adminToken(path.join(directory, 'none')))).toMatch(/^a1: ENOENT: .*none.*$/);
   });
 

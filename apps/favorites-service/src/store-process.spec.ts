@@ -225,7 +225,7 @@ describe('faults injected through the admin port', () => {
     const node = await started();
     const wrong: [unknown, RegExp][] = [
       [{}, /peer/],
-      [{ peer: '..', fault: 'hold' }, /^peer: the name of a process, or \*/],
+      [{ peer: '..', fault: 'hold' }, /^peer: a process name, \*/],
       [{ peer: 'b1', fault: 'explode' }, /^fault: hold, drop, refuse or /],
       [{ peer: 'b1', fault: { delayMs: 0 } }, /^fault/],
       [{ peer: 'b1', fault: { delayMs: 1e9 } }, /^fault/],

@@ -4,12 +4,12 @@ import { TriptychError } from '@app/contracts';
 import { SeededRandom } from '@app/time';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { ADMIN_HOST, adminServer, type AdminRoute } from './admin-server.js';
+import { ADMIN_HOST, adminServer, type AdminHandler } from './admin-server.js';
 
 const TOKEN = 'a-token-of-at-least-thirty-two-characters';
 const AUTHORIZED = { authorization: `Bearer ${TOKEN}` };
 
-const ROUTES: AdminRoute[] = [
+const ROUTES: AdminHandler[] = [
   { method: 'GET', path: 'state', handle: () => ({ node: 'a1' }) },
   {
     method: 'GET',

@@ -1,6 +1,6 @@
 /**
- * The admin server of a process, on a port of its own. It listens on loopback only, needs a token that only the owner's files contain, and
- * checks `Host` and `Origin`, because a web page on this machine can reach loopback too, through DNS rebinding or from its own origin.
+ * The admin server of a process. It has its own port, listens only on loopback, and requires the admin token. It also checks
+ * `Host` and `Origin`, because a web page on this machine can reach loopback too, directly or through DNS rebinding.
  */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import { fastify, type FastifyInstance, type FastifyRequest } from 'fastify';
@@ -9,18 +9,24 @@ import { type Principal, TriptychError } from '@app/contracts';
 import type { Random } from '@app/time';
 import { acceptJsonOnly, type ErrorLog, refuse, requestInvalid, traceIds } from '@app/http';
 
-export interface AdminRoute<Body = unknown> {
+export interface AdminHandler<Body = unknown> {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   /** Relative to /admin/; `:name` is a parameter. */
   readonly path: string;
   readonly body?: z.ZodType<Body>;
-  /** Returns the answer, sent as JSON. A `TriptychError` becomes problem+json. */
+  /** Returns the response, which is sent as JSON. A thrown `TriptychError` becomes problem+json. */
   handle(body: Body, parameters: Readonly<Record<string, string>>): unknown;
 }
 
-/** A file without secrets, served without the token, so that a browser can load the page that then sends it. */
+/** A route of a gateway or a store node. */
+export interface AdminRoute<Body = unknown> extends AdminHandler<Body> {
+  /** What the route does, with its request body and response. This Markdown appears in docs/reference/admin-api.md. */
+  readonly description: string;
+}
+
+/** A public file that is served without the token, so that a browser can load the console before it authenticates. */
 export interface AdminPage {
-  /** Absolute: `/`, `/console.js`. */
+  /** An absolute path, such as `/` or `/console.js`. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Buffer;
@@ -39,8 +45,8 @@ export const ADMIN: Principal = { kind: 'admin', name: 'admin' };
 const BODY_MAX_BYTES = 64 * 1024;
 const LOOPBACK = /^(?:127\.0\.0\.1|localhost|\[::1\])(?::\d{1,5})?$/i;
 
-/** Not listening yet: listen on ADMIN_HOST. */
-export function adminServer(routes: readonly AdminRoute[], { token, random, log, pages = [] }: AdminPorts): FastifyInstance {
+/** Creates the server. The caller must make it listen on `ADMIN_HOST`. */
+export function adminServer(routes: readonly AdminHandler[], { token, random, log, pages = [] }: AdminPorts): FastifyInstance {
   const expected = sha256(`Bearer ${token}`);
   const traceIdOf = traceIds(random);
   const server = fastify({ logger: false, genReqId: ({ headers }) => traceIdOf(headers), bodyLimit: BODY_MAX_BYTES });
@@ -75,7 +81,7 @@ export function adminServer(routes: readonly AdminRoute[], { token, random, log,
 const isPage = ({ is404, routeOptions }: FastifyRequest): boolean =>
   !is404 && (routeOptions.config as { isPage?: true }).isPage === true;
 
-function validBody({ body: schema }: AdminRoute, body: unknown): unknown {
+function validBody({ body: schema }: AdminHandler, body: unknown): unknown {
   if (schema === undefined) return body;
   const result = schema.safeParse(body);
   if (result.success) return result.data;
@@ -83,9 +89,10 @@ function validBody({ body: schema }: AdminRoute, body: unknown): unknown {
 }
 
 function accessProblem({ headers: { host = '', origin } }: FastifyRequest): TriptychError | null {
-  if (!LOOPBACK.test(host)) return new TriptychError('ACCESS_DENIED', 'the admin port only answers to loopback names', { host });
+  if (!LOOPBACK.test(host))
+    return new TriptychError('ACCESS_DENIED', 'the Host header must be a loopback name or address', { host });
   if (origin === undefined || origin === `http://${host}`) return null;
-  return new TriptychError('ACCESS_DENIED', 'pages of another origin are not allowed', { origin });
+  return new TriptychError('ACCESS_DENIED', 'cross-origin requests are not allowed', { origin });
 }
 
 const sha256 = (text: string): Buffer => createHash('sha256').update(text).digest();

@@ -64,7 +64,7 @@ describe('other faults', () => {
 
   it('are refused if the process has no such part', () => {
     const { ask } = scene();
-    expect(() => ask('POST', 'faults', { clockSkewMs: 1 })).toThrow(/no clock/);
+    expect(() => ask('POST', 'faults', { clockSkewMs: 1 })).toThrow(/does not support clock faults/);
     expect(() => ask('POST', 'faults', { disk: 'full' })).toThrow(/no disk/);
     expect(() => ask('POST', 'faults', { disk: 'slow' })).toThrow(/disk/);
     expect(() => ask('POST', 'faults', { peer: 'b1', fault: { delayMs: 1, loss: 1 } })).toThrow(/loss/);

@@ -1,19 +1,4 @@
-/**
- * Fault injection by admin calls, for drills and the console:
- *
- *     POST   /admin/faults        {"peer": "b1", "patternPrefix": "store.peer", "fault": "hold"}      on the wire
- *                                 {"peer": ["a1", "a2"], "fault": {"delayMs": 20, "jitterMs": 5, "loss": 0.02}}
- *                                 {"clockSkewMs": 3600000}                                            shifts the wall clock
- *                                 {"disk": "full"}                                                    store nodes only
- *                                 each with an optional "leaseMs"                                     ->  {"id": "1"}
- *     GET    /admin/faults        the active faults, each with its id
- *     PUT    /admin/faults/lease  {"ids": ["1"], "leaseMs": 5000}  ->  {"renewed": ["1"]}
- *     DELETE /admin/faults/{id}   removes one; DELETE /admin/faults removes all
- *
- * A link fault is 'hold', 'drop', 'refuse' or a slow link; `peer` is a name, several, or '*'. The first rule that matches a peer wins
- * (see @app/wire). A fault with a lease ends unless the lease is renewed, so nothing stays broken if its creator dies. Faults are kept
- * in memory and end with the process. All of this needs TRIPTYCH_FAULTS=on.
- */
+/** Admin routes that inject faults, for drills and the console. A lease ensures that a fault ends if its creator dies. */
 import { z } from 'zod';
 import { ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -35,7 +20,7 @@ const LEASE_MAX_MS = 600_000;
 const SKEW_MAX_MS = 366 * 24 * 3_600_000;
 
 const leaseMs = z.int().min(1).max(LEASE_MAX_MS);
-const PEERS = 'the name of a process, or *, or several names';
+const PEERS = 'a process name, *, or an array of names';
 const peerName = z.string().refine((peer) => peer === '*' || ID_PATTERN.test(peer), { error: PEERS });
 const delayMs = z.number().min(1).max(DELAY_MAX_MS);
 const slowLink = z
@@ -63,7 +48,7 @@ const ClockFaultBody = z.strictObject({ clockSkewMs: z.int().min(-SKEW_MAX_MS).m
 const DiskFaultBody = z.strictObject({ disk: z.literal('full'), leaseMs: leaseMs.optional() });
 type FaultBody = z.infer<typeof LinkFaultBody> | z.infer<typeof ClockFaultBody> | z.infer<typeof DiskFaultBody>;
 
-/** The schema is chosen by the body's own field, since a union would only report that no alternative matches. */
+/** Selects the schema by the fields of the body, because a union would report only that no alternative matched. */
 const Fault: z.ZodType<FaultBody> = z.unknown().transform((body, context): FaultBody => {
   const isNamed = (field: string): boolean => typeof body === 'object' && body !== null && field in body;
   const schema: z.ZodType<FaultBody> = isNamed('clockSkewMs') ? ClockFaultBody : isNamed('disk') ? DiskFaultBody : LinkFaultBody;
@@ -75,8 +60,21 @@ const Fault: z.ZodType<FaultBody> = z.unknown().transform((body, context): Fault
 
 const Renewal = z.strictObject({ ids: z.array(z.string()).max(1_000), leaseMs });
 
+const INJECTION = `Injects a fault and returns \`{"id": "1"}\`. The body has one of these forms:
+
+    {"peer": ["b1", "b2"], "fault": "hold"}                                 hold, drop or refuse traffic
+    {"peer": "*", "fault": {"delayMs": 20, "jitterMs": 5, "loss": 0.02}}    a slow link
+    {"clockSkewMs": 3600000}                                                shift the wall clock (store nodes only)
+    {"disk": "full"}                                                        a full disk (store nodes only)
+
+\`peer\` is a process name, an array of names, or \`*\`. The first link fault that matches a peer applies. An optional
+\`patternPrefix\`, such as \`store.peer\`, limits a link fault other than \`refuse\` to matching calls. With the optional \`leaseMs\`
+(1 to ${LEASE_MAX_MS}), a fault ends unless its lease is renewed. Faults are kept in memory and end with the process.
+
+All fault routes fail with \`ACCESS_DENIED\` unless the process was started with \`TRIPTYCH_FAULTS=on\` or \`--faults\`.`;
+
 interface Injected {
-  /** The request, without its lease. */
+  /** The request body, without its lease. */
   readonly body: object;
   readonly lift: () => void;
   cancelLease?: Cancel;
@@ -114,7 +112,7 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   };
   const liftOne = ({ id = '' }: Readonly<Record<string, string>>) => {
     if (injected.has(id)) return lift([id]);
-    throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is in force', { id });
+    throw new TriptychError('ROUTE_UNKNOWN', 'there is no active fault with this id', { id });
   };
   const renewAll = ({ ids, leaseMs: lease }: z.infer<typeof Renewal>) => {
     const renewed = ids.filter((id) => injected.has(id));
@@ -122,22 +120,51 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
     return { renewed };
   };
 
-  const post: AdminRoute<FaultBody> = { method: 'POST', path: 'faults', body: Fault, handle: add };
-  const put: AdminRoute<z.infer<typeof Renewal>> = { method: 'PUT', path: 'faults/lease', body: Renewal, handle: renewAll };
+  const post: AdminRoute<FaultBody> = { method: 'POST', path: 'faults', description: INJECTION, body: Fault, handle: add };
+  const put: AdminRoute<z.infer<typeof Renewal>> = {
+    method: 'PUT',
+    path: 'faults/lease',
+    description:
+      'Renews the leases of faults. The body is `{"ids": ["1"], "leaseMs": 5000}`. Returns `{"renewed": ["1"]}`, which ' +
+      'omits faults that have ended.',
+    body: Renewal,
+    handle: renewAll,
+  };
   const routes = [
     post,
     put,
-    { method: 'GET', path: 'faults', handle: list },
-    { method: 'DELETE', path: 'faults', handle: () => lift([...injected.keys()]) },
-    { method: 'DELETE', path: 'faults/:id', handle: (_, parameters) => liftOne(parameters) },
+    {
+      method: 'GET',
+      path: 'faults',
+      description: 'Returns the active faults with their ids, as `{"faults": [...]}`.',
+      handle: list,
+    },
+    {
+      method: 'DELETE',
+      path: 'faults',
+      description: 'Removes all faults. Returns `{"lifted": ["1", "2"]}`.',
+      handle: () => lift([...injected.keys()]),
+    },
+    {
+      method: 'DELETE',
+      path: 'faults/:id',
+      description: 'Removes one fault. Returns `{"lifted": ["1"]}`, or status 404 if the fault is not active.',
+      handle: (_, parameters) => liftOne(parameters),
+    },
   ] as AdminRoute[];
-  return faults === null ? routes.map(({ method, path }) => ({ method, path, handle: () => allowed(faults) })) : routes;
+  return faults === null
+    ? routes.map(({ method, path, description }) => ({ method, path, description, handle: () => allowed(faults) }))
+    : routes;
 }
 
-/** Returns a function that removes the fault. @param isDiskHarmed whether another disk fault remains   @throws REQUEST_INVALID */
+/**
+ * Injects a fault, and returns a function that removes it.
+ * @param isDiskHarmed whether another disk fault is still active
+ * @throws REQUEST_INVALID if this process does not support the fault
+ */
 function inject({ links, clock, disk }: InjectableFaults, body: FaultBody, isDiskHarmed: () => boolean): () => void {
   if ('clockSkewMs' in body) {
-    if (clock === undefined) throw new TriptychError('REQUEST_INVALID', 'this process has no clock that can be shifted');
+    if (clock === undefined) throw new TriptychError('REQUEST_INVALID', 'this process does not support clock faults');
     clock.wallSkewMs += body.clockSkewMs;
     return () => (clock.wallSkewMs -= body.clockSkewMs);
   }

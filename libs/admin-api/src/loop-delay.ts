@@ -1,14 +1,10 @@
-/**
- * Measures how long the event loop of a process keeps sockets and timers waiting, from the first call on:
- *
- *     POST /admin/loop-delay  ->  {"p50Ms": 0.1, "p99Ms": 2.3, "maxMs": 14.0}, since the last call
- */
+/** Measures how long the event loop keeps sockets and timers waiting. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import type { AdminRoute } from './admin-server.js';
 
 const PERIOD_MS = 10;
 
-/** Delay in ms since the last call; zeros at the first one. */
+/** The delay since the previous call. The first call returns zeros. */
 export interface LoopDelay {
   readonly p50Ms: number;
   readonly p99Ms: number;
@@ -20,6 +16,9 @@ export function loopDelayRoute(): AdminRoute {
   return {
     method: 'POST',
     path: 'loop-delay',
+    description:
+      'Returns the event loop delay since the previous call, as `{"p50Ms": 0.1, "p99Ms": 2.3, "maxMs": 14.0}`. The ' +
+      'first call starts the measurement and returns zeros.',
     handle: (): LoopDelay => {
       if (watch === null) {
         watch = monitorEventLoopDelay({ resolution: PERIOD_MS });

@@ -36,8 +36,8 @@ describe('a secret file', () => {
     holding(NEW);
     for (const mode of [0o640, 0o604]) {
       chmodSync(path, mode);
-      expect(() => adminToken(path)).toThrow('may be read by others');
-      expect(() => clusterSecrets(path)).toThrow('may be read by others');
+      expect(() => adminToken(path)).toThrow('is accessible to other users');
+      expect(() => clusterSecrets(path)).toThrow('is accessible to other users');
     }
   });
 

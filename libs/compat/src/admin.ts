@@ -5,7 +5,7 @@ export {
   adminServer,
   type AdminPage,
   type AdminPorts,
-  type AdminRoute,
+  type AdminHandler as AdminRoute,
   faultRoutes,
   type FaultLog,
   type InjectableFaults,

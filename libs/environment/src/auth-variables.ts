@@ -1,13 +1,13 @@
-/** The settings of access control: whose tokens a gateway accepts, and where their keys are. */
+/** The variables for access control. */
 import { z } from 'zod';
 import { isLoopback } from './hosts.js';
 import { localPathSetting } from './locations.js';
 import { oneOf, someText, wholeNumber } from './values.js';
 import { variable } from './variable.js';
 
-const KEYS_EXPECTED = 'a file with a JSON Web Key Set, or the https URL of one';
+const KEYS_EXPECTED = 'the path or https URL of a JSON Web Key Set';
 
-/** Keys that came over plain HTTP could be anybody's, unless they came from this machine. */
+/** Allows plain HTTP only on loopback, because keys could be replaced in transit. */
 function keysPlaceIn(text: string): string | undefined {
   if (!/^[a-z][a-z0-9+.-]*:\/\//i.test(text)) return localPathSetting.safeParse(text).data;
   if (!URL.canParse(text)) return undefined;
@@ -16,7 +16,7 @@ function keysPlaceIn(text: string): string | undefined {
   return isTrusted && username === '' && password === '' ? href : undefined;
 }
 
-/** A single issuer or audience may contain commas itself, so the whole text is accepted as well as its parts. */
+/** An issuer or audience may itself contain commas, so the whole text is accepted in addition to its parts. */
 const alternatives = variable('a value, or a comma-separated list of values', (text) => {
   const parts = text.split(',').map((part) => part.trim());
   return text.trim() === text && !parts.includes('') ? [...new Set([...parts, text])] : undefined;
@@ -33,7 +33,10 @@ export const authVariables = {
   TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS: wholeNumber(0, 300).default(15),
 };
 
-/** Keys, issuer and audience only work together. One that is forgotten must not leave the gateway open, or open to tokens for others. */
+/**
+ * Requires keys, issuer and audience together. Omitting one must not disable access control or admit tokens meant for another
+ * service.
+ */
 export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context: z.RefinementCtx) {
   const { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH_ISSUER: issuer, TRIPTYCH_AUTH_AUDIENCE: audience } = read;
   const mapsUsers = read.TRIPTYCH_AUTH_MAP_USERS === 'on';
@@ -49,7 +52,7 @@ export function authOf(read: z.infer<z.ZodObject<typeof authVariables>>, context
       toleranceS: read.TRIPTYCH_AUTH_CLOCK_TOLERANCE_SECONDS,
     };
   }
-  // Without tokens, all devices that use `me` would share one list.
+  // Mapping users needs access control: without tokens, all devices that use `me` would share one list.
   if (keys === undefined && issuer === undefined && audience === undefined && !mapsUsers) return null;
   const missing = { TRIPTYCH_AUTH_KEYS: keys, TRIPTYCH_AUTH_ISSUER: issuer, TRIPTYCH_AUTH_AUDIENCE: audience };
   const expected = {

@@ -209,7 +209,7 @@ describe('the configuration of a child', () => {
 
   it('needs the directory of the certificates if TLS is on', () => {
     expect(complaint(() => storeConfiguration({ ...STORE, TRIPTYCH_TLS: 'required' }))).toBe(
-      'TRIPTYCH_TLS_DIR is not set: expected the directory of the certificates, because TRIPTYCH_TLS is required',
+      'TRIPTYCH_TLS_DIR is not set: expected the certificate directory, because TRIPTYCH_TLS is required',
     );
     expect(storeConfiguration({ ...STORE, TRIPTYCH_TLS: 'optional', TRIPTYCH_TLS_DIR: 'tls' }).tls).toEqual({
       mode: 'optional',
@@ -228,7 +228,7 @@ describe('the configuration of a child', () => {
     });
     for (const wrong of ['rows', 'rows=4100', 'row=127.0.0.1:4100', 'rows=127.0.0.1:4100,rows=127.0.0.1:4101']) {
       expect(complaint(() => read(wrong))).toBe(
-        `TRIPTYCH_SERVICES is ${JSON.stringify(wrong)}: expected service=host:port, or several with commas between; services are favorites, films, bookmarks, ratings, rows`,
+        `TRIPTYCH_SERVICES is ${JSON.stringify(wrong)}: expected a comma-separated list of service=host:port, where service is one of favorites, films, bookmarks, ratings, rows`,
       );
     }
   });
@@ -275,7 +275,7 @@ describe('the configuration of a child', () => {
       'refuses keys from %s',
       (place) => {
         expect(complaint(() => gatewayConfiguration({ ...GATEWAY, ...AUTH, TRIPTYCH_AUTH_KEYS: place }))).toBe(
-          `TRIPTYCH_AUTH_KEYS is ${JSON.stringify(place)}: expected a file with a JSON Web Key Set, or the https URL of one`,
+          `TRIPTYCH_AUTH_KEYS is ${JSON.stringify(place)}: expected the path or https URL of a JSON Web Key Set`,
         );
       },
     );
@@ -287,7 +287,7 @@ describe('the configuration of a child', () => {
       'TRIPTYCH_REGION is not set: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -',
       'TRIPTYCH_CLUSTER_ID is not set: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -',
       'TRIPTYCH_PORT_HTTP is not set: expected a whole number from 1 to 65535',
-      'TRIPTYCH_GATEWAYS is not set: expected host:port, or several with commas between',
+      'TRIPTYCH_GATEWAYS is not set: expected a comma-separated list of host:port',
     ]);
   });
 
@@ -295,13 +295,13 @@ describe('the configuration of a child', () => {
     ['TRIPTYCH_NODE_ID', 'a/1', '1 to 128 characters of A-Z a-z 0-9 . _ ~ -'],
     ['TRIPTYCH_NODE_ID', '..', '1 to 128 characters of A-Z a-z 0-9 . _ ~ -'],
     ['TRIPTYCH_PORT_WIRE', '70000', 'a whole number from 1 to 65535'],
-    ['TRIPTYCH_SEEDS', 'a1', 'host:port, or several with commas between'],
-    ['TRIPTYCH_SEEDS', 'a1:0', 'host:port, or several with commas between'],
-    ['TRIPTYCH_SEEDS', 'a1:3004,', 'host:port, or several with commas between'],
-    ['TRIPTYCH_MEMBERS', '[', 'a JSON array of at least one ring member'],
-    ['TRIPTYCH_MEMBERS', '[]', 'a JSON array of at least one ring member'],
-    ['TRIPTYCH_MEMBERS', JSON.stringify([{ ...MEMBER, weight: 0 }]), 'a JSON array of at least one ring member'],
-    ['TRIPTYCH_MEMBERS', JSON.stringify([{ ...MEMBER, weigth: 1 }]), 'a JSON array of at least one ring member'],
+    ['TRIPTYCH_SEEDS', 'a1', 'a comma-separated list of host:port'],
+    ['TRIPTYCH_SEEDS', 'a1:0', 'a comma-separated list of host:port'],
+    ['TRIPTYCH_SEEDS', 'a1:3004,', 'a comma-separated list of host:port'],
+    ['TRIPTYCH_MEMBERS', '[', 'a non-empty JSON array of members'],
+    ['TRIPTYCH_MEMBERS', '[]', 'a non-empty JSON array of members'],
+    ['TRIPTYCH_MEMBERS', JSON.stringify([{ ...MEMBER, weight: 0 }]), 'a non-empty JSON array of members'],
+    ['TRIPTYCH_MEMBERS', JSON.stringify([{ ...MEMBER, weigth: 1 }]), 'a non-empty JSON array of members'],
     ['TRIPTYCH_FAULTS', 'yes', 'one of off, on'],
   ])('refuses %s = %s', (variable, value, expected) => {
     expect(complaint(() => storeConfiguration({ ...STORE, [variable]: value }))).toBe(

@@ -60,16 +60,16 @@ describe('the settings of Cassandra', () => {
     [{ TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CERT: '/none' }, 'TRIPTYCH_CASSANDRA_KEY is not set'],
     [
       { TRIPTYCH_CASSANDRA_USER: 'ann' },
-      'TRIPTYCH_CASSANDRA_PASSWORD_FILE is not set: expected the file with the password of TRIPTYCH_CASSANDRA_USER',
+      'TRIPTYCH_CASSANDRA_PASSWORD_FILE is not set: expected the password file for TRIPTYCH_CASSANDRA_USER',
     ],
     [{ TRIPTYCH_CASSANDRA_CA: '/none' }, 'TRIPTYCH_CASSANDRA_TLS is not set: expected on, because TRIPTYCH_CASSANDRA_CA is set'],
     [
       { TRIPTYCH_CASSANDRA_TLS: 'on', TRIPTYCH_CASSANDRA_CA: '/none' },
-      'TRIPTYCH_CASSANDRA_CA is "/none": expected a file that can be read',
+      'TRIPTYCH_CASSANDRA_CA is "/none": expected a readable file',
     ],
     [
       { TRIPTYCH_CASSANDRA_KEYSPACE: 'my-lists' },
-      'TRIPTYCH_CASSANDRA_KEYSPACE is "my-lists": expected 1 to 48 characters of a-z 0-9 _, the first one a letter',
+      'TRIPTYCH_CASSANDRA_KEYSPACE is "my-lists": expected 1 to 48 characters of a-z 0-9 _, starting with a letter',
     ],
   ])('refuse %j', (environment, message) => {
     expect(() => cassandraConfiguration(environment)).toThrow(message);

@@ -1,4 +1,4 @@
-/** Which engine keeps the lists, and how to reach a Cassandra. */
+/** The variables that select the storage engine and configure the connection to Cassandra. */
 import { readFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { z } from 'zod';
@@ -12,7 +12,7 @@ export const engine = oneOf(...ENGINES);
 
 export const cassandraVariables = {
   TRIPTYCH_CASSANDRA_DATACENTER: someText.default('datacenter1'),
-  TRIPTYCH_CASSANDRA_KEYSPACE: variable('1 to 48 characters of a-z 0-9 _, the first one a letter', (text) =>
+  TRIPTYCH_CASSANDRA_KEYSPACE: variable('1 to 48 characters of a-z 0-9 _, starting with a letter', (text) =>
     /^[a-z][a-z0-9_]{0,47}$/.test(text) ? text : undefined,
   ).default('triptych'),
   TRIPTYCH_CASSANDRA_SCHEMA: oneOf('check', 'create').default('check'),
@@ -37,24 +37,19 @@ const NEED_TLS = [
 export interface CassandraSettings {
   readonly datacenter: string;
   readonly keyspace: string;
-  /** Create keyspace and tables that are missing. */
   readonly createsSchema: boolean;
   readonly credentials?: { readonly user: string; readonly password: string };
-  /** Absent: no TLS. */
+  /** Absent if TLS is off. */
   readonly tls?: {
-    /** The authorities to trust, in PEM; undefined: those of Node. */
+    /** The trusted CA certificates in PEM format. If undefined, Node's built-in ones are used. */
     readonly ca: string | undefined;
-    /**
-     * The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact
-     * point.
-     */
     readonly serverName?: string;
-    /** A client certificate and its key, in PEM. */
+    /** A client certificate and its private key, in PEM format. */
     readonly client?: { readonly cert: string; readonly key: string };
   };
 }
 
-/** Reads the files that the variables name. */
+/** Validates the Cassandra variables, and reads the files that they name. */
 export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>>, context: z.RefinementCtx): CassandraSettings {
   const { TRIPTYCH_CASSANDRA_USER: user, TRIPTYCH_CASSANDRA_PASSWORD_FILE: passwordFile, TRIPTYCH_CASSANDRA_CA: ca } = read;
   const { TRIPTYCH_CASSANDRA_SERVER_NAME: serverName, TRIPTYCH_CASSANDRA_CERT: cert, TRIPTYCH_CASSANDRA_KEY: key } = read;
@@ -64,12 +59,12 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
     try {
       return readFileSync(at, 'utf8');
     } catch (error) {
-      refuse(name, `a file that can be read (${(error as Error).message})`);
+      refuse(name, `a readable file (${(error as Error).message})`);
       return '';
     }
   };
   if (user !== undefined && passwordFile === undefined)
-    refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the file with the password of TRIPTYCH_CASSANDRA_USER');
+    refuse('TRIPTYCH_CASSANDRA_PASSWORD_FILE', 'the password file for TRIPTYCH_CASSANDRA_USER');
   if (user === undefined && passwordFile !== undefined)
     refuse('TRIPTYCH_CASSANDRA_USER', 'the user whose password is in TRIPTYCH_CASSANDRA_PASSWORD_FILE');
   const needsTls = NEED_TLS.find((name) => read[name] !== undefined);
@@ -77,10 +72,10 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
     refuse('TRIPTYCH_CASSANDRA_TLS', `on, because ${needsTls} is set`);
   }
   if (cert !== undefined && key === undefined) {
-    refuse('TRIPTYCH_CASSANDRA_KEY', 'the file with the key of TRIPTYCH_CASSANDRA_CERT');
+    refuse('TRIPTYCH_CASSANDRA_KEY', 'the private key file for TRIPTYCH_CASSANDRA_CERT');
   }
   if (cert === undefined && key !== undefined) {
-    refuse('TRIPTYCH_CASSANDRA_CERT', 'the file with the certificate of TRIPTYCH_CASSANDRA_KEY');
+    refuse('TRIPTYCH_CASSANDRA_CERT', 'the certificate file for TRIPTYCH_CASSANDRA_KEY');
   }
   const tlsOf = (): NonNullable<CassandraSettings['tls']> => ({
     ca: ca === undefined ? undefined : textOf('TRIPTYCH_CASSANDRA_CA', ca),
@@ -100,7 +95,6 @@ export function cassandraOf(read: z.infer<z.ZodObject<typeof cassandraVariables>
   };
 }
 
-/** The engine that has the lists, and the one that they move to. */
 export const migrationVariables = {
   TRIPTYCH_ENGINE: engine.default('triptych'),
   TRIPTYCH_MIGRATE_TO: engine.optional(),
@@ -114,8 +108,8 @@ export function migrationOf(
   const { TRIPTYCH_MIGRATE_TO: to, TRIPTYCH_MIGRATE_SEEDS: seeds } = read;
   if (to === undefined) return null;
   if (to === read.TRIPTYCH_ENGINE)
-    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_TO'], message: 'the other engine than TRIPTYCH_ENGINE' });
+    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_TO'], message: 'an engine other than TRIPTYCH_ENGINE' });
   if (seeds === undefined)
-    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_SEEDS'], message: 'nodes of the engine that lists move to' });
+    context.addIssue({ code: 'custom', path: ['TRIPTYCH_MIGRATE_SEEDS'], message: 'the nodes of the migration target' });
   return { seeds: seeds ?? [], cassandra: to === 'cassandra' ? cassandraOf(read, context) : null };
 }

@@ -1,8 +1,8 @@
 /**
- * engines.json, in the data directory of a cluster whose lists move between the engines, or did: which engine gets the writes. `migrate` and
- * the supervisor write it, and the supervisor reads it before a start with one engine.
+ * engines.json records which engines receive writes. It exists in the data directory of a local cluster that is migrating or has
+ * migrated. `triptych migrate` and the supervisor write it, and the supervisor reads it before starting with a single engine.
  *
- * The settings in the stores cannot tell this: the store that was left never hears of the end of the double writes.
+ * The runtime settings cannot serve this purpose, because the abandoned store never learns that dual writes have ended.
  */
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -11,20 +11,22 @@ import type { Address } from './values.js';
 
 export const ENGINES_FILE = 'engines.json';
 
-/** The content of engines.json. */
 export interface EnginesRecord {
   readonly clusterId: string;
-  /** The engine whose answers devices get. */
+  /** The engine that serves client requests. */
   readonly serving: Engine;
-  /** Whether `migrate serve` has ever chosen an engine. Until then, a cluster with both engines serves from the one that `--engine` names. */
+  /** Whether `triptych migrate serve` has ever chosen an engine. Until it has, `--engine` determines the serving engine. */
   readonly isChosen: boolean;
-  /** Whether the other engine gets all writes too. */
+  /** Whether the other engine also receives all writes. */
   readonly writesBoth: boolean;
-  /** Nodes of the Cassandra. */
+  /** The Cassandra nodes. */
   readonly contactPoints: readonly Address[];
 }
 
-/** Null if there is no such file, or if an earlier cluster in the directory left it. @throws Error if it is damaged */
+/**
+ * Returns null if the file does not exist or belongs to an earlier cluster in this directory.
+ * @throws Error if the file is damaged
+ */
 export function readEnginesFile(directory: string, clusterId: string): EnginesRecord | null {
   const file = path.join(directory, ENGINES_FILE);
   if (!existsSync(file)) return null;
@@ -43,7 +45,7 @@ function parse(text: string): Partial<EnginesRecord> | null {
   }
 }
 
-/** Replaces the whole file atomically. Several processes may do so at once. */
+/** Replaces the file atomically. Several processes may call this concurrently. */
 export function writeEnginesFile(directory: string, record: EnginesRecord): void {
   const file = path.join(directory, ENGINES_FILE);
   const next = `${file}.${process.pid}.next`;

@@ -1,6 +1,6 @@
 /**
- * Reads the paths and backup locations that users give. `path.resolve` would accept anything: `gs://films`, `nas:/films` or a `~` that no
- * shell has expanded would become a folder in the working directory. A relative path that looks like one of these needs `./` in front.
+ * Parses paths and backup locations from user input. `path.resolve` alone would turn `gs://films`, `nas:/films` or an unexpanded
+ * `~` into a folder in the working directory. A relative path that resembles one of these must start with `./`.
  */
 import { homedir } from 'node:os';
 import path from 'node:path';
@@ -9,7 +9,7 @@ import { ConfigurationError } from './read-environment.js';
 
 type Reading = { readonly location: string } | { readonly expected: string };
 
-/** The colons of a time do not make `backup-2026-12-24T18:00` a remote location. */
+/** Matches a timestamp, so that the colons in `backup-2026-12-24T18:00` are not mistaken for HOST:PATH. */
 const DATE_AND_TIME = /\d{4}-?\d\d-?\d\d[T_ -]\d\d(:\d\d){1,2}([+-]\d\d:\d\d)?/g;
 
 /** Prefixes that are rejected, each with a description for the error message. The first match applies. */
@@ -40,7 +40,7 @@ function homeDirectory(): string | null {
   try {
     return homedir() || null;
   } catch {
-    // A user without an entry in /etc/passwd.
+    // The user has no entry in /etc/passwd.
     return null;
   }
 }
@@ -68,13 +68,16 @@ function locationOf(reading: Reading, text: string, name: string): string {
 }
 
 /**
- * The absolute path of a file or directory on this machine. `~` and `~/` mean the home directory.
- * @param name the flag or variable, for the message
- * @throws ConfigurationError if the text is empty, or is something else: a URL, HOST:PATH, ~USER, an unexpanded variable
+ * Returns the absolute path of a local file or directory. A leading `~` is the home directory.
+ * @param name the flag or variable, for the error message
+ * @throws ConfigurationError if the text is empty, or is a URL, HOST:PATH, ~USER or an unexpanded variable
  */
 export const localPath = (text: string, name: string): string => locationOf(readLocalPath(text), text, name);
 
-/** Where a backup is: s3://BUCKET/PREFIX unchanged, or an absolute path. @throws ConfigurationError as localPath does */
+/**
+ * Returns s3://BUCKET/PREFIX unchanged, and anything else as an absolute path.
+ * @throws ConfigurationError in the same cases as `localPath`
+ */
 export const backupLocation = (text: string, name: string = 'the location of the backup'): string =>
   locationOf(readBackupLocation(text), text, name);
 
@@ -86,6 +89,6 @@ const settingOf = (read: (text: string) => Reading) =>
     return z.NEVER;
   });
 
-/** `localPath` and `backupLocation`, for schemas. */
+/** The schema equivalents of `localPath` and `backupLocation`. */
 export const localPathSetting = settingOf(readLocalPath);
 export const backupLocationSetting = settingOf(readBackupLocation);

@@ -1,16 +1,14 @@
-/**
- * Reads the web origins that may call the API: `https://tv.example`, `https://*.tv.example`, `http://localhost:*`, `null`, `*` or `none`.
- */
+/** Parses the web origins that may call the API. */
 
 export const ORIGINS_EXPECTED =
-  'origins such as https://tv.example, https://*.tv.example or http://localhost:*, with commas between and without a path, ' +
-  'or * for all, or none';
+  'a comma-separated list of origins without a path, such as https://tv.example, https://*.tv.example or http://localhost:*; ' +
+  '* for all origins; or none';
 
-/** People copy an origin from the address bar, so a slash at the end is fine. */
+/** Allows a trailing slash, because users copy origins from the address bar. */
 const ORIGIN = /^([a-z][a-z0-9+.-]*):\/\/(\*\.)?([^\s/?#@*,]*?)(?::(\d{1,5}|\*))?\/?$/i;
 const DEFAULT_PORTS: Readonly<Record<string, string>> = { http: '80', https: '443' };
 
-/** The origins as browsers spell them, apart from wildcards; undefined if one is malformed. */
+/** Returns the origins in the form that browsers send, keeping wildcards. Returns undefined if any origin is malformed. */
 export function readOrigins(text: string): string[] | undefined {
   if (text.trim() === 'none') return [];
   const read = text.split(',').map((part) => originOf(part.trim()));
@@ -18,7 +16,7 @@ export function readOrigins(text: string): string[] | undefined {
 }
 
 function originOf(text: string): string | undefined {
-  // Pages of local files, as in many TV apps, have the origin `null` or `file://`.
+  // Pages loaded from local files, as in many TV apps, have the origin `null` or `file://`.
   if (text === '*' || text === 'null' || text === 'file://') return text;
   const [, givenScheme = '', wildcard = '', givenHost = '', port] = ORIGIN.exec(text) ?? [];
   const [scheme, host] = [givenScheme.toLowerCase(), hostOf(givenHost)];
@@ -26,7 +24,7 @@ function originOf(text: string): string | undefined {
   return `${scheme}://${wildcard}${host}${port === undefined || port === DEFAULT_PORTS[scheme] ? '' : `:${port}`}`;
 }
 
-/** In lower case and ASCII, as in an `Origin` header. */
+/** Converts a host to lowercase ASCII, as in an `Origin` header. */
 function hostOf(text: string): string | undefined {
   const url = `http://${text}`;
   return text !== '' && URL.canParse(url) ? new URL(url).hostname : undefined;

@@ -1,4 +1,6 @@
-/** The settings of store nodes, gateways and the round robin: environment variables, which docs/OPERATIONS.md lists. */
+/**
+ * The environment variables of store nodes, gateways and the round robin. testing/variable-descriptions.ts describes each one.
+ */
 import { nodeId, type RingMember, zoneId } from '@app/contracts';
 import { z } from 'zod';
 import { authOf, authVariables } from './auth-variables.js';
@@ -25,7 +27,7 @@ const origins = variable(ORIGINS_EXPECTED, readOrigins);
 
 const SERVICES = ['favorites', 'films', 'bookmarks', 'ratings', 'rows'] as const;
 const serviceAddresses = variable(
-  `service=host:port, or several with commas between; services are ${SERVICES.join(', ')}`,
+  `a comma-separated list of service=host:port, where service is one of ${SERVICES.join(', ')}`,
   (text) => {
     const read: Partial<Record<(typeof SERVICES)[number], Address>> = {};
     for (const part of text.split(',')) {
@@ -62,7 +64,7 @@ const zonedVariables = {
   ...tlsVariables,
 };
 
-/** Where to serve metrics and health checks; absent: nowhere. */
+/** Returns the address for metrics and health checks, if a port is configured. */
 export const metricsOf = (read: {
   TRIPTYCH_HOST: string;
   TRIPTYCH_PORT_METRICS?: number | undefined;
@@ -78,7 +80,6 @@ const processOf = (read: z.infer<z.ZodObject<typeof processVariables>>) => ({
   host: read.TRIPTYCH_HOST,
   clusterId: read.TRIPTYCH_CLUSTER_ID,
   logLevel: read.TRIPTYCH_LOG_LEVEL,
-  /** Whether to exercise the add and list code paths before serving. */
   warmsUp: read.TRIPTYCH_WARM_UP === 'on',
   ...metricsOf(read),
 });
@@ -88,11 +89,9 @@ const zonedOf = (read: z.infer<z.ZodObject<typeof zonedVariables>>) => ({
   adminPort: read.TRIPTYCH_PORT_ADMIN,
   secretFile: read.TRIPTYCH_SECRET_FILE,
   adminTokenFile: read.TRIPTYCH_ADMIN_TOKEN_FILE,
-  /** The store nodes at the founding of the cluster. */
   members: read.TRIPTYCH_MEMBERS,
   seeds: read.TRIPTYCH_SEEDS,
   replicationFactor: read.TRIPTYCH_REPLICATION_FACTOR,
-  /** Allow fault injection through the admin port; never in production. */
   faults: read.TRIPTYCH_FAULTS === 'on',
   ...tlsOf(read),
 });
@@ -111,15 +110,13 @@ export const storeSchema = z
     ...zonedOf(read),
     wirePort: read.TRIPTYCH_PORT_WIRE,
     dataDirectory: read.TRIPTYCH_DATA_DIR,
-    /** The loss that the cluster must survive: membership changes that would prevent it are refused. */
     survive: read.TRIPTYCH_SURVIVE,
-    /** Whether a write of a favorite waits for the disk, or is synced within `periodicSyncMs`. */
     durability: read.TRIPTYCH_DURABILITY,
     periodicSyncMs: read.TRIPTYCH_PERIODIC_SYNC_MS,
   }));
 export type StoreConfiguration = Readonly<z.infer<typeof storeSchema>>;
 
-/** @param ring of the founding, which a gateway over Cassandra does not have */
+/** @param ring the schema of the initial members, which are optional with Cassandra */
 const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
   z
     .object({
@@ -136,35 +133,29 @@ const gatewaySchemaWith = (ring: z.ZodType<RingMember[]>) =>
       ...cassandraVariables,
       TRIPTYCH_USER_LIMIT: wholeNumber(1, 100_000).default(50),
       TRIPTYCH_ADDRESS_LIMIT: wholeNumber(1, 1_000_000).optional(),
-      TRIPTYCH_ADDRESS_HEADER: variable('the name of a header', (text) =>
+      TRIPTYCH_ADDRESS_HEADER: variable('an HTTP header name', (text) =>
         /^[\w-]+$/.test(text) ? text.toLowerCase() : undefined,
       ).optional(),
     })
     .superRefine(needsCertificates)
     .transform((read, context) => ({
       ...zonedOf(read),
-      /** Whose tokens to accept; null: there is no access control. */
+      /** Null if access control is off. */
       auth: authOf(read, context),
-      /** How to use Cassandra, whose contact points are the seeds; null: lists are in the own engine. */
+      /** Null with the built-in engine. With Cassandra, the seeds are the contact points. */
       cassandra: read.TRIPTYCH_ENGINE === 'cassandra' ? cassandraOf(read, context) : null,
-      /** The store that lists move to: its nodes, and how to use them if they are of Cassandra. Null: lists stay where they are. */
+      /** The target of a migration, or null if there is none. */
       migration: migrationOf(read, context),
-      /** Requests a second for each user and address, and where a load balancer passes the address. */
       limits: {
         perUser: read.TRIPTYCH_USER_LIMIT,
         perAddress: read.TRIPTYCH_ADDRESS_LIMIT,
         addressHeader: read.TRIPTYCH_ADDRESS_HEADER,
       },
       httpPort: read.TRIPTYCH_PORT_HTTP,
-      /** Web origins whose pages may call the API; `*` in a host or port is a wildcard. */
       corsOrigins: read.TRIPTYCH_CORS,
-      /** Services that other processes host, by name; the gateway has the others itself. */
       hostedServices: read.TRIPTYCH_SERVICES,
-      /** A module that exports more endpoints. */
       endpointsFile: read.TRIPTYCH_ENDPOINTS,
-      /** How long to serve on after SIGTERM, reported as not ready, ms. */
       drainNoticeMs: read.TRIPTYCH_DRAIN_MS,
-      /** How long a connection may be idle between requests, ms. */
       keepAliveMs: read.TRIPTYCH_KEEP_ALIVE_MS,
     }));
 export const gatewaySchema = gatewaySchemaWith(members);

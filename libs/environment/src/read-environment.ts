@@ -1,15 +1,18 @@
-/** Reads the variables of a program, and says everything that is wrong with them at once. */
+/** Reads the environment variables of a program, and reports all invalid ones together. */
 import type { z } from 'zod';
 import { UsageError } from '@app/terminal';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** Some settings cannot be used. The message has a line for each. */
+/** The configuration is invalid. The message has one line per variable. */
 export class ConfigurationError extends UsageError {
   override readonly name = 'ConfigurationError';
 }
 
-/** @param names the flags by which variables were given, for error messages   @throws ConfigurationError */
+/**
+ * @param names maps a variable to the flag that set it, for error messages
+ * @throws ConfigurationError
+ */
 export function readEnvironment<T extends object>(
   schema: z.ZodType<T>,
   environment: Environment,

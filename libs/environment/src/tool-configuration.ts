@@ -1,4 +1,4 @@
-/** The settings of programs that work on a cluster on several machines: environment variables, as its processes have them. */
+/** The environment variables with which commands reach a production deployment. */
 import { nodeId, zoneId } from '@app/contracts';
 import { z } from 'zod';
 import { cassandraOf, type CassandraSettings, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
@@ -25,16 +25,15 @@ export const backupSchema = z
     seeds: read.TRIPTYCH_SEEDS,
     nodeId: read.TRIPTYCH_NODE_ID,
     ...tlsOf(read),
-    /** With the keys that sign the tokens of devices; absent if the backup does not get them. */
     ...(read.TRIPTYCH_SECRET_FILE !== undefined && { secretFile: read.TRIPTYCH_SECRET_FILE }),
-    /** With the key of the backup; null if it is not encrypted. */
+    /** Null if the backup is not encrypted. */
     keyFile: read.TRIPTYCH_BACKUP_KEY ?? null,
     ...metricsOf(read),
   }));
 export type BackupConfiguration = Readonly<z.infer<typeof backupSchema>>;
 
-/** Of `migrate`: what a gateway needs to reach the lists, and no ports. */
-const migrateSchema = z
+/** The variables that a gateway needs to reach the lists, without its ports. */
+export const migrateSchema = z
   .object({
     TRIPTYCH_CLUSTER_ID: name,
     TRIPTYCH_NODE_ID: name.default('migrate').transform(nodeId),
@@ -64,6 +63,9 @@ export const backupConfiguration = (environment: Environment): BackupConfigurati
 /** @throws ConfigurationError */
 export const migrateConfiguration = (environment: Environment): MigrateConfiguration =>
   readEnvironment(migrateSchema, environment);
-/** How to use Cassandra, for programs that are no gateway. @throws ConfigurationError */
+/**
+ * Reads the Cassandra variables for programs other than the gateway.
+ * @throws ConfigurationError
+ */
 export const cassandraConfiguration = (environment: Environment): CassandraSettings =>
   readEnvironment(z.object(cassandraVariables).transform(cassandraOf), environment);

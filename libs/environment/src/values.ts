@@ -1,4 +1,4 @@
-/** What the text of a variable can be, and what it means. */
+/** The value types of environment variables. */
 import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
 import { z } from 'zod';
 import { localPathSetting } from './locations.js';
@@ -16,7 +16,7 @@ export const oneOf = <const T extends string>(...choices: T[]) =>
 
 export const name = variable('1 to 128 characters of A-Z a-z 0-9 . _ ~ -', (text) => (ID_PATTERN.test(text) ? text : undefined));
 export const host = variable('a host name or address without a port', (text) => (/^[^\s/,]+$/.test(text) ? text : undefined));
-export const someText = variable('a text', (text) => (text.trim() === text ? text : undefined));
+export const someText = variable('text without surrounding whitespace', (text) => (text.trim() === text ? text : undefined));
 export const file = localPathSetting;
 export const port = wholeNumber(1, 65_535);
 
@@ -28,7 +28,7 @@ export interface Address {
   readonly port: number;
 }
 
-/** As a variable has them. */
+/** Formats addresses as `host:port,host:port`. */
 export const textOfAddresses = (addresses: readonly Address[]): string =>
   addresses.map(({ host: name, port: at }) => (name.includes(':') ? `[${name}]:${at}` : `${name}:${at}`)).join(',');
 
@@ -37,7 +37,7 @@ export const readAddresses = (text: string): Address[] | undefined => {
   const read = parts.map((part) => ({ host: (part?.[1] ?? '').replace(/^\[(.*)\]$/, '$1'), port: Number(part?.[2]) }));
   return read.every((address) => address.port >= 1 && address.port <= 65_535) ? read : undefined;
 };
-export const addresses = variable('host:port, or several with commas between', readAddresses);
+export const addresses = variable('a comma-separated list of host:port', readAddresses);
 
 const ringMember = z.strictObject({
   node: z.string().regex(ID_PATTERN).transform(nodeId),
@@ -48,7 +48,7 @@ const ringMember = z.strictObject({
   weight: z.number().positive(),
 });
 
-export const members = variable('a JSON array of at least one ring member', (text): RingMember[] | undefined => {
+export const members = variable('a non-empty JSON array of members', (text): RingMember[] | undefined => {
   try {
     return z.array(ringMember).min(1).safeParse(JSON.parse(text)).data;
   } catch {

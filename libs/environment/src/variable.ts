@@ -1,7 +1,10 @@
-/** A setting that is read from text, and described by what is expected when it is wrong or missing. */
 import { z } from 'zod';
 
-/** @param expected completes the sentence "expected ..."   @param read returns undefined if the text is wrong */
+/**
+ * Returns the schema of a variable that is parsed from text.
+ * @param expected completes the sentence "expected ..." in errors, and appears in the configuration reference
+ * @param read returns undefined if the text is invalid
+ */
 export const variable = <T>(expected: string, read: (text: string) => T | undefined) =>
   z.string({ error: expected }).transform((text, context) => {
     const value = read(text);

@@ -1,16 +1,17 @@
 /**
- * An exclusive lock on a file. The lock is atomic, and the system releases it even if its holder is killed.
+ * An exclusive lock on a file. Acquiring it is atomic, and the operating system releases it even if the holder is killed.
  *
- * A pid file would outlive a SIGKILL. A socket would not be atomic: two starters may both find it dead, and the later one removes the
- * other's. Node has no flock, but its SQLite uses the system's record locks, so an exclusive transaction that writes nothing is a lock.
+ * A pid file would outlive a SIGKILL. A Unix socket is not atomic: two processes could both find it stale, and the second would
+ * remove the first one's socket. Node has no flock, but its SQLite uses the system's record locks, so an empty exclusive
+ * transaction serves as a lock.
  */
 import type { DatabaseSync } from 'node:sqlite';
 
 const SQLITE_BUSY = 5;
 
-/** Null if the lock is taken, also by this process. Releasing it twice is harmless. */
+/** Returns null if the lock is already held, even by this process. Releasing a lock twice is harmless. */
 export function tryLock(file: string): { release(): void } | null {
-  // Not imported: on a Node without it, the import would fail before we can say that Node is too old.
+  // A static import would fail on an old Node before we could report that it is too old.
   const sqlite = process.getBuiltinModule('node:sqlite') as { DatabaseSync: typeof DatabaseSync };
   const database = new sqlite.DatabaseSync(file);
   try {

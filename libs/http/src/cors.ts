@@ -1,14 +1,14 @@
 /**
- * Lets web pages of other origins call an HTTP server: answers their preflights, and adds the headers without which browsers hide an
- * answer. Any request header is allowed, because monitoring tools add their own and no cookie is involved. Both lists name headers, since
- * older TVs do not know `*`.
+ * Implements CORS: responds to preflight requests, and adds the headers that let a page from another origin read a response. Any
+ * request header is allowed, because monitoring tools add their own and the API uses no cookies. Allowed and exposed headers are
+ * listed by name, because older TVs do not support `*`.
  *
  * Source: the Fetch standard, 3.2, CORS protocol.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 
 const METHODS = 'GET, HEAD, PUT, PATCH, POST, DELETE';
-/** What devices need of an answer. */
+/** The response headers that clients need to read. */
 export const EXPOSED_HEADERS = [
   'Session-Token',
   'Retry-Token',
@@ -19,7 +19,7 @@ export const EXPOSED_HEADERS = [
   'Allow',
   'WWW-Authenticate',
 ] as const;
-/** How long browsers keep the answer to a preflight, s. They cap it at two hours to a day. */
+/** How long a browser may cache a preflight response. Browsers cap this at between two hours and a day. */
 const PREFLIGHT_MAX_AGE_S = 86_400;
 
 type Headers = Readonly<Record<string, string>>;
@@ -27,19 +27,21 @@ type Headers = Readonly<Record<string, string>>;
 export class Cors {
   readonly #allowed: RegExp | null;
 
-  /** @param origins `https://tv.example`; `*.` before a host stands for any subdomain, `:*` for any port, and `*` for every origin */
+  /**
+   * @param origins such as `https://tv.example`; `*.` before a host matches any subdomain, `:*` any port, and `*` every origin
+   */
   constructor(origins: readonly string[]) {
     this.#allowed = origins.length === 0 ? null : new RegExp(`^(?:${origins.map(patternOf).join('|')})$`);
   }
 
-  /** Headers for every answer except preflights, refusals included. */
+  /** Returns the headers for any response other than a preflight, including errors. */
   headersFor({ origin }: IncomingHttpHeaders): Headers {
     if (this.#allowed === null) return {};
     if (origin === undefined || !this.#allowed.test(origin)) return { vary: 'Origin' };
     return { vary: 'Origin', 'access-control-allow-origin': origin, 'access-control-expose-headers': EXPOSED_HEADERS.join(', ') };
   }
 
-  /** The headers that answer a preflight, with status 204; null if the request is none or its origin is not allowed. */
+  /** Returns the headers of the 204 response to a preflight, or null if the request is not a preflight from an allowed origin. */
   preflightHeaders({ method, headers }: Pick<IncomingMessage, 'method' | 'headers'>): Headers | null {
     const { origin, 'access-control-request-method': asked, 'access-control-request-headers': names } = headers;
     if (method !== 'OPTIONS' || origin === undefined || asked === undefined || this.#allowed?.test(origin) !== true) return null;

@@ -1,12 +1,13 @@
 /**
- * For answers that are sent before the whole body has arrived, such as 413. Closing the connection then would reset it, and the client
- * might lose the answer. So the rest of the body is read and dropped first. The server's time limit for requests bounds that.
+ * Supports responses that are sent before the whole request body has arrived, such as 413. Closing the connection at that point
+ * would reset it, and the client might lose the response. The rest of the body is therefore read and discarded first, within the
+ * server's request timeout.
  *
  * Source: RFC 9112, 9.6.
  */
 import type { IncomingMessage, ServerResponse } from 'node:http';
 
-/** Call it before the headers are sent, and send no `Connection: close`. */
+/** Call this before the headers are sent, and do not send `Connection: close`. */
 export function readRestBeforeClosing(request: IncomingMessage, response: ServerResponse): void {
   if (request.complete) return;
   const isLast = !response.shouldKeepAlive;

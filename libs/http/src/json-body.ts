@@ -1,4 +1,7 @@
-/** Reads request bodies: JSON in UTF-8, with or without a byte order mark. Refusals name what else it is, and where the mistake is. */
+/**
+ * Parses request bodies as UTF-8 JSON, with an optional byte order mark. Errors name the unsupported format or the position of
+ * the mistake.
+ */
 import type { IncomingHttpHeaders } from 'node:http';
 import type { FastifyInstance } from 'fastify';
 import { parseJson, TriptychError } from '@app/contracts';
@@ -13,7 +16,7 @@ export function acceptJsonOnly(server: FastifyInstance): void {
       done(error as Error);
     }
   });
-  // The content type of an empty body is ignored: `curl -X PUT -d ''` sends that of a form.
+  // Ignore the content type of an empty body, because `curl -X PUT -d ''` declares it as a form.
   server.addContentTypeParser('*', { parseAs: 'buffer' }, ({ headers }, bytes, done) => {
     const type = headers['content-type'] ?? 'unspecified';
     if (bytes.length === 0) done(null, undefined);
@@ -33,7 +36,10 @@ function requirePlainUtf8({ 'content-type': type = '', 'content-encoding': encod
   }
 }
 
-/** Undefined for an empty body: some clients send a content type without one. @throws REQUEST_INVALID */
+/**
+ * Returns undefined for an empty body, because some clients send a content type without a body.
+ * @throws REQUEST_INVALID
+ */
 function jsonOf(bytes: Buffer): unknown {
   const isMarked = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
   return bytes.length === (isMarked ? 3 : 0) ? undefined : parseJson(bytes, 'the body');

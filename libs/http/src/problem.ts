@@ -1,8 +1,8 @@
 /**
- * Turns errors into RFC 9457 problem+json, with one table from error code to status. Callers rely on the codes; the statuses are for
- * proxies and people. Our own faults are logged with their cause, and the caller only gets the trace id.
+ * Converts errors to problem+json responses. Clients rely on the error codes; the statuses are for proxies and people. An
+ * internal error is logged with its cause, and the client receives only the trace id.
  *
- * Source: RFC 9457. `type` names the code, `instance` the request's trace id; `code` and the error's numbers are extension members.
+ * Source: RFC 9457. `type` contains the code and `instance` the trace id. `code` and the error's details are extension members.
  */
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { type ErrorCode, type ErrorDetails, TriptychError } from '@app/contracts';
@@ -27,7 +27,7 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   METHOD_NOT_ALLOWED: { status: 405, title: 'Method not allowed' },
   ROUTE_UNKNOWN: { status: 404, title: 'No such resource' },
   ITEM_NOT_FOUND: { status: 404, title: 'Not found' },
-  NEIGHBOUR_NOT_FOUND: { status: 409, title: 'The neighbour is not in the list' },
+  NEIGHBOUR_NOT_FOUND: { status: 409, title: 'The neighboring item is not in the list' },
   LIST_FULL: { status: 409, title: 'The list is full' },
   POSITION_EXHAUSTED: { status: 409, title: 'No position is left between these two items' },
   STORE_VALUE_TOO_LARGE: { status: 413, title: 'The value is too large' },
@@ -35,38 +35,38 @@ export const PROBLEMS: Readonly<Record<ErrorCode, ProblemKind>> = {
   STORE_TABLE_UNKNOWN: { status: 503, title: 'The store is being upgraded' },
   STORE_NOT_REPLICA: { status: 503, title: 'The ring is changing' },
   STORE_QUORUM_UNAVAILABLE: { status: 503, title: 'Too few replicas are alive' },
-  STORE_SESSION_AHEAD: { status: 503, title: 'The session has seen more than the replicas that answered' },
+  STORE_SESSION_AHEAD: { status: 503, title: 'The replicas that responded are behind the session' },
   STORE_LINEARIZE_TIMEOUT: { status: 504, title: 'The replicas did not agree in time' },
-  STORE_READ_TIMEOUT: { status: 504, title: 'Too few replicas answered in time' },
+  STORE_READ_TIMEOUT: { status: 504, title: 'Too few replicas responded in time' },
   STORE_WRITE_TIMEOUT: { status: 504, title: 'Too few replicas acknowledged in time' },
   STORE_WRITE_UNCERTAIN: { status: 503, title: 'The outcome of the write is unknown' },
   STORE_ROW_DAMAGED: { status: 503, title: 'The row is being repaired' },
   STORE_RECORD_CORRUPT: { status: 503, title: 'A record is damaged' },
   STORE_NOT_SYNCED: { status: 503, title: 'The replica is being synced' },
-  STORE_READ_ONLY: { status: 503, title: 'The node takes no writes' },
+  STORE_READ_ONLY: { status: 503, title: 'The node is read-only' },
   STORE_FAILED: { status: 503, title: 'The store failed' },
   STORE_DRAINING: { status: 503, title: 'Shutting down' },
   WATCH_LIMIT: { status: 503, title: 'Too many subscribers' },
   MEMBERSHIP_REFUSED: { status: 409, title: 'Membership change rejected' },
   WIRE_UNREACHABLE: { status: 503, title: 'The store is not reachable' },
   WIRE_CONNECTION_LOST: { status: 503, title: 'The connection to the store was lost' },
-  WIRE_DEADLINE: { status: 504, title: 'The store did not answer in time' },
+  WIRE_DEADLINE: { status: 504, title: 'The store did not respond in time' },
   WIRE_FRAME_TOO_LARGE: { status: 413, title: 'The message is too large' },
-  WIRE_ANSWER_TOO_LARGE: { status: 500, title: 'The answer is too large' },
-  WIRE_PROTOCOL: { status: 503, title: 'The store broke the protocol' },
-  WIRE_HANDSHAKE_REFUSED: { status: 503, title: 'The store refused the connection' },
+  WIRE_ANSWER_TOO_LARGE: { status: 500, title: 'The response is too large' },
+  WIRE_PROTOCOL: { status: 503, title: 'The store violated the protocol' },
+  WIRE_HANDSHAKE_REFUSED: { status: 503, title: 'The store rejected the connection' },
   WIRE_OVERLOADED: { status: 503, title: 'The store is overloaded' },
   GATEWAY_STARTING: { status: 503, title: 'Starting' },
   TOO_MANY_REQUESTS: { status: 429, title: 'Too many requests' },
   GATEWAY_OVERLOADED: { status: 503, title: 'The gateway is overloaded' },
   CIRCUIT_OPEN: { status: 503, title: 'A dependency is failing' },
   CIRCUIT_SATURATED: { status: 503, title: 'A dependency is saturated' },
-  CIRCUIT_TIMEOUT: { status: 504, title: 'A dependency did not answer in time' },
+  CIRCUIT_TIMEOUT: { status: 504, title: 'A dependency did not respond in time' },
   DEADLINE_EXCEEDED: { status: 504, title: 'The deadline has passed' },
   INTERNAL: { status: 500, title: 'Internal error' },
 };
 
-/** Codes for refusals of the framework itself, by status; any other 4xx is REQUEST_INVALID. */
+/** Error codes for requests that the framework rejects, by status. Any other 4xx becomes REQUEST_INVALID. */
 const FRAMEWORK_CODES: Readonly<Record<number, ErrorCode>> = {
   401: 'AUTHENTICATION_REQUIRED',
   404: 'ROUTE_UNKNOWN',
@@ -88,7 +88,7 @@ type ErrorDetailsObject = { readonly [name: string]: ErrorDetails[string] };
 
 export const PROBLEM_JSON = 'application/problem+json';
 
-/** @param status chosen by the framework for a caller's mistake or for its own shutdown; undefined if there is none */
+/** @param status the status that the framework chose for an invalid request or during shutdown, if any */
 export function refusalOf(thrown: unknown, status = fastifyStatusOf(thrown)): { error: TriptychError; status: number } {
   if (thrown instanceof TriptychError) return { error: thrown, status: status ?? PROBLEMS[thrown.code].status };
   if (status === undefined) {
@@ -101,7 +101,7 @@ export function refusalOf(thrown: unknown, status = fastifyStatusOf(thrown)): { 
 export function problemOf({ code, message, details }: TriptychError, status: number, traceId: string): Problem {
   const { title } = PROBLEMS[code];
   const members = { type: `urn:triptych:error:${code}`, title, status, instance: traceId, code };
-  // Standard members last, so that no detail can override them.
+  // The standard members come last, so that details cannot override them.
   return code === 'INTERNAL' ? { detail: `see the log for ${traceId}`, ...members } : { ...details, detail: message, ...members };
 }
 
@@ -118,13 +118,16 @@ export interface ErrorLog {
   rejected?(error: TriptychError, status: number, request: FastifyRequest): void;
 }
 
-/** Sends the problem, unless the reply was already sent or the caller has left. @param status see `refusalOf` */
+/**
+ * Sends the error as a problem, unless a reply was already sent or the client has disconnected.
+ * @param status see `refusalOf`
+ */
 export function refuse(thrown: unknown, request: FastifyRequest, reply: FastifyReply, log: ErrorLog, status?: number): void {
   if (reply.sent || request.raw.socket.destroyed) return;
   const refusal = refusalOf(thrown, status);
   if (refusal.error.code === 'INTERNAL') log.error({ traceId: request.id, err: thrown }, 'a request failed unexpectedly');
   else log.rejected?.(refusal.error, refusal.status, request);
-  // As bytes, because Fastify would add a charset to a string, and JSON has none.
+  // Send bytes, because Fastify would add a charset parameter to a string, and JSON does not define one.
   const body = Buffer.from(JSON.stringify(problemOf(refusal.error, refusal.status, request.id)));
   void reply.code(refusal.status).header('content-type', PROBLEM_JSON).send(body);
 }
@@ -136,7 +139,7 @@ export interface SchemaIssue {
 
 const ISSUES_SHOWN = 5;
 
-/** The error for input that does not match its schema; it says where. */
+/** Returns the error for input that does not match its schema, with the path of each issue. */
 export function requestInvalid(issues: readonly SchemaIssue[]): TriptychError {
   const shown = issues.slice(0, ISSUES_SHOWN).map(({ path = [], message }) => {
     const where = path.map((step) => String(typeof step === 'object' ? step.key : step)).join('.');

@@ -1,13 +1,11 @@
-/**
- * Answers data that is not HTTP, and requests that never end, with a problem like every other refusal. Node would send a bare status line.
- */
+/** Responds to malformed HTTP and to request timeouts with a problem document. Node would send only a status line. */
 import { type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { Socket } from 'node:net';
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { PROBLEM_JSON, problemOf } from './problem.js';
 
-/** How long a client may take to read the answer before its connection is closed, ms. */
+/** How long a client has to read the response before its connection is closed. */
 const CLOSE_AFTER_MS = 1_000;
 
 export type ClientErrorHandler = (error: Error & { code?: string }, socket: Socket) => void;
@@ -26,22 +24,22 @@ export class ProtocolErrors {
     private readonly newTraceId: () => string,
   ) {}
 
-  /** Sees all requests of the server from now on. */
+  /** Starts tracking the server's requests. */
   follow(server: Server): void {
     server.on('request', (request, response) => this.#lastOf.set(request.socket, { request, response }));
-    // Node would answer without a body: the request's own handler refuses them.
+    // Node would reject an unknown `Expect` header without a body, so leave that to the request handler.
     server.on('checkExpectation', (request: IncomingMessage, response: ServerResponse) =>
       server.emit('request', request, response),
     );
   }
 
-  /** For data that Node could not parse as a request, or that did not arrive in time. */
+  /** Handles a request that Node could not parse, or that did not arrive in time. */
   readonly answer: ClientErrorHandler = (error, socket) => {
     if (this.#closing.has(socket)) return;
     const last = this.#lastOf.get(socket);
-    // The answer must not appear in place of the last request's, nor within or after it.
+    // The error response must not replace, interrupt or duplicate the response to the last request.
     const isAnswered = last !== undefined && isAnswering(last);
-    // Browsers open connections in advance, and would take an answer for that of their next request.
+    // Browsers open connections in advance, and would mistake an error for the response to their first request.
     const isUnused = socket.bytesRead === 0;
     if (isAnswered || isUnused || error.code === 'ECONNRESET' || !socket.writable) {
       socket.destroy();
@@ -55,7 +53,7 @@ export class ProtocolErrors {
   };
 }
 
-/** Whether the client waits for the answer to this request, or has it already and is still sending. */
+/** Returns whether the client is waiting for the response to this request, or has received it and is still sending. */
 function isAnswering({ request, response }: Exchange): boolean {
   return response.writableFinished ? !request.complete : request.complete || response.headersSent;
 }
@@ -66,7 +64,7 @@ const DETAILS = {
   431: 'the headers are too long',
 } as const;
 
-/** A whole response, written by hand. */
+/** Returns a complete HTTP response as text. */
 function refusalOf(code: string | undefined, traceId: string): string {
   const status = code === 'HPE_HEADER_OVERFLOW' ? 431 : code === 'ERR_HTTP_REQUEST_TIMEOUT' ? 408 : 400;
   const body = JSON.stringify(problemOf(new TriptychError('REQUEST_INVALID', DETAILS[status]), status, traceId));

@@ -1,6 +1,6 @@
 /**
- * Keeps the order of pipelined requests. Node hands them over at once, so a DELETE could overtake the PUT before it. A write waits until
- * the requests before it on its connection are answered, and what follows waits for the write. Reads run side by side.
+ * Preserves the order of pipelined requests. Node dispatches them concurrently, so a DELETE could overtake the preceding PUT. A
+ * write waits for all earlier requests on its connection, and later requests wait for the write. Reads run concurrently.
  *
  * Source: RFC 9112, 9.3.2.
  */
@@ -14,7 +14,7 @@ interface Latest {
   write: ServerResponse | undefined;
 }
 
-/** Wraps the server's listeners for requests, so call it after they were added. */
+/** Wraps the server's request listeners, so call this after adding them. */
 export function keepRequestOrder(server: Server): void {
   const listeners = server.listeners('request') as RequestListener[];
   const latestOf = new WeakMap<Socket, Latest>();

@@ -1,26 +1,28 @@
 /**
- * Listens on one port with several sockets (SO_REUSEPORT, Linux only). libuv accepts one connection per listening socket and turn of the
- * event loop (since 1.45, libuv #3696), and under overload a turn takes tens of milliseconds. With a single socket most devices would hang
- * up and reconnect before they are accepted, which adds to the overload. Refused: a short backlog, which makes the kernel drop packets and
- * devices wait a second; and a process that accepts for others (node:cluster), which adds a hop.
+ * Listens on one port with several sockets (SO_REUSEPORT, Linux only). Since 1.45, libuv accepts one connection per listening
+ * socket per event loop iteration (libuv #3696), and under overload an iteration takes tens of milliseconds. With a single
+ * socket, most clients would time out and reconnect before being accepted, which adds to the overload. A short backlog is no
+ * better, because the kernel drops packets and clients wait a second. Accepting in a separate process (node:cluster) would add a
+ * hop.
  *
- * Two processes could share the port by mistake, so it is first bound without SO_REUSEPORT. Another process can still take it in between.
+ * To keep two processes from sharing the port by mistake, the port is first bound without SO_REUSEPORT. Another process can still
+ * take it between the two binds.
  */
 import { once } from 'node:events';
 import type { Server as HttpServer } from 'node:http';
 import { type AddressInfo, createServer, type ListenOptions, type Server } from 'node:net';
 
 const SOCKETS = process.platform === 'linux' ? 16 : 1;
-/** Connections waiting to be accepted, per socket. Together about as many as a gateway serves in a second. */
+/** The backlog of each socket. The total is about as many connections as a gateway serves per second. */
 const BACKLOG = 64;
 
 export type SharedPortOptions = ListenOptions & { readonly host: string; readonly port: number };
 
 /**
  * @param port 0 for any free port
- * @param listen makes `http` listen, for a framework that has to do it itself
- * @returns the additional sockets, to be closed with `http`
- * @throws EADDRINUSE and other errors of binding
+ * @param listen starts `http`, for frameworks that must do this themselves
+ * @returns the additional sockets, which must be closed together with `http`
+ * @throws EADDRINUSE and other bind errors
  */
 export async function listenOnSharedPort(
   http: HttpServer,
@@ -35,7 +37,7 @@ export async function listenOnSharedPort(
 }
 
 async function extraSocket(http: HttpServer, options: ListenOptions): Promise<Server> {
-  const server = createServer({ noDelay: true }, (socket) => http.emit('connection', socket)); // as Node's HTTP server has it
+  const server = createServer({ noDelay: true }, (socket) => http.emit('connection', socket)); // as in Node's HTTP server
   await once(server.listen(options), 'listening');
   return server;
 }

@@ -1,6 +1,6 @@
 /**
- * Identifies a request in every log line, error and response that it causes. A caller can choose the id, with a W3C `traceparent` or an
- * `X-Request-Id` that is safe to log. Otherwise, or if the header is invalid, the request gets a random one.
+ * A trace id identifies a request in log lines, errors and responses. The client can choose it with a W3C `traceparent` header,
+ * or with an `X-Request-Id` that is safe to log. Without a valid header, the id is random.
  *
  * Source: W3C Trace Context, 3.2.
  */
@@ -13,13 +13,13 @@ const TRACEPARENT = /^(?!ff|00-.{53})[0-9a-f]{2}-(?!0{32})([0-9a-f]{32})-(?!0{16
 const SAMPLED = 1;
 const REQUEST_ID = /^[A-Za-z0-9._~-]{1,64}$/;
 const ID_BYTES = 16;
-/** Drawing the bytes of each id separately would cost 4 us. */
+/** Random bytes are drawn in batches, because a draw per id would cost 4 us. */
 const IDS_PER_DRAW = 128;
 
-/** 1 to 64 characters of A-Z a-z 0-9 . _ ~ - */
+/** Returns 1 to 64 characters of A-Z a-z 0-9 . _ ~ - */
 export type TraceIdOf = (headers: IncomingHttpHeaders) => string;
 
-/** The caller's trace and span; null without a valid `traceparent`. */
+/** Returns the caller's trace and span, or null without a valid `traceparent`. */
 export function traceParentOf({ traceparent, tracestate }: IncomingHttpHeaders): TraceParent | null {
   const match = typeof traceparent === 'string' ? TRACEPARENT.exec(traceparent) : null;
   if (match === null) return null;
@@ -27,7 +27,7 @@ export function traceParentOf({ traceparent, tracestate }: IncomingHttpHeaders):
   return { traceId: match[1]!, span: match[2]!, isSampled, ...(typeof tracestate === 'string' && { state: tracestate }) };
 }
 
-/** New ids are 32 hexadecimal digits. All of them are random, because samplers decide by the last ones. */
+/** A generated id has 32 hexadecimal digits. All digits are random, because samplers use the last ones. */
 export function traceIds(random: Random): TraceIdOf {
   let drawn = Buffer.alloc(0);
   let used = 0;

@@ -1,14 +1,14 @@
-/** Sends adds and lists to an HTTP server of this process, so that its code is compiled before devices send theirs. */
+/** Sends add and list requests to an HTTP server in this process, so that V8 compiles its code before real traffic arrives. */
 import { connect } from 'node:net';
 
 export interface WarmUpLoad {
   /** Each round is one add and one list, on a new connection. */
   readonly rounds: number;
-  /** Ends the rounds in progress and skips the others. */
+  /** Aborts the rounds in progress and skips the rest. */
   readonly signal: AbortSignal;
 }
 
-/** The requests that had status 200. */
+/** The number of requests that returned status 200. */
 export interface WarmUpCounts {
   readonly adds: number;
   readonly lists: number;
@@ -44,8 +44,8 @@ function requestsOf(round: number): string[] {
 }
 
 /**
- * Sends the requests one after the other and resolves to the statuses received. Responses must have a Content-Length. Node's HTTP client
- * would cost as much CPU as the server that it warms up.
+ * Sends the requests in sequence and resolves to their statuses. Responses must have a Content-Length. This uses a raw socket,
+ * because Node's HTTP client would cost as much CPU as the server.
  */
 function exchange(port: number, requests: readonly string[], signal: AbortSignal): Promise<number[]> {
   const statuses: number[] = [];

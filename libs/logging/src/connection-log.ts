@@ -10,7 +10,7 @@ import { type LineLog, SummarizedLog } from './summarized-log.js';
 export interface HandshakeFailure {
   /** `outgoing` if this process opened the connection. */
   readonly direction: 'incoming' | 'outgoing';
-  /** Its name, or its address if the name is not known. */
+  /** The peer's name, or its address if the name is unknown. */
   readonly peer: string;
   readonly address: string;
   readonly reason: string;
@@ -23,9 +23,9 @@ export interface PeerConnection {
   readonly downReason: string | null;
 }
 
-/** Peers retry at least once per second, so a failure that has not recurred for this long is considered resolved, ms. */
+/** Peers retry at least once per second, so a failure that has not recurred for this long is considered resolved. */
 const FAILURE_KEPT_MS = 10_000;
-/** Anybody who can reach the port chooses names and reasons, so their number and length are limited. */
+/** Any client that can reach the port controls the names and reasons, so their number and length are limited. */
 const FAILURES_MAX = 100;
 const TEXT_MAX_CHARACTERS = 500;
 
@@ -42,7 +42,7 @@ export class ConnectionLog {
     this.#summaries = new SummarizedLog(log, clock);
   }
 
-  /** The `onConnection` of wire clients. */
+  /** The `onConnection` callback for wire clients. */
   readonly outgoing = (event: ConnectionEvent): void => {
     const { peer, address } = event;
     const downReason = event.kind === 'down' ? reasonOf(event.error) : null;
@@ -52,11 +52,11 @@ export class ConnectionLog {
     else if (event.isHandshakeFailure) this.#failed({ direction: 'outgoing', peer, address, reason: downReason! }, event.error);
   };
 
-  /** Takes the reports of a wire server. */
+  /** Handles a report from a wire server. */
   incoming(report: WireReport): void {
     if (report.kind === 'handler-failed' || report.isHandshakeFailure !== true) return;
     const { name, remote } = report.peer;
-    // Each attempt comes from another port.
+    // Each attempt uses a different source port.
     const address = remote.replace(/:\d+$/, '');
     const peer = name === '?' ? address : printable(name);
     this.#failed({ direction: 'incoming', peer, address, reason: reasonOf(report.error) }, report.error);
@@ -67,7 +67,7 @@ export class ConnectionLog {
     return this.#connections;
   }
 
-  /** The handshakes that have failed in the last ten seconds: the latest for each peer and direction, at most 100. */
+  /** Returns the latest handshake failure for each peer and direction in the last 10 seconds, at most 100 in total. */
   handshakeFailures(): HandshakeFailure[] {
     const sinceMs = this.clock.monotonicMs() - FAILURE_KEPT_MS;
     return [...this.#failures.values()].filter(({ atMs }) => atMs > sinceMs).map(({ failure }) => failure);
@@ -88,7 +88,7 @@ export class ConnectionLog {
   }
 }
 
-/** A rejection comes with its details, such as the two cluster ids. */
+/** Includes the details of a rejected handshake, such as the two cluster ids. */
 function reasonOf({ code, message, details }: TriptychError): string {
   const shown = Object.entries(code === 'WIRE_HANDSHAKE_REFUSED' ? details : {}).flatMap(([name, value]) =>
     (typeof value === 'string' && value !== '') || typeof value === 'number' ? [`${name}: ${value}`] : [],
@@ -96,7 +96,7 @@ function reasonOf({ code, message, details }: TriptychError): string {
   return printable(shown.length === 0 ? message : `${message} (${shown.join(', ')})`);
 }
 
-/** `status` prints these texts to a terminal. */
+/** Removes control characters, because `triptych status` prints these texts to a terminal. */
 const printable = (text: string): string =>
   text
     .slice(0, TEXT_MAX_CHARACTERS)

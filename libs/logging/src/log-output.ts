@@ -1,12 +1,12 @@
 /**
- * Writes log lines to standard output. Lines that cannot be written are lost: a process has to go on serving when the disk with its log is
- * full. Refused: pino's own output, which throws then, and hangs the process while it tries to write the last lines.
+ * Writes log lines to standard output, and drops lines that cannot be written, so that a process keeps serving when its log disk
+ * is full. Pino's own destination would throw in that case, and then hang the process while flushing the last lines.
  */
 import fs from 'node:fs';
 import type { DestinationStream } from 'pino';
 
 const STANDARD_OUTPUT = 1;
-/** Lines that may wait for a reader that is slow, bytes. */
+/** The most output to buffer for a slow reader. */
 const WAITING_MAX_BYTES = 1024 * 1024;
 const NOTHING = Buffer.alloc(0);
 
@@ -23,7 +23,7 @@ export class LogOutput implements DestinationStream {
     this.flushSync();
   }
 
-  /** A full pipe takes the rest with the next line. */
+  /** If the pipe is full, the remainder is written together with the next line. */
   flushSync(): void {
     try {
       while (this.#waiting.length > 0) this.#waiting = this.#waiting.subarray(fs.writeSync(STANDARD_OUTPUT, this.#waiting));

@@ -1,4 +1,7 @@
-/** Logs one JSON object a line to standard output. The `traceId` of a request is the same in all processes: `logger.child({ traceId })`. */
+/**
+ * Logs one JSON object per line to standard output. A request has the same `traceId` in all processes: use `logger.child({
+ * traceId })`.
+ */
 import { pino, stdTimeFunctions, type DestinationStream, type Logger } from 'pino';
 import { LogOutput } from './log-output.js';
 import type { LogLevel } from '@app/environment';

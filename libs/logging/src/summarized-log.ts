@@ -14,13 +14,13 @@ export interface LogLine {
   readonly fields?: object;
 }
 
-/** The part of a pino logger that writes such lines. */
+/** The subset of a pino logger that is needed to write these lines. */
 export type LineLog = Readonly<Record<LogLine['level'], (fields: object, message: string) => void>>;
 
 export interface SummaryLimits {
-  /** Time between two lines about one kind, ms. Default: 60,000. */
+  /** The minimum time between two lines of the same kind. Default: 60,000. */
   readonly intervalMs?: number;
-  /** Kinds that are counted separately at one time. All further kinds share one count. Default: 100. */
+  /** The maximum number of kinds that are counted separately. Further kinds share one count. Default: 100. */
   readonly kindsMax?: number;
 }
 
@@ -48,7 +48,7 @@ export class SummarizedLog {
   }
 
   /**
-   * Every line gets the field `count`: the events that it stands for. Summaries also get `repeated: true`.
+   * Records an event. Each logged line has a `count` of the events that it represents, and summaries also have `repeated: true`.
    * @param kind events of the same kind are counted together
    * @param count how many events this call reports, >= 1
    */

@@ -61,7 +61,7 @@ it('a process whose metrics port is in use goes on, and logs it', async () => {
   const log = { error: vi.fn<(details: object, message: string) => void>() };
   ends.push(serveMetrics({ host: HOST, port }, { metrics: () => '', obstacle: () => null, log }));
   await vi.waitFor(
-    () => expect(log.error).toHaveBeenCalledWith(expect.objectContaining({ port }), 'metrics cannot be served'),
+    () => expect(log.error).toHaveBeenCalledWith(expect.objectContaining({ port }), 'could not open the metrics port'),
     30_000,
   );
 });

@@ -1,10 +1,10 @@
 /**
- * The metrics port of a process: read-only and without a token, so that Prometheus and the probes of an orchestrator can use it from other
- * machines. Administration stays on its own port, on loopback.
+ * The metrics port of a process. It is read-only and needs no token, so that Prometheus and health probes can use it from other
+ * machines.
  *
- *     GET /metrics         for Prometheus
- *     GET /health/live     200 while the process answers
- *     GET /health/ready    200 while it serves in full, otherwise 503 with the reason; also at /health
+ *     GET /metrics         metrics for Prometheus
+ *     GET /health/live     200 while the process responds
+ *     GET /health/ready    200 if the process is ready, otherwise 503 with the reason; also at /health
  */
 import { createServer, type IncomingMessage, type Server } from 'node:http';
 import { METRICS_TYPE } from './metrics-text.js';
@@ -15,7 +15,7 @@ export interface MetricsLog {
 
 export interface MetricsPorts {
   readonly metrics: () => string;
-  /** Why the process does not serve in full; null if it does. */
+  /** Returns why the process is not ready, or null if it is. */
   readonly obstacle: () => string | null;
   readonly log: MetricsLog;
 }
@@ -35,7 +35,7 @@ interface Answer {
   readonly body: string;
 }
 
-/** Not listening yet. */
+/** Creates the server without starting it. */
 export function metricsServer(ports: MetricsPorts): Server {
   const server = createServer(LIMITS, (request, response) => {
     request.resume();
@@ -53,12 +53,12 @@ export function metricsServer(ports: MetricsPorts): Server {
 }
 
 /**
- * Serves the metrics of a running process. If the port cannot be used the process goes on without: the alert for a missing target says so,
- * and lists are worth more than their figures. Returns a function that closes the port.
+ * Serves the metrics, and returns a function that closes the port. If the port is unavailable, the process continues without it,
+ * because serving lists matters more and the alert for a missing target reports the failure.
  */
 export function serveMetrics({ host, port }: MetricsAddress, ports: MetricsPorts): () => void {
   const server = metricsServer(ports);
-  server.on('error', (error) => ports.log.error({ err: error, host, port }, 'metrics cannot be served'));
+  server.on('error', (error) => ports.log.error({ err: error, host, port }, 'could not open the metrics port'));
   server.listen({ host, port, exclusive: true });
   return () => {
     server.close();
@@ -80,11 +80,11 @@ function answerTo({ method, url = '' }: IncomingMessage, { metrics, obstacle, lo
         return detail === null ? health(200, { status: 'ready' }) : health(503, { status: 'not ready', detail });
       }
       default:
-        return plain(404, 'This port has /metrics, /health, /health/live and /health/ready.');
+        return plain(404, 'This port serves /metrics, /health, /health/live and /health/ready.');
     }
   } catch (error) {
     log.error({ err: error }, 'the metrics could not be read');
-    return plain(500, 'The metrics could not be read; the log says why.');
+    return plain(500, 'The metrics could not be read. See the log for the cause.');
   }
 }
 

@@ -1,8 +1,9 @@
 /**
- * Writes metrics in the text format of Prometheus. The numbers are counted elsewhere, mostly for `/admin/state`, and read when somebody asks.
+ * Writes metrics in the Prometheus text format. The values are counted elsewhere, mostly for `/admin/state`, and read on each
+ * scrape.
  *
- * Refused: a client library. Its metrics hold the numbers themselves, look up labels at each increment, and take no histogram that was
- * counted elsewhere. What would remain of it is this file.
+ * A client library would not fit: it stores the values itself, looks up labels on every increment, and cannot export an existing
+ * histogram.
  *
  * Source: Prometheus, "Exposition formats", version 0.0.4, and "Metric and label naming".
  */
@@ -11,12 +12,12 @@ import type { LatencyHistogram } from '@app/time';
 export const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 export type Labels = Readonly<Record<string, string>>;
-/** One time series of a metric: its labels, and its value now. */
+/** The labels and the current value of one time series. */
 export type Sample<Value = number> = readonly [labels: Labels, value: Value];
 /** A single number is a metric without labels. */
 export type Samples = number | Iterable<Sample>;
 
-/** Buckets end at 0.2 ms and at each doubling of it, up to 6.6 s. These are bounds of LatencyHistogram too. */
+/** The bucket bounds double from 0.2 ms to 6.6 s. Each is also a bucket bound of LatencyHistogram. */
 const DOUBLINGS = { first: 1, last: 16 };
 
 export class MetricsText {
@@ -31,7 +32,10 @@ export class MetricsText {
     return this.#plain('gauge', name, help, samples);
   }
 
-  /** In seconds. @param name ends in `_seconds` */
+  /**
+   * Writes a histogram in seconds.
+   * @param name ends in `_seconds`
+   */
   latencies(name: string, help: string, samples: Iterable<Sample<LatencyHistogram>>): this {
     this.#head('histogram', name, help);
     for (const [labels, histogram] of samples) {

@@ -1,7 +1,7 @@
 import type { MetricsText } from './metrics-text.js';
 import type { ProcessProblem } from './process-monitor.js';
 
-/** Always present, so that a healthy process shows 0 and not a missing series. */
+/** These kinds are always exported, so that a healthy process reports 0 instead of a missing series. */
 const COMMON_KINDS = ['certificate', 'handshake', 'secret'];
 
 export function problemMetrics(text: MetricsText, problems: readonly ProcessProblem[]): void {

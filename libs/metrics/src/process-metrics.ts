@@ -1,4 +1,6 @@
-/** What every process tells of itself: who it is, and what it uses. Names without our prefix are those that all Prometheus clients use. */
+/**
+ * The identity and resource usage of a process. The `process_` metrics have the standard names of Prometheus client libraries.
+ */
 import { readdirSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import type { MetricsText } from './metrics-text.js';
@@ -7,10 +9,10 @@ export interface ProcessNames {
   /** `gateway`, `store` or `round-robin`. */
   readonly role: string;
   readonly node: string;
-  /** Absent for a process outside of the zones. */
+  /** Absent if the process does not belong to a zone. */
   readonly zone?: string;
   readonly clusterId: string;
-  /** Null if it runs from sources. */
+  /** Null when running from source. */
   readonly release: string | null;
 }
 
@@ -21,18 +23,18 @@ export function processMetrics(text: MetricsText, { role, node, zone = '', clust
   const { user, system } = process.cpuUsage();
   const { idle, active } = performance.eventLoopUtilization();
   text
-    .gauge('triptych_process_info', 'Always 1; its labels say which process this is.', [
+    .gauge('triptych_process_info', 'Always 1. The labels identify the process.', [
       [{ role, node, zone, cluster: clusterId, release: release ?? '' }, 1],
     ])
     .counter('process_cpu_seconds_total', 'CPU time used, user and system.', (user + system) / 1e6)
     .gauge('process_resident_memory_bytes', 'Resident memory.', process.memoryUsage.rss())
-    .gauge('process_start_time_seconds', 'When the process started, since 1970.', performance.timeOrigin / 1_000)
+    .gauge('process_start_time_seconds', 'Start time of the process, as Unix time.', performance.timeOrigin / 1_000)
     .counter(
       'triptych_event_loop_busy_seconds_total',
-      'Time in which the event loop had work to do; the process is at its limit near one second per second.',
+      'Time that the event loop was busy. A rate near 1 means that the process is saturated.',
       active / 1_000,
     )
-    .counter('triptych_event_loop_idle_seconds_total', 'Time in which the event loop waited for work.', idle / 1_000);
+    .counter('triptych_event_loop_idle_seconds_total', 'Time that the event loop was idle.', idle / 1_000);
   const openFiles = countOpenFiles();
   if (openFiles !== null) text.gauge('process_open_fds', 'Open files and sockets.', openFiles);
 }

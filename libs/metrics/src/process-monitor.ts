@@ -12,13 +12,13 @@ import { type ConnectionLog, type HandshakeFailure, type LineLog, type LogLine, 
  * `triptych_problems`.
  */
 export interface ProcessProblem {
-  /** One word, such as `certificate`: the label of the metric. */
+  /** A single word, such as `certificate`, which becomes the metric's label. */
   readonly kind: string;
-  /** What is wrong, for an operator. A change of its numbers alone is not logged again. */
+  /** A description for the operator. It is not logged again if only its numbers change. */
   readonly detail: string;
 }
 
-/** @property subject what is observed, unique in the process: `peer b1` */
+/** `subject` names what is observed, such as `peer b1`, and must be unique in the process. */
 export type Observation = LogLine & { readonly subject: string } &
   /** Logged whenever `state` changes, and when first observed unless `isNormal` is set. */
   (
@@ -28,7 +28,7 @@ export type Observation = LogLine & { readonly subject: string } &
   );
 
 export interface MonitorSources {
-  /** Null if the process is ready. A change of its numbers alone is not logged again. */
+  /** Returns null if the process is ready. The reason is not logged again if only its numbers change. */
   readonly notReadyReason: () => string | null;
   readonly problems: () => readonly ProcessProblem[];
   readonly observations: () => readonly Observation[];
@@ -40,12 +40,12 @@ export interface MonitorSources {
 /** The monitor's part of /admin/state. */
 export interface ProcessStatus {
   readonly notReadyReason: string | null;
-  /** Includes one of kind `handshake` for each of `handshakeFailures`. */
+  /** Includes a problem of kind `handshake` for each entry of `handshakeFailures`. */
   readonly problems: readonly ProcessProblem[];
   readonly handshakeFailures: readonly HandshakeFailure[];
 }
 
-/** Shorter than the time for which a circuit stays open, ms. */
+/** Shorter than the time that a circuit stays open, so that no open circuit is missed. */
 const LOOK_EVERY_MS = 500;
 
 export class ProcessMonitor {
@@ -104,7 +104,7 @@ export class ProcessMonitor {
     }
   }
 
-  /** Every process starts out not ready, which deserves no warning. */
+  /** Every process starts out not ready, so that case is not logged as a warning. */
   #readiness(): Observation {
     const reason = this.notReadyReason();
     this.#hasBeenReady ||= reason === null;
@@ -139,5 +139,5 @@ export class ProcessMonitor {
   }
 }
 
-/** Counts and percentages, but not the digits in a name such as `b1` or `store-a-0`. */
+/** Masks counts and percentages, but not the digits in a name such as `b1` or `store-a-0`. */
 const withoutNumbers = (text: string): string => text.replace(/(?<![\w.~-])\d+(?:\.\d+)?(?!\w)/g, '#');

@@ -1,26 +1,27 @@
 /**
  * Returns memory to the system while a process is idle.
  *
- * V8 can compact the heap of an idle process, but since Node 24 it never considers a plain Node process idle. So we set its memory-saver
- * mode after five idle minutes, and clear it when work resumes: under load the mode would cost up to a third more CPU. Forcing a
- * collection instead would stop the process for all of it.
+ * V8 can compact an idle heap, but since Node 24 it never considers a plain Node process idle. We therefore enable its
+ * memory-saver mode after five idle minutes, and disable it when work resumes, because under load it costs up to a third more
+ * CPU. Forcing a collection instead would block the process until it finished.
  *
- * The price is high, which is why it waits so long. With no request in flight, V8 frees the shapes of their objects, and all compiled code
- * that knows them. Requests then cost three times as much CPU for some seconds, and a quarter more after ten.
+ * The wait is long because compacting is expensive. With no request in flight, V8 frees the shapes of request objects and all
+ * compiled code that depends on them. Requests then cost three times the CPU for a few seconds, and still a quarter more after
+ * ten seconds.
  *
- * Buffers live outside V8's heap, in glibc's, which returns only free memory at its end. `malloc_trim` returns all of it: 40 MB in a store
- * node with many rows. That costs later requests next to nothing, so it waits only 15 s. It can only be called through `node:ffi`. Without
- * that, or with another libc, everything else works as before.
+ * Buffers are allocated by glibc, which returns free memory only from the end of its heap. `malloc_trim` returns all of it: 40 MB
+ * in a store node with many rows. This barely affects later requests, so it runs after only 15 s. It is skipped without glibc or
+ * `node:ffi`.
  */
 import { performance } from 'node:perf_hooks';
 import { setFlagsFromString } from 'node:v8';
 
 const LOOK_EVERY_MS = 5_000;
-/** A process is idle below this share of busy time. A store node's own background work takes a tenth of it. */
+/** A process is idle if its event loop utilization is at most this. A store node's background work uses a tenth of that. */
 const IDLE_SHARE = 0.1;
-/** Idle checks in a row, so that a pause of less than five minutes changes nothing. */
+/** Consecutive idle checks before memory-saver mode is enabled: five minutes. */
 const IDLE_LOOKS = 60;
-/** Repeated, since V8 frees buffers in steps. Each call takes a few milliseconds. */
+/** Trimming is repeated because V8 frees buffers gradually. Each call takes a few milliseconds. */
 const TRIM_EVERY_LOOKS = 3;
 
 /** Runs until the process ends, without keeping it alive. */
@@ -50,10 +51,10 @@ interface Ffi {
   ): { functions: Record<string, (padding: bigint) => number> };
 }
 
-/** Does nothing without glibc or `node:ffi`. */
+/** Returns a function that calls `malloc_trim`, or does nothing without glibc or `node:ffi`. */
 function mallocTrim(): () => void {
   const emitWarning = process.emitWarning.bind(process);
-  process.emitWarning = () => {}; // no warning in every log that node:ffi is experimental
+  process.emitWarning = () => {}; // suppress the warning that node:ffi is experimental
   try {
     const ffi = process.getBuiltinModule('node:ffi') as unknown as Ffi | undefined;
     const trim = ffi?.dlopen('libc.so.6', { malloc_trim: { arguments: ['uint64'], return: 'int32' } }).functions.malloc_trim;

@@ -2,10 +2,13 @@
 
 export const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** A terminal and npm both forward a Ctrl-C, so one press may arrive twice within this time. */
+/** The terminal and npm both deliver Ctrl-C, so one key press may arrive twice within this time. */
 const SAME_PRESS_MS = 500;
 
-/** @param again called at each later press, to stop at once */
+/**
+ * Calls `first` on the first signal, and `again` on each later one to force an immediate stop. Returns a function that removes
+ * the handlers.
+ */
 export function onStopSignals(first: (signal: NodeJS.Signals) => void, again: () => void): () => void {
   let firstMs: number | null = null;
   const asked = (signal: NodeJS.Signals): void => {

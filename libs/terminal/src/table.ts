@@ -1,4 +1,4 @@
-/** Tables of text for the terminal. */
+/** Returns the lines of a table with aligned columns. */
 
 export function tableOf(rows: readonly (readonly string[])[]): string[] {
   const widths: number[] = [];

@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 
-/** The user who runs this process, for display. In a container the uid may have no passwd entry. @param read throws in that case */
+/** Returns the name of the current user, for display. Falls back to the uid if it has no passwd entry, as in some containers. */
 export function userName(read: () => { readonly username: string } = userInfo): string {
   try {
     return read().username;

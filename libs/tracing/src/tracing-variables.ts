@@ -10,7 +10,10 @@ import type { Environment } from '@app/environment';
 const SAMPLERS = ['always_on', 'always_off', 'traceidratio'] as const;
 const PROTOCOLS = ['http/json', 'http/protobuf'] as const;
 const EXPORTERS = ['otlp', 'console', 'none'];
-/** Named by the specification. Falling back to OTLP would send traces to a place that the operator did not choose. */
+/**
+ * Exporters that the specification names but Triptych lacks. Falling back to OTLP would send traces to a destination that the
+ * operator did not choose.
+ */
 const UNSUPPORTED_EXPORTERS = ['zipkin', 'jaeger', 'logging', 'otlp/stdout'];
 const DEFAULT_URL = 'http://localhost:4318/v1/traces';
 
@@ -18,11 +21,14 @@ export interface TracingSettings {
   /** Null if spans only go to the log. */
   readonly otlp: { readonly url: string; readonly protocol: (typeof PROTOCOLS)[number] } | null;
   readonly logsSpans: boolean;
-  /** `ratio` is the share of traces to record, 0 to 1. If `isParentBased`, it applies only where no caller has decided. */
+  /**
+   * `ratio` is the fraction of traces to record, 0 to 1. If `isParentBased`, it applies only when the caller made no sampling
+   * decision.
+   */
   readonly sampler: { readonly ratio: number; readonly isParentBased: boolean };
-  /** Take precedence over the attributes of the process. */
+  /** These attributes override those of the process. */
   readonly resource: Readonly<Record<string, string>>;
-  /** Options of the SDK. Undefined: its default. */
+  /** SDK options. Undefined selects the SDK's default. */
   readonly batch: Readonly<
     Record<'scheduledDelayMillis' | 'exportTimeoutMillis' | 'maxQueueSize' | 'maxExportBatchSize', number | undefined>
   >;
@@ -31,7 +37,10 @@ export interface TracingSettings {
 
 type Warn = (message: string) => void;
 
-/** @param warn gets one sentence for each value that is not used   @returns null if tracing is off */
+/**
+ * Returns null if tracing is off.
+ * @param warn receives one message for each value that is ignored
+ */
 export function tracingSettingsOf(environment: Environment, warn: Warn): TracingSettings | null {
   const variables = new Variables(environment, warn);
   if (variables.choice('OTEL_SDK_DISABLED', ['true', 'false']) === 'true') return null;
@@ -65,7 +74,7 @@ export function tracingSettingsOf(environment: Environment, warn: Warn): Tracing
 const INTEGER_MAX = 2 ** 31 - 1;
 const noLimitIfZero = (timeoutMs: number | undefined): number | undefined => (timeoutMs === 0 ? INTEGER_MAX : timeoutMs);
 
-/** Null if the variable names no known exporter. */
+/** Returns null if the variable names no known exporter. */
 function exportersOf(variables: Variables): string[] | null {
   const names = variables.list('OTEL_TRACES_EXPORTER');
   for (const name of names.filter((each) => !EXPORTERS.includes(each))) {
@@ -74,7 +83,7 @@ function exportersOf(variables: Variables): string[] | null {
   return names.some((name) => EXPORTERS.includes(name) || UNSUPPORTED_EXPORTERS.includes(name)) ? names : null;
 }
 
-/** @param isChosen OTLP was asked for by name, so it needs no endpoint */
+/** @param isChosen whether OTEL_TRACES_EXPORTER selects OTLP explicitly, in which case the endpoint is optional */
 function otlpOf(variables: Variables, isChosen: boolean): TracingSettings['otlp'] {
   const endpoint = ['OTEL_EXPORTER_OTLP_TRACES_ENDPOINT', 'OTEL_EXPORTER_OTLP_ENDPOINT'].find(
     (name) => variables.text(name) !== undefined,
@@ -92,12 +101,12 @@ function otlpOf(variables: Variables, isChosen: boolean): TracingSettings['otlp'
   }
   const url = URL.parse(endpoint === undefined ? DEFAULT_URL : variables.text(endpoint)!);
   if (url === null || !/^https?:$/.test(url.protocol)) {
-    // Without the value, which may contain a password.
+    // Omit the value, which may contain a password.
     variables.warn(`${endpoint} is not an http or https URL, so no traces are sent`);
     return null;
   }
   if (endpoint === 'OTEL_EXPORTER_OTLP_ENDPOINT') url.pathname = url.pathname.replace(/\/?$/, '/v1/traces');
-  // The specification prefers protobuf, unless an earlier release had another default.
+  // The specification prefers protobuf, but allows keeping the default of earlier releases.
   return { url: url.href, protocol: protocol ?? 'http/json' };
 }
 

@@ -224,7 +224,10 @@ describe('npm start', () => {
   });
 
   it.each([
-    ['20.20.2', 'a cluster needs Node 24 or newer, and this is Node 20.20.2: use npx triptych start, which has its own'],
+    [
+      '20.20.2',
+      'a cluster needs Node 24 or newer, but this is Node 20.20.2: use npx triptych start, which installs a suitable version',
+    ],
     ['24.0.0', null],
     ['26.10.0', null],
   ])('under Node %s: %s', (version, problem) => {

@@ -16,6 +16,12 @@ export function adminState(
   return {
     method: 'GET',
     path: 'state',
+    description:
+      'Returns the state of the store node. The response includes `release`, `problems` (conditions that need an ' +
+      'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
+      '`unprotectedConnections`), `recovery` (what the node found at startup), `restorePoint`, and `peers.NAME.state` ' +
+      '(`up`, `suspect` or `down`). `store` includes `slotSync.waitingSlots`, `damagedRows`, ' +
+      '`hints.targets.NAME.waitingCount`, and `membership.features` with the `active` and `waiting` features.',
     handle: () => {
       const { peers, ...store } = node.stats();
       return {

@@ -23,11 +23,29 @@ const Request = z.strictObject({
 
 export function markRoutes(running: MarkedNode): AdminRoute[] {
   return [
-    { method: 'GET', path: 'backup-standing', handle: () => backupStanding(running.node) },
-    { method: 'POST', path: 'marks', body: Request, handle: (mark: Mark) => firstValueFrom(answerMark(running, mark)) },
+    {
+      method: 'GET',
+      path: 'backup-standing',
+      description:
+        "Used by `triptych backup` on a local cluster. Returns whether the node's data is complete, and its view of the " +
+        'membership: `{"isComplete": true, "epoch": 2, "phase": "stable", "members": [...]}`.',
+      handle: () => backupStanding(running.node),
+    },
+    {
+      method: 'POST',
+      path: 'marks',
+      description:
+        'Used by `triptych backup` on a local cluster. Writes a backup mark to the log. The body is `{"id": "5f1c", ' +
+        '"sentAtMs": 1789000000000}`. Returns the backup standing, plus the `segment` and `directory` that contain the mark.',
+      body: Request,
+      handle: (mark: Mark) => firstValueFrom(answerMark(running, mark)),
+    },
     {
       method: 'POST',
       path: 'completed-marks',
+      description:
+        'Used by `triptych backup` on a local cluster. Records that everything up to a mark has been backed up. The body ' +
+        'is the same mark. Returns `{}`.',
       body: Request,
       handle: ({ sentAtMs }: Mark) => firstValueFrom(answerCompleted(running, sentAtMs, systemClock).pipe(map(() => ({})))),
     },

@@ -44,15 +44,32 @@ export function memberRoutes(node: StoreNode): AdminRoute[] {
   const post: AdminRoute<{ change: MemberChange; by: string }> = {
     method: 'POST',
     path: 'members',
+    description:
+      'Starts a membership change. The body is `{"change": {"kind": "leave", "node": "b2"}, "by": "ann"}`. The kinds ' +
+      'are `join` (with `member`), `leave` (with `node`), `replace` (with both) and `weigh` (with `node` and `weight`; ' +
+      '0 drains the node). A `member` has the form of an entry in `TRIPTYCH_MEMBERS`. Add `"gone": ["c2"]` to the ' +
+      'change so that it does not wait for permanently lost members. Returns `{"epoch": 3}` once a majority has ' +
+      'accepted the change, or fails with `MEMBERSHIP_REFUSED` and the reason. Poll `GET /admin/members` to see when ' +
+      'the change is complete.',
     body: Request,
     handle: ({ change, by }) => epochOf((settle) => node.members.change(change, by, AGREEMENT_TIMEOUT_MS, settle)),
   };
   return [
-    { method: 'GET', path: 'members', handle: () => state(node) },
+    {
+      method: 'GET',
+      path: 'members',
+      description:
+        'Returns the epoch, the members and their `history`. During a membership change, `change` shows the progress, a ' +
+        'time estimate, and the nodes that the change is `waitingFor`. `gossip.strangers` lists nodes that were ' +
+        'bootstrapped with different initial members.',
+      handle: () => state(node),
+    },
     post as AdminRoute,
     {
       method: 'DELETE',
       path: 'members/change',
+      description:
+        'Cancels the current membership change. Returns `{"epoch": 4}`, or fails with `MEMBERSHIP_REFUSED` and the ' + 'reason.',
       handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)),
     },
   ];

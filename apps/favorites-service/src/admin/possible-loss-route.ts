@@ -12,5 +12,12 @@ export function possibleLossRoute(node: Pick<StoreNode, 'stats' | 'dismissPossib
       const dismissed = node.stats().slotSync.possibleLoss;
       node.dismissPossibleLoss((error) => (error === undefined ? resolve({ dismissed }) : reject(error)));
     });
-  return { method: 'DELETE', path: 'possible-loss', handle: dismiss };
+  return {
+    method: 'DELETE',
+    path: 'possible-loss',
+    description:
+      'Dismisses the report that acknowledged writes may have been lost. Returns `{"dismissed": ...}` with the report, ' +
+      'or with null if there was none.',
+    handle: dismiss,
+  };
 }

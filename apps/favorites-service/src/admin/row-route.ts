@@ -15,8 +15,23 @@ type RowNode = Pick<StoreNode, 'heldRow' | 'acceptRow'>;
 
 export function rowRoutes(node: RowNode): AdminRoute[] {
   return [
-    { method: 'GET', path: 'rows/:table/:row', handle: (_, parameters) => node.heldRow(keyIn(parameters)) },
-    { method: 'POST', path: 'rows/:table/:row/accept', handle: (_, parameters) => accepted(node, keyIn(parameters)) },
+    {
+      method: 'GET',
+      path: 'rows/:table/:row',
+      description:
+        'Returns this node\'s copy of a row, such as `favorites/ann`, as `{"digest": ..., "vote": true, "items": [...]}`. ' +
+        'Each item lists its `versions`. A node that is not a replica of the row returns an empty row.',
+      handle: (_, parameters) => node.heldRow(keyIn(parameters)),
+    },
+    {
+      method: 'POST',
+      path: 'rows/:table/:row/accept',
+      description:
+        'Accepts a damaged row with the data that remains, and returns the row. Use this only if the replicas that the ' +
+        'row is waiting for are permanently lost, because writes that only they held are lost too. Fails with ' +
+        '`REQUEST_INVALID` if the row is not damaged.',
+      handle: (_, parameters) => accepted(node, keyIn(parameters)),
+    },
   ];
 }
 

@@ -16,6 +16,12 @@ export function adminState(
   return {
     method: 'GET',
     path: 'state',
+    description:
+      'Returns the state of the gateway. The response includes `release`, `problems` (conditions that need an ' +
+      'operator), `handshakeFailures`, `tls` (null if TLS is off; otherwise includes `validUntil`, `failure` and ' +
+      '`unprotectedConnections`), `settingsVersion`, `requests`, `latencies`, `admission` (the concurrency limit, ' +
+      'queues and rejections) and `store.circuits`. With Cassandra, it also includes `store.warning` and ' +
+      '`store.commitLogSync`.',
     handle: () => ({
       gateway: gatewayId,
       release,

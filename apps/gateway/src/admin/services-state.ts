@@ -3,5 +3,10 @@ import type { AdminRoute } from '@app/admin-api';
 import type { ServiceLayer } from '../services/service-layer.js';
 
 export function servicesState(services: ServiceLayer): AdminRoute {
-  return { method: 'GET', path: 'services', handle: () => services.statistics() };
+  return {
+    method: 'GET',
+    path: 'services',
+    description: 'Returns the statistics of the service layer: circuit states, retries, hedged calls and collapsed lookups.',
+    handle: () => services.statistics(),
+  };
 }

@@ -46,14 +46,29 @@ export function settingsRoutes(
   const post: AdminRoute<ChangeRequest> = {
     method: 'POST',
     path: 'settings',
+    description:
+      'Changes settings for all gateways. The body is `{"set": {"read-level": "session", "user-limit": null}, "by": ' +
+      '"ann", "reason": "zone-b is slow"}`, where null unsets a setting and `reason` is optional. Returns `{"version": ' +
+      '8, "changed": [...]}` once a quorum has stored the change. A gateway has applied the change when it reports at ' +
+      'least that version.',
     body: Change,
     handle: (request) => lastValueFrom(changeSettings(request, ports)),
   };
   return [
-    { method: 'GET', path: 'settings', handle: () => ({ version: settings.version, settings: describe() }) },
+    {
+      method: 'GET',
+      path: 'settings',
+      description:
+        'Returns `{"version": 7, "settings": [...]}`. Each setting has its `name`, `value` and source (`from`). If it was ' +
+        'changed at run time, `changed` gives the time, author and reason.',
+      handle: () => ({ version: settings.version, settings: describe() }),
+    },
     {
       method: 'GET',
       path: 'settings/at/:time',
+      description:
+        'Returns the settings that were in effect at a time such as `2026-12-24T18:00:00Z`, in the same form as `GET ' +
+        '/admin/settings`.',
       handle: (_, { time = '' }) => {
         const atMs = readTime(time);
         if (atMs === undefined) throw new TriptychError('REQUEST_INVALID', `expected ${TIME_EXPECTED}`);
@@ -63,6 +78,7 @@ export function settingsRoutes(
     {
       method: 'GET',
       path: 'settings/history',
+      description: 'Returns `{"version": 7, "history": [...]}`, with the oldest change first.',
       handle: () => ({ version: settings.version, history: describeHistory(settings.changes) }),
     },
     post as AdminRoute,

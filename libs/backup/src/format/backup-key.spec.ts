@@ -61,7 +61,7 @@ describe('a backup with a key', () => {
     }
     expect(fs.existsSync(missing)).toBe(false);
     fs.chmodSync(keyFile, 0o644);
-    await expect(cluster.backUp({ keyFile })).rejects.toThrow('may be read by others');
+    await expect(cluster.backUp({ keyFile })).rejects.toThrow('is accessible to other users');
   });
 
   it('does not take files that were exchanged, or written without the key', async () => {

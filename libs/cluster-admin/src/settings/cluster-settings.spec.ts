@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { ADMIN_HOST, adminServer, type AdminRoute } from '@app/admin-api';
+import { ADMIN_HOST, adminServer, type AdminHandler } from '@app/admin-api';
 import { TriptychError } from '@app/contracts';
 import { systemRandom } from '@app/time';
 import { afterEach, beforeEach, expect, it } from 'vitest';
@@ -43,7 +43,7 @@ async function gateway(name: string, version?: number | null, post?: (fake: Fake
     fake.version = (fake.version ?? 0) + 1;
     return { version: fake.version, changed: [{ name: 'read-level', from: null, to: 'one' }] };
   };
-  const routes: AdminRoute[] = [
+  const routes: AdminHandler[] = [
     {
       method: 'GET',
       path: 'state',

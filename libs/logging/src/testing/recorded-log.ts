@@ -2,11 +2,11 @@ import { pino, type Logger } from 'pino';
 
 export interface RecordedLog {
   readonly log: Logger;
-  /** Parsed, from level info up. */
+  /** The parsed lines at level info and above. */
   readonly lines: Record<string, unknown>[];
 }
 
-/** A logger for specs that keeps its lines. */
+/** Returns a logger that keeps its lines in memory. */
 export function recordedLog(): RecordedLog {
   const lines: Record<string, unknown>[] = [];
   const options = { base: null, timestamp: false, formatters: { level: (level: string) => ({ level }) } };

@@ -1,4 +1,4 @@
-/** The destinations of spans: a collector, over OTLP, or the log. */
+/** Span exporters: one sends spans to a collector over OTLP, and the other writes them to the log. */
 import { OTLPTraceExporter } from '@opentelemetry/exporter-trace-otlp-http';
 import { OTLPExporterBase } from '@opentelemetry/otlp-exporter-base';
 import { convertLegacyHttpOptions, createOtlpHttpExportDelegate } from '@opentelemetry/otlp-exporter-base/node-http';
@@ -16,7 +16,7 @@ export function otlpExporter(
   log: TracingLogs['problems'],
 ): SpanExporter {
   const exporter = protocol === 'http/json' ? new OTLPTraceExporter({ url }) : protobufExporter(url);
-  // Without credentials and query.
+  // Omit the credentials and the query string from the log.
   const endpoint = new URL(url).origin + new URL(url).pathname;
   return {
     export: (spans, done) =>
@@ -46,7 +46,7 @@ function protobufExporter(url: string): SpanExporter {
   );
 }
 
-/** The SDK's console exporter would break the log's format of one JSON object a line. */
+/** Replaces the SDK's console exporter, which does not write one JSON object per line. */
 export function logExporter(log: TracingLogs['log']): SpanExporter {
   return {
     export(spans, done) {

@@ -35,7 +35,7 @@ export function startTracing(
   logDiagnostics(problems);
   const random = new RandomIdGenerator();
   const byRatio = new TraceIdRatioBasedSampler(sampler.ratio);
-  /** A trace has the id that the request has in logs and responses. */
+  /** Gives each trace the same id that its request has in logs and responses. */
   let nextTraceId = '';
   const provider = new TracerProvider({
     resource: resourceFromAttributes({
@@ -90,7 +90,7 @@ function contextOf({ traceId, span: spanId, isSampled = true, state }: TracePare
   return trace.setSpanContext(ROOT_CONTEXT, { traceId, spanId, traceFlags, traceState, isRemote: true });
 }
 
-/** The SDK reports invalid variables, a full queue and spans that a collector rejected only to this logger. */
+/** Logs the SDK's diagnostics, which are its only way to report invalid variables, a full queue and rejected spans. */
 function logDiagnostics(log: TracingLogs['problems']): void {
   const warn = (message: string, ...details: unknown[]): void => {
     const reason = [message, ...details.filter((detail) => typeof detail === 'string')].join(' ').slice(0, 500);
