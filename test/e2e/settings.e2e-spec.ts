@@ -52,7 +52,7 @@ describe('settings at run time', () => {
     expect(await Promise.all(ZONES.map(levelAt))).toEqual(['one', 'one', 'one']);
     expect(lines.slice(0, 2)).toEqual(['read-level: unset -> one', 'experiment.new-rows: unset -> 30%']);
     expect(
-      Number(/^version 1 of the settings is in force at gateway-a, gateway-b, gateway-c after (\S+) s$/.exec(lines[2]!)?.[1]),
+      Number(/^version 1 of the settings is in effect on gateway-a, gateway-b, gateway-c after (\S+) s$/.exec(lines[2]!)?.[1]),
     ).toBeLessThan(1);
     const own = await cluster.at('a').get('/v1/users/sue/favorites').set('Consistency', 'all').expect(200);
     expect(own.headers['consistency-achieved']).toMatch(/^all;/);

@@ -7,14 +7,14 @@ import { OWN_CALLS } from './operator-network.js';
 
 /**
  * Returns the variables with which a command reaches the lists of a local cluster. A production deployment sets them itself.
- * @param environment its Cassandra settings are kept
+ * @param environment the base variables, which supply any Cassandra settings
  * @throws CommandError if the directory does not hold a cluster
  */
 export function environmentOfCluster(directory: string, environment: Environment): Environment {
   const record = readClusterFile(directory);
   if (record === null)
     throw new CommandError(
-      `${directory} is not the data directory of a cluster: name it with --data, or set the variables that its gateways have`,
+      `${directory} is not the data directory of a cluster: choose another one with --data, or set the variables of a production deployment's gateways`,
     );
   const { clusterId, replicationFactor, engine = 'triptych', tls = 'off', migration, processes } = record;
   const nodes = textOfAddresses(processes.filter(({ role }) => role === (engine === 'cassandra' ? 'cassandra' : 'store')));

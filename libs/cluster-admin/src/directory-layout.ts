@@ -1,4 +1,4 @@
-/** The files in the data directory of a local cluster that commands need to reach it. */
+/** The files that commands need in order to reach a local cluster. */
 import path from 'node:path';
 
 export const SECRET_FILE = 'cluster.secret';

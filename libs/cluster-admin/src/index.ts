@@ -1,7 +1,6 @@
 /** Administers a running cluster through a `ClusterConnection`. */
 export { adminCall, type AdminCall } from './admin-call.js';
 export { loadCatalog } from './catalog-loader.js';
-export { environmentOfCluster } from './client-variables.js';
 export {
   type AdminConnection,
   type ClusterConnection,
@@ -13,7 +12,7 @@ export * from './cluster-file.js';
 export * from './directory-layout.js';
 export { changeMembers, type StoreProcesses } from './membership/change-members.js';
 export { readMembers } from './membership/read-members.js';
-export { issueCertificates, networkFor, OWN_CALLS } from './operator-network.js';
+export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { describeCluster, historyLines, problemLines, readProblems } from './status-report.js';

@@ -70,7 +70,7 @@ export const consoleTokenOf = (adminToken: string): string =>
 export function pagesIn(directory: string): AdminPage[] {
   if (!existsSync(directory))
     throw new CommandError(
-      `the console's page is not built (${directory} does not exist): run npm run build, or start with --console off`,
+      `the console page is not built (${directory} does not exist): run npm run build, or start with --console off`,
     );
   return readdirSync(directory).flatMap((name) => {
     const type = PAGE_TYPES[path.extname(name)];

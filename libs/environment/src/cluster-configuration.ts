@@ -12,13 +12,15 @@ import { variable } from './variable.js';
 const LOCAL_ORIGINS = 'http://localhost:*,https://localhost:*,http://127.0.0.1:*,https://127.0.0.1:*';
 
 const CQL_PORT = 9042;
-const contactPoints = variable(`host or host:port, or several with commas between; the port is ${CQL_PORT} by default`, (text) =>
-  readAddresses(
-    text
-      .split(',')
-      .map((part) => (/:\d+$/.test(part.trim()) ? part : `${part}:${CQL_PORT}`))
-      .join(','),
-  ),
+const contactPoints = variable(
+  `host or host:port, or a comma-separated list of them; the port is ${CQL_PORT} by default`,
+  (text) =>
+    readAddresses(
+      text
+        .split(',')
+        .map((part) => (/:\d+$/.test(part.trim()) ? part : `${part}:${CQL_PORT}`))
+        .join(','),
+    ),
 );
 
 export const clusterSchema = z
@@ -43,19 +45,19 @@ export const clusterSchema = z
     TRIPTYCH_LOG_LEVEL: logLevel,
   })
   .superRefine((read, context) => {
-    const refuse = (name: string, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
+    const reject = (name: string, message: string): void => context.addIssue({ code: 'custom', path: [name], message });
     if (read.TRIPTYCH_RESTORE_AT !== undefined && read.TRIPTYCH_RESTORE === undefined)
-      refuse('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
+      reject('TRIPTYCH_RESTORE_AT', '--restore DIR as well');
     const isCassandraUsed = read.TRIPTYCH_ENGINE === 'cassandra' || read.TRIPTYCH_MIGRATE_TO === 'cassandra';
     if (read.TRIPTYCH_CONTACT_POINTS !== undefined && !isCassandraUsed)
-      refuse('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
-    if (read.TRIPTYCH_MIGRATE_TO === read.TRIPTYCH_ENGINE) refuse('TRIPTYCH_MIGRATE_TO', 'the other engine than --engine');
+      reject('TRIPTYCH_CONTACT_POINTS', '--engine cassandra as well');
+    if (read.TRIPTYCH_MIGRATE_TO === read.TRIPTYCH_ENGINE) reject('TRIPTYCH_MIGRATE_TO', 'an engine other than --engine');
     else if (read.TRIPTYCH_MIGRATE_TO !== undefined && read.TRIPTYCH_CONTACT_POINTS === undefined)
-      refuse('TRIPTYCH_MIGRATE_TO', '--contact-points as well: the Cassandra has to run already');
+      reject('TRIPTYCH_MIGRATE_TO', '--contact-points as well, because Cassandra must already be running');
     if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_ENGINE === 'cassandra')
-      refuse('TRIPTYCH_RESTORE', 'no --engine cassandra beside it: backups are of the own engine');
+      reject('TRIPTYCH_RESTORE', 'no --engine cassandra, because backups are only for the built-in engine');
     if (read.TRIPTYCH_RESTORE !== undefined && read.TRIPTYCH_FRESH === 'on')
-      refuse('TRIPTYCH_RESTORE', 'no --fresh beside it: choose an empty directory with --data');
+      reject('TRIPTYCH_RESTORE', 'no --fresh: choose an empty directory with --data');
   })
   .transform((read) => ({
     zones: read.TRIPTYCH_ZONES,

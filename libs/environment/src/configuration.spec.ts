@@ -108,7 +108,7 @@ describe('the configuration of a cluster', () => {
     }
     expect(() => clusterConfiguration(['--at', '2026-12-24T18:00Z'], {})).toThrow('expected --restore DIR as well');
     expect(() => clusterConfiguration(['--restore', 'backup', '--fresh'], {})).toThrow(
-      'expected no --fresh beside it: choose an empty directory with --data',
+      'expected no --fresh: choose an empty directory with --data',
     );
   });
 

@@ -11,7 +11,7 @@ async function opened(environment: NodeJS.ProcessEnv = {}) {
   const page = path.join(path.dirname(stubs.directory), 'page');
   mkdirSync(page);
   writeFileSync(path.join(page, 'index.html'), 'the page');
-  const cluster = await stubs.cluster(environment, { console: page });
+  const cluster = await stubs.cluster(environment, { console: page, zones: 1 });
   const { origin, hash } = new URL(cluster.consoleUrl!);
   const ask = (method: string, at: string) =>
     fetch(`${origin}/console/${at}`, { method, headers: { authorization: `Bearer ${hash.replace('#token=', '')}` } });
@@ -31,11 +31,11 @@ async function shown(stream: Response): Promise<ConsoleState> {
 
 it('no longer shows a store node after it was removed', async () => {
   const { cluster, ask } = await opened();
-  const { name } = await cluster.addStore('zone-b');
+  const { name } = await cluster.addStore('zone-a');
   expect((await shown(await ask('GET', 'events'))).processes).toContainEqual({
     name,
     role: 'store',
-    zone: 'zone-b',
+    zone: 'zone-a',
     state: 'running',
   });
   await cluster.removeStore(name);
@@ -47,6 +47,6 @@ it.each([
   ['off', 403, 'running'],
 ])('with faults %s answers a call to kill a zone with %i, even if no browser ever connected', async (faults, status, state) => {
   const { cluster, ask } = await opened({ TRIPTYCH_FAULTS: faults });
-  expect((await ask('POST', 'zones/zone-b/kill')).status).toBe(status);
-  expect(states(cluster).b1).toBe(state);
+  expect((await ask('POST', 'zones/zone-a/kill')).status).toBe(status);
+  expect(states(cluster).a1).toBe(state);
 });

@@ -14,7 +14,8 @@ import { ALL, pidOf, pids, record, states, STUB, stubClusters, WARNING } from '.
 
 vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();
-const { options, cluster, refusal } = stubs;
+const { options, cluster, open, refusal } = stubs;
+const ONE_ZONE = { zones: 1 };
 const told = () => readFileSync(stubs.events, 'utf8').trim().split('\n');
 /** The order in which the roles appear, each once. */
 const roles = (lines: readonly string[], what: string) => {
@@ -60,13 +61,13 @@ describe('a start', () => {
   });
 
   it('writes the output of each process to its own log, and rotates a large one', async () => {
-    await refusal({ STUB_FAILS: 'a1' });
+    await refusal({ STUB_FAILS: 'a1' }, ONE_ZONE);
     const log = path.join(stubs.directory, 'a1', 'log');
     expect(readFileSync(log, 'utf8')).toBe('asked to fail\n');
-    await refusal({ STUB_FAILS: 'a1' });
+    await refusal({ STUB_FAILS: 'a1' }, ONE_ZONE);
     expect(readFileSync(log, 'utf8')).toBe('asked to fail\nasked to fail\n');
     writeFileSync(log, Buffer.alloc(17 * 1024 * 1024));
-    await refusal({ STUB_FAILS: 'a1' });
+    await refusal({ STUB_FAILS: 'a1' }, ONE_ZONE);
     expect(readFileSync(log, 'utf8')).toBe('asked to fail\n');
     expect(statSync(`${log}.1`).size).toBe(17 * 1024 * 1024);
   });
@@ -75,7 +76,7 @@ describe('a start', () => {
     ['exits', { STUB_FAILS: 'b1' }, 'b1 exited with code 3 during the start (asked to fail); see '],
     ['never listens', { STUB_SILENT: 'a1,b1' }, '1 did not start within 0.2 s; see '],
   ])('fails with one line and leaves nothing running if a process %s', async (_, behaviour, line) => {
-    const one = await stubs.open(behaviour, 'STUB_SILENT' in behaviour ? { startTimeoutMs: 200 } : {});
+    const one = await open(behaviour, 'STUB_SILENT' in behaviour ? { startTimeoutMs: 200 } : {});
     const seen = new Set<number>();
     const watching = setInterval(() => {
       if (existsSync(path.join(stubs.directory, 'cluster.json'))) for (const pid of pids(one)) seen.add(pid);
@@ -87,11 +88,11 @@ describe('a start', () => {
     expect(new Set(one.processes.map(({ pid }) => pid))).toEqual(new Set([null]));
     expect(readClusterFile(stubs.directory)?.supervisor).toBeNull();
     // The directory is free again.
-    await cluster();
+    await open();
   });
 
   it('can be stopped half way, and leaves nothing running', async () => {
-    const one = await stubs.open({ STUB_SILENT: 'gateway-b' });
+    const one = await open({ STUB_SILENT: 'gateway-b' });
     const launched = one.launch().then(
       () => 'launched',
       (error: Error) => error.message,
@@ -106,7 +107,7 @@ describe('a start', () => {
   });
 
   it('fails at once if a process dies that had already started', async () => {
-    const one = await stubs.open({ STUB_SILENT: 'gateway-b' });
+    const one = await open({ STUB_SILENT: 'gateway-b' });
     const launched = one.launch().then(
       () => 'launched',
       (error: Error) => error.message,
@@ -123,6 +124,7 @@ describe('a start', () => {
     const one = await cluster(
       {},
       {
+        ...ONE_ZONE,
         load: async ({ connection }) => {
           const { clusterId, processes } = await connection.status();
           const gateway = processes.find(({ role }) => role === 'gateway');
@@ -136,9 +138,10 @@ describe('a start', () => {
   it('loads data into a new cluster when its store nodes run and before its gateways do, but not into one that ran before', async () => {
     const running: string[][] = [];
     for (let start = 0; start < 2; start++) {
-      const one: ClusterHandle = await stubs.open(
+      const one: ClusterHandle = await open(
         {},
         {
+          ...ONE_ZONE,
           preload: async () =>
             void running.push([...new Set(one.processes.filter(({ state }) => state === 'running').map(({ role }) => role))]),
         },
@@ -151,7 +154,7 @@ describe('a start', () => {
 
   it('can be stopped while it loads data, which aborts the load', async () => {
     let told: AbortSignal | undefined;
-    const one = await stubs.open({}, { load: (_, ending) => new Promise(() => (told = ending)) });
+    const one = await open({}, { ...ONE_ZONE, load: (_, ending) => new Promise(() => (told = ending)) });
     const launched = one.launch().catch((error: Error) => error.message);
     const ending = await eventually('it loads', () => told);
     expect(ending.aborted).toBe(false);
@@ -164,24 +167,24 @@ describe('a start', () => {
     expect(await refusal({}, { survive: 'zone' })).toBe(WARNING.replace('warning: ', ''));
     expect(existsSync(stubs.directory)).toBe(false);
     const said: string[] = [];
-    await cluster({}, { say: (line) => said.push(line) });
+    await open({}, { say: (line) => said.push(line) });
     expect(said).toEqual([WARNING]);
-    await cluster({}, { zones: 3, survive: 'zone', say: (line) => said.push(line), dataDirectory: `${stubs.directory}-2` });
+    await open({}, { zones: 3, survive: 'zone', say: (line) => said.push(line), dataDirectory: `${stubs.directory}-2` });
     expect(said).toEqual([WARNING]);
   });
 
   it('keeps the --survive that the cluster was created with, and warns about another one', async () => {
-    const first = await cluster({}, { zones: 3, nodesPerZone: 2, survive: 'nothing' });
+    const first = await open({}, { zones: 3, nodesPerZone: 2, survive: 'nothing' });
     // What is left cannot lose a zone, as a new cluster of this layout would have to.
     for (const name of ['b1', 'b2']) await first.removeStore(name);
     await first.stop();
     const said: string[] = [];
     const options = { zones: 3, nodesPerZone: 2, say: (line: string) => said.push(line) };
-    const second = await cluster({}, options);
+    const second = await open({}, options);
     expect(second.plan.survive).toBe('nothing');
     await second.stop();
     expect(said).toEqual([]);
-    const third = await cluster({}, { ...options, survive: 'node' });
+    const third = await open({}, { ...options, survive: 'node' });
     expect(third.plan.survive).toBe('nothing');
     const warning =
       'warning: ignoring --survive node: this cluster was created with --survive nothing, which only --fresh can change';
@@ -197,7 +200,7 @@ describe('a start', () => {
     );
     expect(existsSync(stubs.events)).toBe(false);
     holder.close();
-    const one = await cluster({}, { port: base });
+    const one = await open({}, { port: base });
     expect(record(one, 'round-robin').port).toBe(base);
   });
 
@@ -213,7 +216,7 @@ describe('a start', () => {
     const page = path.join(path.dirname(stubs.directory), 'page');
     mkdirSync(page);
     writeFileSync(path.join(page, 'index.html'), 'the page');
-    const one = await cluster({}, { console: page });
+    const one = await open({}, { console: page });
     const { origin, hash } = new URL(one.consoleUrl!);
     expect(one.status().supervisor?.console).toBe(one.consoleUrl);
     expect(await (await fetch(origin)).text()).toBe('the page');
@@ -225,7 +228,7 @@ describe('a start', () => {
     // An open stream does not delay the stop.
     await stream.text().catch(() => {});
     await expect(fetch(origin)).rejects.toThrow('fetch failed');
-    expect((await cluster()).consoleUrl).toBeNull();
+    expect((await open()).consoleUrl).toBeNull();
   });
 
   it('is refused if its ports go beyond 65535', async () => {
@@ -235,7 +238,7 @@ describe('a start', () => {
   });
 
   it('is refused in a directory in use, without disturbing the cluster there', async () => {
-    const one = await cluster();
+    const one = await cluster({}, ONE_ZONE);
     expect(await refusal({})).toBe(
       `${stubs.directory} is in use by a running cluster (supervisor pid ${process.pid}): stop it first, or choose another one with --data`,
     );
@@ -244,13 +247,13 @@ describe('a start', () => {
   });
 
   it('gives two clusters side by side different ports', async () => {
-    const both = [await cluster(), await cluster({}, { dataDirectory: `${stubs.directory}-2` })];
+    const both = [await cluster({}, ONE_ZONE), await cluster({}, { ...ONE_ZONE, dataDirectory: `${stubs.directory}-2` })];
     const ports = both.flatMap(({ plan }) => plan.processes.map(({ port }) => port));
-    expect(new Set(ports).size).toBe(10);
+    expect(new Set(ports).size).toBe(6);
   });
 
   it.each([false, true])('kills processes that an earlier run left behind, and no others (fresh: %s)', async (fresh) => {
-    const first = await cluster({ STUB_STUBBORN: 'a1' });
+    const first = await open();
     const { clusterId, processes } = first.status();
     await first.stopAtOnce();
     const stubborn = startStub({ TRIPTYCH_CLUSTER_ID: clusterId, TRIPTYCH_NODE_ID: 'a1' });
@@ -262,7 +265,7 @@ describe('a start', () => {
     writeFileSync(path.join(stubs.directory, 'cluster.json'), JSON.stringify(stale));
     await Promise.all([stubborn.listening, stranger.listening]);
     const said: string[] = [];
-    await cluster({}, { fresh, say: (line) => said.push(line) });
+    await open({}, { fresh, say: (line) => said.push(line) });
     expect(said).toEqual([WARNING, 'killed a1, which an earlier run had left behind']);
     expect([isAlive(stubborn.pid), isAlive(stranger.pid)]).toEqual([false, true]);
     stranger.kill();
@@ -325,11 +328,11 @@ describe('a process of a running cluster', () => {
   });
 
   it('that is a gateway is not killed while it serves on after SIGTERM', async () => {
-    const one = await cluster({ STUB_STUBBORN: 'gateway-b', TRIPTYCH_DRAIN_MS: '200' }, { stopTimeoutMs: 100 });
+    const one = await cluster({ STUB_STUBBORN: 'gateway-a', TRIPTYCH_DRAIN_MS: '200' }, { ...ONE_ZONE, stopTimeoutMs: 100 });
     const beganMs = performance.now();
-    await one.stop('gateway-b');
+    await one.stop('gateway-a');
     expect(performance.now() - beganMs).toBeGreaterThan(290);
-    expect(record(one, 'gateway-b').exit).toEqual({ code: null, signal: 'SIGKILL' });
+    expect(record(one, 'gateway-a').exit).toEqual({ code: null, signal: 'SIGKILL' });
   });
 
   it('that is being stopped or killed is started after that', async () => {
@@ -348,7 +351,7 @@ describe('a process of a running cluster', () => {
   });
 
   it('that is starting is waited for by another start', async () => {
-    const one = await cluster();
+    const one = await cluster({}, ONE_ZONE);
     await one.kill('a1');
     const started = [{ name: 'a1', done: true, text: 'started' }];
     const first = one.start('a1');
@@ -377,7 +380,7 @@ describe('a process of a running cluster', () => {
   });
 
   it('can be paused and resumed, and stays the same process', async () => {
-    const one = await cluster();
+    const one = await cluster({}, ONE_ZONE);
     const pid = pidOf(one, 'a1');
     expect(await one.pause('a1')).toEqual([{ name: 'a1', done: true, text: 'paused' }]);
     await eventually('the system has it stopped', () => processState(pid) === 'T');
@@ -407,7 +410,7 @@ describe('a process of a running cluster', () => {
   });
 
   it('that fails to start again is reported, and the cluster keeps running', async () => {
-    const one = await cluster();
+    const one = await cluster({}, ONE_ZONE);
     await one.kill('a1');
     const holder = createServer().listen(record(one, 'a1').port, '127.0.0.1');
     await once(holder, 'listening');
@@ -415,7 +418,7 @@ describe('a process of a running cluster', () => {
     holder.close();
     expect(outcome).toMatchObject({ name: 'a1', done: false });
     expect(outcome?.text).toMatch(/^a1 exited with code 1 before it was listening; see /);
-    expect(states(one)).toMatchObject({ a1: 'exited', b1: 'running' });
+    expect(states(one)).toMatchObject({ a1: 'exited', 'gateway-a': 'running' });
     expect((await one.start('a1'))[0]?.done).toBe(true);
   });
 });
@@ -433,14 +436,14 @@ describe('a disk that takes no writes', () => {
 
   it('does not keep a cluster from stopping, nor from starting again', async () => {
     const said: string[] = [];
-    const one = await cluster({}, { say: (line) => said.push(line) });
+    const one = await cluster({}, { ...ONE_ZONE, say: (line) => said.push(line) });
     const running = pids(one);
     block('cluster.json');
     await one.stop();
     expect(running.filter(isAlive)).toEqual([]);
     expect(said.at(-1)).toMatch(/^could not write cluster\.json: .*EISDIR/);
     rmSync(path.join(stubs.directory, 'cluster.json.next'), { recursive: true });
-    await cluster();
+    await open({}, ONE_ZONE);
   });
 });
 
@@ -459,7 +462,7 @@ describe('a stop', () => {
   });
 
   it('with stopAtOnce does not wait for processes that ignore SIGTERM', async () => {
-    const one = await cluster({ STUB_STUBBORN: ALL.join(',') });
+    const one = await cluster({ STUB_STUBBORN: ALL.join(',') }, ONE_ZONE);
     const running = pids(one);
     void one.stop();
     await one.stopAtOnce();
@@ -468,27 +471,27 @@ describe('a stop', () => {
   });
 
   it('keeps the cluster id for the next start, unless that is a fresh one', async () => {
-    const first = await cluster();
+    const first = await open();
     const { clusterId } = first;
     await first.stop();
-    const again = await cluster();
+    const again = await open();
     expect(again.clusterId).toBe(clusterId);
     await again.stop();
-    const fresh = await cluster({}, { fresh: true });
+    const fresh = await open({}, { fresh: true });
     expect(fresh.clusterId).not.toBe(clusterId);
   });
 
   it('refuses other commands while it is in progress', async () => {
-    const one = await cluster();
+    const one = await cluster({}, ONE_ZONE);
     const stopping = one.stop();
     await expect(one.start('a1')).rejects.toThrow('the cluster is stopping');
     await stopping;
   });
 
   it('is also available from startCluster', async () => {
-    const handle = await startCluster(options());
+    const handle = await startCluster(options({}, ONE_ZONE));
     const running = handle.processes.flatMap(({ pid }) => pid ?? []);
-    expect(running).toHaveLength(5);
+    expect(running).toHaveLength(3);
     expect(await handle.stop()).toEqual([]);
     expect(running.filter(isAlive)).toEqual([]);
   });

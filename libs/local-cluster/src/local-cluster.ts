@@ -1,34 +1,24 @@
 /** Assembles a local cluster: data directory, plan, supervisor, operations, and the servers that give access to them. */
-import path from 'node:path';
 import { adminToken } from '@app/admin-api';
-import {
-  type Action,
-  CLUSTER_FORMAT,
-  type ClusterConnection,
-  type ClusterRecord,
-  connectCluster,
-  type PlannedProcess,
-} from '@app/cluster-admin';
+import { type Action, type ClusterConnection, type ClusterRecord, connectCluster } from '@app/cluster-admin';
 import { type Console, openConsole } from '@app/console-server';
 import { releaseIn, unlessAborted } from '@app/runtime';
 import { plainOutput } from '@app/terminal';
 import { openAuth } from './access/cluster-auth.js';
 import { ClusterTls } from './access/cluster-tls.js';
 import { serveAdmin } from './admin-socket.js';
-import { cassandraEnvironmentFor, migrationEnvironmentFor } from './cassandra/local-cassandra.js';
 import { clusterOperations } from './cluster-operations.js';
 import type { ClusterOptions } from './cluster-options.js';
-import { clusterRecorder } from './data/cluster-recorder.js';
+import { clusterRecorder, recordOf } from './data/cluster-recorder.js';
 import { recordFirstEngines, recordServingEngine } from './data/current-engine.js';
 import { watchBackups } from './monitoring/backup-events.js';
 import { serveSupervisorMetrics } from './monitoring/supervisor-metrics.js';
-import { environmentOf } from './plan/child-environment.js';
-import { type ClusterPlan, HOST } from './plan/cluster-plan.js';
+import { HOST } from './plan/cluster-plan.js';
+import { launcherOf } from './plan/launcher.js';
 import { openClusterDirectory, planStart } from './plan/prepare-cluster.js';
 import { KeptBuilds } from './restarts/kept-builds.js';
 import { Lifecycle } from './startup/lifecycle.js';
 import { startProcesses } from './startup/start-processes.js';
-import type { Launch } from './supervisor/supervised-process.js';
 import { Supervisor } from './supervisor/supervisor.js';
 
 export type ClusterHandle = Awaited<ReturnType<typeof assemble>>;
@@ -67,20 +57,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
 
   let self: ClusterRecord['supervisor'] = null;
   let webConsole: Console | undefined;
-  const status = (): ClusterRecord => {
-    const { plan, changes } = layout;
-    return {
-      ...{ format: CLUSTER_FORMAT, clusterId, ...plan.layout, replicationFactor: plan.replicationFactor, survive: plan.survive },
-      ...(changes.added.length + changes.removed.length > 0 && { changes }),
-      supervisor: self,
-      ...(builds && { builds: builds.record }),
-      ...(tls.mode !== 'off' && { tls: tls.mode }),
-      ...(cassandra && { engine: 'cassandra' }),
-      ...((migration || previous?.hadBothEngines) && { hadBothEngines: true }),
-      ...(migration && { migration }),
-      processes: supervisor.processes,
-    };
-  };
+  const status = (): ClusterRecord => recordOf({ ...parts, directory }, options, self);
   const recorder = clusterRecorder(dataDirectory, status, metrics, print);
   const supervisor: Supervisor = new Supervisor({
     startTimeoutMs,
@@ -94,23 +71,8 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   });
   lifecycle.onStop(() => supervisor.close());
 
-  const variablesOf = (child: PlannedProcess, plan: ClusterPlan): NodeJS.ProcessEnv => ({
-    ...environmentOf(child, plan, directory, auth.environment),
-    ...(cassandra && cassandraEnvironmentFor(child, plan, auth.environment, cassandra)),
-  });
-  const launchOf = (child: PlannedProcess, plan: ClusterPlan): Launch => ({
-    // A new store node runs the same release as the rest of its zone.
-    ...(builds?.programOf(child.role, supervisor.children.find((other) => other.plan.zone === child.zone)?.launch.release) ?? {
-      entry: options.entries[child.role],
-    }),
-    environment: {
-      ...variablesOf(child, plan),
-      ...tls.environmentFor(child),
-      ...(migration && migrationEnvironmentFor(child, plan, migration)),
-    },
-    isSilent: child.role === 'cassandra',
-    logFile: path.join(dataDirectory, child.name, 'log'),
-  });
+  const { variablesOf, launchOf } = launcherOf({ directory, supervisor, builds, tls, inherited: auth.environment }, options);
+  const parts = { supervisor, layout, builds, tls, lifecycle, launchOf, save: recorder.schedule };
   for (const child of layout.plan.processes) supervisor.add(child, launchOf(child, layout.plan));
   lifecycle.onStop(() => {
     self = null;
@@ -124,8 +86,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     variables: () => variablesOf(gateway, layout.plan),
     status: async () => status(),
   };
-  const parts = { connection, supervisor, layout, builds, tls, lifecycle, launchOf, save: recorder.schedule };
-  const operations = { ...clusterOperations(parts, { ...options, startTimeoutMs }), tokenFor: auth.tokenFor };
+  const operations = { ...clusterOperations({ ...parts, connection }, { ...options, startTimeoutMs }), tokenFor: auth.tokenFor };
   const action = (name: Action) => (target: string) => operations.act(name, target);
 
   if (options.console !== undefined) {
@@ -151,7 +112,9 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   }
   lifecycle.onStop(await serveAdmin(adminSocket, connection, operations));
   self = {
-    ...{ pid: process.pid, adminSocket, startedAt: new Date().toISOString() },
+    pid: process.pid,
+    adminSocket,
+    startedAt: new Date().toISOString(),
     ...(webConsole?.tvUrl && { tv: webConsole.tvUrl }),
     ...(webConsole && { console: webConsole.url }),
     ...(auth.hasAuth && { auth: true }),
@@ -165,14 +128,8 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   const launch = async (): Promise<void> => {
     const preload = previous === null && !cassandra && !migration ? options.preload : undefined;
     const beforeGateways = async (): Promise<void> => preload?.({ ...auth, connection }, signal);
-    await startProcesses({
-      children: supervisor.children,
-      connection,
-      timeoutMs: startTimeoutMs,
-      beforeGateways,
-      output,
-      signal,
-    });
+    const { children } = supervisor;
+    await startProcesses({ children, connection, timeoutMs: startTimeoutMs, beforeGateways, output, signal });
     recordServingEngine(directory, options);
     await unlessAborted(options.load?.({ ...auth, connection }, signal) ?? Promise.resolve(), signal);
     builds?.markServing();
@@ -180,8 +137,16 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
     lifecycle.markReady();
   };
   return {
-    ...{ ...auth, ...operations, clusterId, dataDirectory, connection, status },
-    ...{ kill: action('kill'), start: action('start'), pause: action('pause'), resume: action('resume') },
+    ...auth,
+    ...operations,
+    clusterId,
+    dataDirectory,
+    connection,
+    status,
+    kill: action('kill'),
+    start: action('start'),
+    pause: action('pause'),
+    resume: action('resume'),
     consoleUrl: webConsole?.url ?? null,
     tvUrl: webConsole?.tvUrl ?? null,
     get plan() {

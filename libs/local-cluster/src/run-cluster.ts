@@ -64,8 +64,10 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
   const cassandra = engine === 'cassandra' && !migration ? await prepareCassandra(contactPoints, environment, output) : undefined;
   // After a migration, the directory of a Cassandra cluster also has store nodes, whose number must be kept.
   const hasStores = !cassandra || (!fresh && readClusterFile(dataDirectory)?.hadBothEngines === true);
+  const settings = { port, dataDirectory, fresh, survive, tls, auth, cassandra, migration, build, output };
   return {
-    ...{ ...layoutFor(configuration), port, dataDirectory, fresh, survive, tls, auth, cassandra, migration, build, output },
+    ...layoutFor(configuration),
+    ...settings,
     ...(!hasStores && { nodesPerZone: 1 }),
     // Three Cassandra nodes that start together on a small machine take longer than store nodes.
     ...(cassandra && { startTimeoutMs: 300_000 }),

@@ -44,9 +44,9 @@ describe('the command line', () => {
   });
 
   it('rejects an unknown target and lists the known ones', async () => {
-    await cluster();
+    await cluster({}, { zones: 1 });
     expect((await command('process', 'kill', 'zone-x')).code).toMatch(
-      /^there is no "zone-x": choose one of zone-a, zone-b, round-robin, /,
+      /^there is no "zone-x": choose one of zone-a, round-robin, /,
     );
   });
 
@@ -133,13 +133,13 @@ describe('the command line', () => {
   it('says so if no cluster runs there, or no longer', async () => {
     const line = `no cluster is running in ${stubs.directory}: start one with npx triptych start, or choose another directory with --data`;
     expect((await command('status')).code).toBe(line);
-    const one = await cluster();
+    const one = await stubs.open();
     await one.stop();
     expect((await command('status')).code).toBe(line);
   });
 
   it('uses a socket that only its owner can open, and that refuses unknown and oversized requests', async () => {
-    await cluster();
+    await stubs.open();
     const socket = path.join(stubs.directory, 'admin.sock');
     expect(statSync(socket).mode & 0o777).toBe(0o600);
     await expect(supervisorOf(connectCluster(stubs.directory, {})).act('explode' as never, 'a1')).rejects.toThrow(
@@ -158,7 +158,7 @@ describe('the command line', () => {
         'is too long for a socket path (at most 103 bytes): choose a shorter data directory with --data',
       );
       process.chdir(path.dirname(stubs.directory));
-      const one = await cluster();
+      const one = await stubs.open();
       expect((await command('status')).lines[0]).toContain(one.clusterId);
       await one.stop();
     } finally {

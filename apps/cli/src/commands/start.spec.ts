@@ -1,10 +1,11 @@
-/** Runs `npm start` and `npm run cluster` as processes: what they print, how they exit, and what they leave behind. */
+/** Runs `triptych start` as a process, and checks what it prints, how it exits, and what it leaves behind. */
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile, type ProcessRecord } from '@app/cluster-admin';
-import { nodeVersionProblem } from '@app/runtime';
+import { nodeVersionProblem, STOP_SIGNALS } from '@app/runtime';
+import { triptych } from '../testing/triptych.js';
 import {
   buildPrograms,
   runProgram,
@@ -35,7 +36,7 @@ afterEach(async () => {
   }
 });
 
-const SMALL = ['--zones', '1', '--nodes-per-zone', '1', '--port', '0'];
+const SMALL = ['--zones', '1', '--nodes-per-zone', '1', '--port', '0', '--console', 'off'];
 function start(settings: NodeJS.ProcessEnv = {}, words: readonly string[] = SMALL): RunningProgram {
   const program = runProgram(programs, ['start', ...words, '--data', directory], settings);
   running.push(program);
@@ -47,16 +48,19 @@ async function started(settings: NodeJS.ProcessEnv = {}, words: readonly string[
   const record = readClusterFile(directory);
   return { ...program, processes: record?.processes ?? [], pids: record?.processes.flatMap(({ pid }) => pid ?? []) ?? [] };
 }
-/** The exit code and error output of a start that fails. */
-async function refused(settings: NodeJS.ProcessEnv = {}, words: readonly string[] = SMALL) {
-  const program = start(settings, words);
-  const { code } = await program.ended;
-  return { code, err: program.err() };
+/** Runs a command in this process, which is much faster than loading the bundle. */
+async function cli(...args: string[]) {
+  const listeners = STOP_SIGNALS.flatMap((signal) => process.listeners(signal));
+  const { code, lines, errors } = await triptych([...args, '--data', directory], {}, programs.directory);
+  // `start` leaves its signal handlers behind, because its process normally exits.
+  for (const signal of STOP_SIGNALS)
+    for (const one of process.listeners(signal)) if (!listeners.includes(one)) process.off(signal, one);
+  return { code, out: lines, err: errors };
 }
-async function cli(...words: string[]) {
-  const program = runProgram(programs, [...words, '--data', directory]);
-  const { code } = await program.ended;
-  return { code, out: program.out(), err: program.err() };
+/** Returns the exit code and error output of a start that fails. */
+async function rejected(args: readonly string[] = SMALL) {
+  const { code, err } = await cli('start', ...args);
+  return { code, err };
 }
 const noneLeft = (pids: readonly number[]) => eventually(`none of ${pids.join(', ')} is left`, () => !pids.some(isAlive));
 const urlOf = (processes: readonly ProcessRecord[], role: string, index = 0) => {
@@ -64,9 +68,16 @@ const urlOf = (processes: readonly ProcessRecord[], role: string, index = 0) => 
   return `http://${found?.host}:${found?.port}`;
 };
 
-describe('npm start', () => {
-  it('prints what runs where, the URLs, three commands to try, and ready', async () => {
-    const { out, processes, err } = await started({}, ['--zones', '3', '--nodes-per-zone', '2', '--port', '0']);
+describe('triptych start', () => {
+  it('prints what runs where, the URLs, three commands to try, and ready; then serves requests and commands', async () => {
+    const { out, processes, err } = await started({ STUB_REAL_PROXY: 'on' }, [
+      '--zones',
+      '3',
+      '--nodes-per-zone',
+      '2',
+      '--port',
+      '0',
+    ]);
     const [robin, a, b, c] = [urlOf(processes, 'round-robin'), ...[0, 1, 2].map((index) => urlOf(processes, 'gateway', index))];
     const lines = out();
     expect(err()).toEqual([]);
@@ -87,13 +98,18 @@ describe('npm start', () => {
       `  curl ${robin}/v1/users/ann/favorites`,
     ]);
     expect(lines.at(-1)).toBe('ready');
-  });
 
-  it('serves through the round robin, each gateway in turn', async () => {
-    const { processes } = await started({}, ['--zones', '2', '--nodes-per-zone', '1', '--port', '0']);
     const served = new Set<string | null>();
-    for (const _ of [1, 2]) served.add((await fetch(urlOf(processes, 'round-robin'))).headers.get('served-by'));
-    expect(served).toEqual(new Set(['gateway-a', 'gateway-b']));
+    for (const _ of [1, 2, 3]) served.add((await fetch(robin)).headers.get('served-by'));
+    expect(served).toEqual(new Set(['gateway-a', 'gateway-b', 'gateway-c']));
+
+    const status = await cli('status');
+    expect(status).toMatchObject({ code: 0, err: [] });
+    expect(status.out).toHaveLength(14);
+    expect(status.out.at(-2)).toMatch(/^TV http:\/\/127\.0\.0\.1:\d+\/tv$/);
+    expect(status.out.at(-1)).toMatch(/^console http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
+    expect(await cli('process', 'kill', 'a1')).toEqual({ code: 0, out: ['a1  killed'], err: [] });
+    expect(processes.filter(({ pid }) => !isAlive(pid!)).map(({ name }) => name)).toEqual(['a1']);
   });
 
   it.each(['SIGINT', 'SIGTERM', 'SIGHUP'] as const)(
@@ -160,6 +176,8 @@ describe('npm start', () => {
     child.kill('SIGKILL');
     expect((await ended).signal).toBe('SIGKILL');
     expect(await noneLeft(pids)).toBe(true);
+    const noCluster = [expect.stringMatching(/^triptych: no cluster is running in /)];
+    expect(await cli('status')).toEqual({ code: 1, out: [], err: noCluster });
     // It can be started again there, although cluster.json says that it is running.
     expect((await started()).pids).toHaveLength(3);
   });
@@ -195,12 +213,13 @@ describe('npm start', () => {
 
   it('reports a child that fails in one line, with exit code 1', async () => {
     const line = /^triptych: a1 exited with code 3 during the start \(asked to fail\); see \S+\/a1\/log$/;
-    expect(await refused({ STUB_FAILS: 'a1' })).toEqual({ code: 1, err: [expect.stringMatching(line)] });
+    const { ended, err } = start({ STUB_FAILS: 'a1' });
+    expect({ code: (await ended).code, err: err() }).toEqual({ code: 1, err: [expect.stringMatching(line)] });
   });
 
   it('reports in one line that a directory or port is in use, that the layout differs, or that it is not a directory', async () => {
     const { processes, child, ended, pid } = await started();
-    expect(await refused()).toEqual({
+    expect(await rejected()).toEqual({
       code: 1,
       err: [
         `triptych: ${directory} is in use by a running cluster (supervisor pid ${pid}): stop it first, or choose another one with --data`,
@@ -208,19 +227,19 @@ describe('npm start', () => {
     });
     const port = String(processes[0]?.port);
     directory += '-other';
-    expect(await refused({}, ['--zones', '1', '--nodes-per-zone', '1', '--port', port])).toEqual({
+    expect(await rejected(['--zones', '1', '--nodes-per-zone', '1', '--port', port])).toEqual({
       code: 1,
       err: [expect.stringMatching(`^triptych: port ${port} \\(for round-robin\\) is in use; `)],
     });
     directory = directory.replace('-other', '');
     child.kill('SIGTERM');
     await ended;
-    expect(await refused({}, ['--zones', '2', '--port', '0'])).toEqual({
+    expect(await rejected(['--zones', '2', '--port', '0'])).toEqual({
       code: 1,
       err: [expect.stringContaining('contains a cluster with --zones 1 --nodes-per-zone 1, not 2 and 1')],
     });
     directory = path.join(programs.directory, 'package.json');
-    expect(await refused()).toEqual({ code: 1, err: [expect.stringContaining('cannot be used as a data directory: ')] });
+    expect(await rejected()).toEqual({ code: 1, err: [expect.stringContaining('cannot be used as a data directory: ')] });
   });
 
   it.each([
@@ -232,38 +251,6 @@ describe('npm start', () => {
     ['26.10.0', null],
   ])('under Node %s: %s', (version, problem) => {
     expect(nodeVersionProblem(version)).toBe(problem);
-  });
-});
-
-describe('npm run cluster', () => {
-  it('shows a running cluster and acts on it', async () => {
-    const { pids } = await started();
-    const status = await cli('status');
-    expect(status).toMatchObject({ code: 0, err: [] });
-    expect(status.out).toHaveLength(7);
-    expect(status.out.at(-2)).toMatch(/^TV http:\/\/127\.0\.0\.1:\d+\/tv$/);
-    expect(status.out.at(-1)).toMatch(/^console http:\/\/127\.0\.0\.1:\d+\/#token=[\w-]{43}$/);
-    expect(await cli('process', 'kill', 'a1')).toEqual({ code: 0, out: ['a1  killed'], err: [] });
-    expect(pids.filter(isAlive)).toHaveLength(2);
-    expect((await cli('status')).out.find((line) => line.startsWith('a1 '))).toContain('exited (SIGKILL)');
-    expect(await cli('process', 'start', 'a1')).toEqual({ code: 0, out: ['a1  started'], err: [] });
-  });
-
-  it('reports errors in one line, with exit code 1', async () => {
-    expect(await cli('status')).toEqual({
-      code: 1,
-      out: [],
-      err: [
-        `triptych: no cluster is running in ${directory}: start one with npx triptych start, or choose another directory with --data`,
-      ],
-    });
-    const { child, ended } = await started();
-    expect((await cli('process', 'kill', 'b7')).err).toEqual([
-      expect.stringMatching(/^triptych: there is no "b7": choose one of zone-a, /),
-    ]);
-    child.kill('SIGKILL');
-    await ended;
-    expect((await cli('status')).err).toEqual([expect.stringContaining('no cluster is running in')]);
   });
 });
 

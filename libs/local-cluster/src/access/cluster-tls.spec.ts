@@ -44,11 +44,11 @@ it('a cluster has no TLS until it is asked for; then it stays, and each process 
   await runOn(stubs.directory, ['status'], (line) => status.push(line));
   expect(status).toContain('TLS between processes is required');
   await again.stop();
-  expect((await seenBy(await stubs.cluster({}, { fresh: true })))['a1']).toEqual(['off', undefined]);
+  expect((await seenBy(await stubs.cluster({}, { fresh: true, zones: 1 })))['a1']).toEqual(['off', undefined]);
 });
 
 it('says in one line why there are no certificates', async () => {
-  await (await stubs.cluster({}, { tls: 'required' })).stop();
+  await (await stubs.open({}, { tls: 'required' })).stop();
   rmSync(path.join(stubs.directory, 'certificates', 'ca.key'));
   rmSync(path.join(stubs.directory, 'certificates', 'store'), { recursive: true });
   expect(await stubs.refusal({})).toMatch(/^cannot issue the certificates for TLS between processes: .*ca\.key is missing/);

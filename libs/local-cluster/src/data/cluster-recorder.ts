@@ -1,5 +1,29 @@
-import { type ClusterRecord, writeClusterFile } from '@app/cluster-admin';
+import { CLUSTER_FORMAT, type ClusterRecord, writeClusterFile } from '@app/cluster-admin';
+import type { ClusterParts } from '../cluster-operations.js';
+import type { ClusterOptions } from '../cluster-options.js';
 import { type MeasuredProcess, writeMetricsTargets } from '../monitoring/metrics-targets.js';
+import type { DataDirectory } from './data-directory.js';
+
+/** Returns the current content of cluster.json. */
+export function recordOf(parts: Pick<ClusterParts, 'layout' | 'builds' | 'tls' | 'supervisor'> & { readonly directory: DataDirectory }, { cassandra, migration }: ClusterOptions, self: ClusterRecord['supervisor']): ClusterRecord {
+  const { directory, builds, tls } = parts;
+  const { plan, changes } = parts.layout;
+  return {
+    format: CLUSTER_FORMAT,
+    clusterId: directory.clusterId,
+    ...plan.layout,
+    replicationFactor: plan.replicationFactor,
+    survive: plan.survive,
+    ...(changes.added.length + changes.removed.length > 0 && { changes }),
+    supervisor: self,
+    ...(builds && { builds: builds.record }),
+    ...(tls.mode !== 'off' && { tls: tls.mode }),
+    ...(cassandra && { engine: 'cassandra' }),
+    ...((migration || directory.previous?.hadBothEngines) && { hadBothEngines: true }),
+    ...(migration && { migration }),
+    processes: parts.supervisor.processes,
+  };
+}
 
 /** Keeps cluster.json and metrics-targets.json up to date. Only `write` throws; the other two functions report errors to `warn`. */
 export function clusterRecorder(directory: string, status: () => ClusterRecord, supervisor: MeasuredProcess, warn: (line: string) => void): Record<'write' | 'tryWrite' | 'schedule', () => void> {

@@ -8,7 +8,7 @@ import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 import { startProcesses } from './start-processes.js';
 
 let server: Server;
-afterEach(() => void server.close().closeAllConnections());
+afterEach(() => server.close().closeAllConnections());
 
 /** Starts two fake store nodes and a gateway, which is ready once `reason` returns null. Returns the progress reports. */
 async function start(reason: () => string | null, timeoutMs: number): Promise<string[]> {

@@ -1,5 +1,5 @@
 /**
- * Runs the built command line as a process, so that tests can signal it. Gateways and store nodes are stubs. The temporary build
+ * Runs the built command line as a process, so that tests can signal it. The cluster's processes are stubs. The temporary build
  * has no film data, so the catalog is not loaded.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
@@ -20,8 +20,10 @@ export interface BuiltPrograms {
 
 export function buildPrograms(): BuiltPrograms {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-programs-'));
-  for (const file of ['apps/cli/main.js', 'apps/cluster/round-robin.js'])
-    cpSync(path.join(ROOT, 'dist', file), path.join(directory, file));
+  cpSync(path.join(ROOT, 'dist/apps/cli/main.js'), path.join(directory, 'apps/cli/main.js'));
+  cpSync(path.join(ROOT, 'dist/apps/cluster/round-robin.js'), path.join(directory, 'apps/cluster/real-proxy.js'));
+  const proxy = "await import(process.env.STUB_REAL_PROXY ? './real-proxy.js' : '../gateway/main.js');";
+  writeFileSync(path.join(directory, 'apps/cluster/round-robin.js'), proxy);
   for (const program of ['gateway', 'favorites-service']) {
     mkdirSync(path.join(directory, 'apps', program));
     copyFileSync(path.join(import.meta.dirname, 'stub-child.mjs'), path.join(directory, 'apps', program, 'main.js'));
@@ -49,21 +51,21 @@ export interface RunningProgram {
 /** @param settings TRIPTYCH_* and STUB_* variables */
 export function runProgram(
   { directory }: BuiltPrograms,
-  words: readonly string[],
+  args: readonly string[],
   settings: NodeJS.ProcessEnv = {},
 ): RunningProgram {
-  const child = spawn(process.execPath, [path.join(directory, 'apps/cli/main.js'), ...words], {
+  const child = spawn(process.execPath, [path.join(directory, 'apps/cli/main.js'), ...args], {
     cwd: directory,
     env: { PATH: process.env.PATH, NODE_COMPILE_CACHE: path.join(directory, 'compiled'), ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
     // A separate process group lets a test signal the whole group, as a terminal does.
     detached: true,
   });
-  const said = { out: '', err: '' };
-  child.stdout.on('data', (chunk: Buffer) => (said.out += String(chunk)));
-  child.stderr.on('data', (chunk: Buffer) => (said.err += String(chunk)));
-  const linesOf = (text: string) => (text === '' ? [] : text.replace(/\n$/, '').split('\n'));
-  const out = () => linesOf(said.out);
+  const text = { out: '', err: '' };
+  child.stdout.on('data', (chunk: Buffer) => (text.out += String(chunk)));
+  child.stderr.on('data', (chunk: Buffer) => (text.err += String(chunk)));
+  const linesOf = (all: string) => (all === '' ? [] : all.replace(/\n$/, '').split('\n'));
+  const out = () => linesOf(text.out);
   let over = false;
   // Not `close`: the children of a killed program may keep its output open briefly.
   const ended = once(child, 'exit').then(([code, signal]) => {
@@ -74,14 +76,14 @@ export function runProgram(
     child,
     pid: child.pid ?? 0,
     out,
-    err: () => linesOf(said.err),
+    err: () => linesOf(text.err),
     ended,
     says: async (line) => {
       await eventually(
         `a line ${JSON.stringify(line)}`,
         () => {
           if (out().includes(line)) return true;
-          if (over) throw new Error(`ended without printing ${JSON.stringify(line)}:\n${said.out}${said.err}`);
+          if (over) throw new Error(`ended without printing ${JSON.stringify(line)}:\n${text.out}${text.err}`);
           return false;
         },
         30_000,

@@ -1,0 +1,41 @@
+import path from 'node:path';
+import type { PlannedProcess } from '@app/cluster-admin';
+import type { Environment } from '@app/environment';
+import type { ClusterTls } from '../access/cluster-tls.js';
+import { cassandraEnvironmentFor, migrationEnvironmentFor } from '../cassandra/local-cassandra.js';
+import type { ClusterOptions } from '../cluster-options.js';
+import type { DataDirectory } from '../data/data-directory.js';
+import type { KeptBuilds } from '../restarts/kept-builds.js';
+import type { Launch } from '../supervisor/supervised-process.js';
+import type { Supervisor } from '../supervisor/supervisor.js';
+import { environmentOf } from './child-environment.js';
+import type { ClusterPlan } from './cluster-plan.js';
+
+interface LauncherParts {
+  readonly directory: DataDirectory;
+  readonly supervisor: Supervisor;
+  readonly builds: KeptBuilds | null;
+  readonly tls: ClusterTls;
+  readonly inherited: Environment;
+}
+
+/** Decides the program, variables and log file of each process. `variablesOf` omits the variables for TLS and migration. */
+export function launcherOf({ directory, supervisor, builds, tls, inherited }: LauncherParts, options: ClusterOptions) {
+  const { entries, cassandra, migration } = options;
+  const variablesOf = (child: PlannedProcess, plan: ClusterPlan): Environment => ({
+    ...environmentOf(child, plan, directory, inherited),
+    ...(cassandra && cassandraEnvironmentFor(child, plan, inherited, cassandra)),
+  });
+  const launchOf = (child: PlannedProcess, plan: ClusterPlan): Launch => {
+    // A new store node runs the same release as the rest of its zone.
+    const release = supervisor.children.find((other) => other.plan.zone === child.zone)?.launch.release;
+    const migrating = migration && migrationEnvironmentFor(child, plan, migration);
+    return {
+      ...(builds?.programOf(child.role, release) ?? { entry: entries[child.role] }),
+      environment: { ...variablesOf(child, plan), ...tls.environmentFor(child), ...migrating },
+      isSilent: child.role === 'cassandra',
+      logFile: path.join(directory.path, child.name, 'log'),
+    };
+  };
+  return { variablesOf, launchOf };
+}
