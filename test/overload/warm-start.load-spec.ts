@@ -15,13 +15,7 @@ const SECONDS = 6;
 
 let cluster: LocalCluster;
 beforeEach(async () => {
-  cluster = await localCluster({
-    environment: process.env,
-    ...catalogLoading(
-      path.resolve('dist'),
-      plainOutput(() => {}),
-    ),
-  });
+  cluster = await localCluster({ environment: process.env, ...catalogLoading(plainOutput(() => {})) });
 });
 afterEach(() => cluster.end());
 

@@ -11,13 +11,13 @@
  */
 import type { Client, Host } from 'cassandra-driver';
 
-/** What the driver has beyond its types, like the next two. */
+/** This interface and the next two describe private members of the driver. */
 interface Connection {
   closeAsync(): Promise<void>;
 }
 
 interface PooledHost extends Host {
-  /** Closes its connections, and opens no more. */
+  /** Closes the host's connections and stops reconnecting. */
   shutdown(): Promise<void>;
 }
 
@@ -33,7 +33,7 @@ interface ControlConnection {
 
 const inBackground = (closing: Promise<void> | undefined): void => void closing?.catch(() => {});
 
-/** Call it once, before the client connects. */
+/** Call this once, before the client connects. */
 export function closeLostConnections(client: Client): void {
   client.on('hostRemove', (host: PooledHost) => inBackground(host.shutdown()));
 
@@ -41,7 +41,7 @@ export function closeLostConnections(client: Client): void {
   const initialize = control._initializeConnection.bind(control);
   const create = control._createConnection.bind(control);
   const watch = control._setHealthListeners.bind(control);
-  /** Opened by the start in progress, and in no pool yet. */
+  /** Connections that the current initialization has opened and that are not in a pool yet. */
   const unpooled = new Set<Connection>();
   let isRestarting = false;
 
@@ -51,7 +51,7 @@ export function closeLostConnections(client: Client): void {
     return connection;
   };
   control._setHealthListeners = (host: Host, connection: Connection): void => {
-    // After a restart, the driver calls this again.
+    // After a restart, the driver calls this method a second time.
     if (!isRestarting) watch(host, connection);
   };
   control._initializeConnection = async (): Promise<void> => {

@@ -1,7 +1,6 @@
 /**
- * A CqlSession over cassandra-driver. It is a program of its own, which only processes with lists in Cassandra load.
- *
- * Reads and writes are idempotent, because a write brings its own timestamp. So the driver may repeat them (repeat-policies.ts).
+ * Implements CqlSession with cassandra-driver. Every write carries its own timestamp, so reads and writes are idempotent and the
+ * driver may retry them (retry-policies.ts).
  */
 import { Client, errors, type Host, policies, types } from 'cassandra-driver';
 import type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions } from '@app/cassandra-store';
@@ -10,12 +9,12 @@ import { NearestReplicas } from './nearest-replicas.js';
 import { HedgeWithinBudget, RetryInTime } from './repeat-policies.js';
 import { tlsOptionsOf } from './tls-options.js';
 
-/** After this time, ms, another coordinator is asked as well. */
+/** A request without a response after this time is also sent to a second coordinator. */
 const HEDGE_AFTER_MS = 200;
 const CONNECT_TIMEOUT_MS = 2_000;
-/** For what the driver asks by itself: to connect, and to prepare a statement. Calls bring a time of their own. */
+/** Timeout of the driver's internal requests, such as connecting and preparing. Queries have their own timeouts. */
 const OWN_ASK_TIMEOUT_MS = 5_000;
-/** A connection is given up when more calls than this have timed out and are still without an answer. */
+/** The driver closes a connection that has more than this number of timed-out requests outstanding. */
 const TIMEOUTS_MAX = 4;
 const RECONNECT_MIN_MS = 250;
 const RECONNECT_MAX_MS = 5_000;
@@ -56,13 +55,13 @@ export async function openCqlSession({
       readTimeout: OWN_ASK_TIMEOUT_MS,
       defunctReadTimeoutThreshold: TIMEOUTS_MAX,
     },
-    // Otherwise the first call of each statement waits for all nodes, even for one that hangs.
+    // Otherwise the first use of each statement would wait for every node, including one that hangs.
     prepareOnAllHosts: false,
     encoding: { useBigIntAsLong: true },
   });
   closeLostConnections(client);
   await client.connect();
-  // With `localDataCenter` the driver would look itself, and then leave its connections open.
+  // The driver's `localDataCenter` option does this check too, but leaves its connections open if the check fails.
   const datacenters = new Set(client.hosts.values().map((host) => host.datacenter));
   if (!datacenters.has(datacenter)) {
     await client.shutdown();
@@ -88,7 +87,7 @@ export async function openCqlSession({
       isHedged: info.speculativeExecutions > 0,
     };
   };
-  /** The same for each change of the schema: another node may not know of the last one yet. */
+  /** Returns the same node for every schema change, because another node may not have seen the previous change yet. */
   const schemaNode = (): Host | undefined =>
     client.hosts
       .values()
@@ -117,9 +116,9 @@ export async function openCqlSession({
   };
 }
 
-/** The only bytes that the driver takes. */
+/** The driver accepts binary values only as Buffers. */
 const asBuffer = (value: unknown): unknown =>
   value instanceof Uint8Array ? Buffer.from(value.buffer, value.byteOffset, value.byteLength) : value;
 
-/** The driver names nodes as "10.0.0.1:9042". */
+/** The driver identifies nodes as "10.0.0.1:9042". */
 const withoutPort = (address: string): string => address.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1');

@@ -1,29 +1,30 @@
 /**
- * Which node coordinates a call: a replica of the list in the process's own rack, then other replicas, then the rest of the data centre. So a
- * call needs no further hop, and stays in its zone as long as that lives. The driver's own policy knows replicas, but not racks.
+ * Chooses the coordinator of a request: first a replica in this process's rack, then other replicas, then the rest of the data
+ * centre. This saves a hop, and keeps requests within the zone while it is up. The driver's built-in policy is token-aware but
+ * not rack-aware.
  *
- * A node that is late comes after the others. The driver itself leaves a node that hangs only after some calls have failed.
+ * Slow nodes are tried last. By itself, the driver would avoid a hung node only after several requests have failed.
  */
 import { type Client, type ExecutionOptions, type Host, policies, types } from 'cassandra-driver';
 
-/** A call is tried at so many nodes: more than there are replicas of a list. */
+/** Maximum number of nodes to try for one request. It exceeds the number of replicas of a list. */
 const NODES_TRIED_MAX = 5;
 
-/** A node that was late is still asked by one call in so many, to see whether it answers again. */
+/** One request in this many ignores that a node is slow, to detect when the node has recovered. */
 const LATE_ASKED_EVERY = 50;
 
-/** The driver passes null where its types say an error. */
+/** The driver expects null on success, although its types require an Error. */
 type NoError = Error;
 const NO_ERROR = null as unknown as NoError;
 
-/** What the driver knows of the ring, beyond its types. */
+/** Private members of the driver's ring metadata. */
 interface Ring {
   buildTokens(hosts: Client['hosts']): void;
-  /** `replicas` is computed when it is first needed. */
+  /** The driver computes `replicas` lazily. */
   readonly keyspaces: Readonly<Record<string, { replicas?: unknown }>>;
 }
 
-/** The driver (4.10) does this only when it connects. Nodes that join later would never be taken for replicas. */
+/** Rebuilds the token map. The driver (4.10) builds it only when it connects, so it would never treat new nodes as replicas. */
 function learnReplicas(ring: Ring, hosts: Client['hosts']): void {
   ring.buildTokens(hosts);
   for (const keyspace of Object.values(ring.keyspaces)) delete keyspace.replicas;
@@ -32,7 +33,7 @@ function learnReplicas(ring: Ring, hosts: Client['hosts']): void {
 export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy {
   #client: Client | null = null;
   #calls = 0;
-  /** Addresses of nodes that did not answer in time. */
+  /** Addresses of the nodes that did not respond in time. */
   readonly #late = new Set<string>();
 
   constructor(
@@ -42,7 +43,7 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
     super();
   }
 
-  /** @param triedHosts in order, each with its error, or null if it has not answered */
+  /** @param triedHosts the nodes in the order tried, each with its error, or with null if it has not responded */
   noteAnswer({ queriedHost, triedHosts }: types.ResultSet['info']): void {
     this.#late.delete(queriedHost);
     for (const [address, error] of Object.entries(triedHosts)) {
@@ -81,7 +82,7 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
       key === undefined || key === null ? [] : (client.getReplicas(options?.getKeyspace?.() ?? keyspace, key as Buffer) ?? []),
     );
     const hosts = client.hosts.values().filter((host) => host.datacenter === this.datacenter);
-    // Nodes of equal rank take turns.
+    // Rotate among nodes of equal rank.
     const call = this.#calls++;
     const first = call % Math.max(1, hosts.length);
     const turned = [...hosts.slice(first), ...hosts.slice(0, first)];

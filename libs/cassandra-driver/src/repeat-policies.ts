@@ -1,15 +1,15 @@
-/** When the driver repeats a call by itself. Both are safe, because a repeated write has the timestamp of the first. */
+/** The driver's hedging and retry policies. Both are safe because a repeated write keeps its original timestamp. */
 import { type Client, errors, policies, type types } from 'cassandra-driver';
 
-/** Hedges for each call, in the long run, and at once after a quiet time. More would add load to a Cassandra that is slow because of it. */
+/** The hedging budget: a long-term rate and a burst size. More hedging would add load to a cluster that is already overloaded. */
 const HEDGES_PER_CALL = 0.05;
 const HEDGES_SAVED_MAX = 10;
 
-/** Asks a second coordinator when the first one is late: for at most one call in twenty. */
+/** Sends a request to a second coordinator when the first is slow, for at most one request in twenty. */
 export class HedgeWithinBudget implements policies.speculativeExecution.SpeculativeExecutionPolicy {
   #budget = HEDGES_SAVED_MAX;
 
-  /** @param afterMs how late the first one has to be */
+  /** @param afterMs how long to wait for the first coordinator */
   constructor(private readonly afterMs: number) {}
 
   init(_client: Client): void {}
@@ -20,7 +20,7 @@ export class HedgeWithinBudget implements policies.speculativeExecution.Speculat
     return new Map();
   }
 
-  /** The driver asks once when it sends a call, and once more when it has sent the hedge. */
+  /** The driver calls `nextExecution` once when it sends a request, and again after it has sent the hedge. */
   newPlan(): { nextExecution: () => number } {
     this.#budget = Math.min(HEDGES_SAVED_MAX, this.#budget + HEDGES_PER_CALL);
     let isPlanned = false;
@@ -37,8 +37,8 @@ export class HedgeWithinBudget implements policies.speculativeExecution.Speculat
 }
 
 /**
- * Tries the next node when one fails, until all nodes of the plan were tried, so that the error tells of each: one of them may have done what the
- * next one refuses. But not when the time of the call is over: nobody waits for the answer any more.
+ * Retries on the next node until the query plan is exhausted, so that the final error includes every node's outcome: one node may
+ * have applied a write that the next one rejects. Does not retry after a timeout, because the caller is no longer waiting.
  */
 export class RetryInTime extends policies.retry.RetryPolicy {
   override onRequestError(
@@ -49,7 +49,7 @@ export class RetryInTime extends policies.retry.RetryPolicy {
     return error instanceof errors.OperationTimedOutError ? this.rethrowResult() : super.onRequestError(info, consistency, error);
   }
 
-  /** By default the driver would give up after the second refusal, also while the first node still works on the call. */
+  /** By default, the driver gives up after the second rejection, even if the first node is still working on the request. */
   override onUnavailable(_info: policies.retry.OperationInfo, consistency: types.consistencies): policies.retry.DecisionInfo {
     return this.retryResult(consistency, false);
   }

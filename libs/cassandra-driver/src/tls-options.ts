@@ -7,8 +7,8 @@ import { checkServerIdentity, type ConnectionOptions, createSecureContext, type 
 import type { CqlSessionOptions } from '@app/cassandra-store';
 
 /**
- * With `serverName`, every certificate must have that name. Otherwise it must have the address of its node or the name of a
- * contact point.
+ * Returns options that require every certificate to be issued for `serverName` or, without it, for the node's address or the name
+ * of a contact point.
  * @throws Error if the client certificate or its key cannot be used
  */
 export function tlsOptionsOf(

@@ -1,4 +1,4 @@
-/** Asks at the level that a request wants, and at its fallback if that cannot be had. */
+/** Runs a query at the requested consistency level, and at the fallback level if the first attempt fails. */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { ListStoreRequest } from '@app/list-store';
 import type { Clock } from '@app/time';
@@ -7,7 +7,7 @@ import type { Reach } from './cells.js';
 import { reachOf } from './levels.js';
 import { within } from './within.js';
 
-/** An answer, and the level at which it was had. */
+/** A result, with the level at which it was obtained. */
 export interface AtLevel<T> {
   readonly value: T;
   readonly level: ConsistencyLevel;
@@ -27,13 +27,16 @@ export function levelsOf({ level = 'QUORUM', fallback }: Pick<ListStoreRequest, 
   return { level, fallback, isFallback: false };
 }
 
-/** The level that reading has shown to be there: a write does not try the other one first once more. */
+/** Returns the levels for a write that follows a read. If the read had to fall back, the write starts at the fallback level. */
 export const afterReading = ({ level, fallback }: Omit<AtLevel<unknown>, 'value'>, levels: Levels): Levels =>
   fallback ? { level, fallback: undefined, isFallback: true } : levels;
 
 export const readTimeout = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not answer in time');
 
-/** Both levels together end by the deadline. What the first may have done stays unknown when the second is refused. */
+/**
+ * Both attempts share the deadline. If the first attempt has an unknown outcome, so does the result, even if the second is
+ * rejected.
+ */
 export function atLevels<T>(
   clock: Clock,
   { level, fallback, isFallback }: Levels,

@@ -1,9 +1,10 @@
 /**
- * The ListStore over Apache Cassandra: what services know of a list, as cells with timestamps (cells.ts).
+ * Implements ListStore on Apache Cassandra, by mapping lists to timestamped cells (cells.ts).
  *
- * A write reads its item and the head of the row at a quorum, decides what changes (plan-write.ts), and writes that in one mutation. Its stamp
- * is higher than all that it has read, so it overrides them whatever the clocks say. A repeated mutation has the same stamp, and so one effect.
- * Refused: lightweight transactions, which would order concurrent writes at four times the round trips and fail more often in an outage.
+ * A write reads its item and the row's head at quorum, plans the change (plan-write.ts), and applies it as one mutation. Its
+ * timestamp is higher than any that it has read, so it wins regardless of clock skew. A retried mutation keeps its timestamp, so
+ * it is idempotent. Lightweight transactions would order concurrent writes, but need four times the round trips and fail more
+ * often during an outage.
  */
 import {
   type AddAllRequest,
@@ -59,17 +60,20 @@ export interface CassandraListStoreOptions {
   readonly cells: Cells;
   readonly clock: Clock;
   readonly random: Random;
-  /** Default: those of the films product. */
+  /** Default: FILM_TABLES. */
   readonly tables?: readonly ListTable[];
-  /** Copies of each list; null: not known. */
+  /** Returns the number of replicas of each list, or null if it is unknown. */
   readonly replicationFactor?: () => number | null;
-  /** How long Cassandra remembers removals at least. Default: 10 days, as Cassandra does. */
+  /** Returns the minimum time for which Cassandra keeps tombstones. Default: 10 days, which is Cassandra's default. */
   readonly removalsKeptMs?: () => number;
   readonly watchPolicy?: WatchPolicy;
 }
 
 const REMOVALS_KEPT_MS = 10 * 86_400_000;
-/** For this part of the time, an add of unknown outcome may be repeated. The rest is for clocks that differ and replicas that get it late. */
+/**
+ * An add with an unknown outcome may be retried for this fraction of the tombstone lifetime. The rest covers clock skew and
+ * delays.
+ */
 const REPEATED_WITHIN = 0.9;
 
 export class CassandraListStore implements ListStore, TableScan {
@@ -79,7 +83,7 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #watches: RowWatches;
   readonly #turns: Turns;
   readonly #mark: string;
-  /** Writes that ended with an unknown outcome. */
+  /** The number of writes that ended with an unknown outcome. */
   uncertainWrites = 0;
 
   constructor(options: CassandraListStoreOptions) {
@@ -189,7 +193,7 @@ export class CassandraListStore implements ListStore, TableScan {
     });
   }
 
-  /** Exact, but read from all rows: it takes longer the more lists have the item. */
+  /** Returns an exact count. The time that it takes grows with the number of lists that contain the item. */
   count(request: CountRequest, context: CallContext): Observable<ItemCount> {
     return defer(() => {
       if (this.#table(request).counted !== true)
@@ -220,18 +224,18 @@ export class CassandraListStore implements ListStore, TableScan {
     });
   }
 
-  /** Reads some items for a write, at the write's own level: if there is nothing to change, the reading is all that the answer rests on. */
+  /** Reads items before a write, at the write's level: if nothing needs to change, the response depends on this read alone. */
   #read(key: RowKey, items: readonly string[], levels: Levels, context: CallContext): Observable<AtLevel<RowCells>> {
     const { cells, clock } = this.#options;
     return atLevels(clock, levels, context.deadlineMs, (reach, timeoutMs) => cells.readItems(key, items, { reach, timeoutMs }));
   }
 
-  /** Adds that count the items of a list take turns, so that each counts those before it. */
+  /** Serializes the adds that count a list's items, so that each one sees the adds before it. */
   #inTurn<T>(isCounting: boolean, { table, row }: RowKey, context: CallContext, work: () => Observable<T>): Observable<T> {
     return isCounting ? this.#turns.take(`${table}/${row}`, this.#leftMs(context), readTimeout, work) : work();
   }
 
-  /** What a plan needs besides the items. Reads the whole list only if it must. */
+  /** Collects the inputs for planning a write. Reads the whole list only if `isWhole` is set. */
   #terms(
     table: ListTable,
     key: RowKey,
@@ -270,7 +274,7 @@ export class CassandraListStore implements ListStore, TableScan {
       ),
       catchError((error: unknown) => {
         const isUnknown = error instanceof TriptychError && error.applied === 'unknown';
-        // A write that is continued was sent before, so it stays unknown even if nothing was sent now.
+        // A retried write has been sent before, so its outcome remains unknown even if this attempt sent nothing.
         const isContinued = request.pending !== undefined && sameOperation(request.pending.operation, request.operation);
         if (!(error instanceof TriptychError) || !(isUnknown || isContinued)) return throwError(() => error);
         this.uncertainWrites++;
@@ -284,7 +288,7 @@ export class CassandraListStore implements ListStore, TableScan {
   }
 
   #mutate(key: RowKey, mutation: Mutation, levels: Levels, context: CallContext): Observable<AtLevel<Answered>> {
-    // Nothing was sent yet.
+    // Nothing has been sent yet, so the write is known not to have been applied.
     if (this.#leftMs(context) <= 0) return throwError(readTimeout);
     const late = () => new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before Cassandra acknowledged the write');
     const { cells, clock } = this.#options;
@@ -297,7 +301,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  /** The stamp of the oldest add of unknown outcome that may be sent again. */
+  /** Returns the oldest timestamp with which an add of unknown outcome may still be retried. */
   #oldestRepeated(): number {
     const { clock, removalsKeptMs = () => REMOVALS_KEPT_MS } = this.#options;
     return 1_000 * (clock.wallMs() - REPEATED_WITHIN * removalsKeptMs());
@@ -311,7 +315,7 @@ export class CassandraListStore implements ListStore, TableScan {
     return { item: result, achieved: this.#achieved(answered, at), seen: encodeSeen(seen) };
   }
 
-  /** Cassandra does not say which replicas answered, so neither does the reply. */
+  /** Omits the list of replicas, because Cassandra does not report which ones responded. */
   #achieved(
     { coordinator, isHedged }: Answered,
     { level, fallback }: Omit<AtLevel<unknown>, 'value'>,

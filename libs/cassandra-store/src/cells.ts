@@ -1,54 +1,55 @@
 /**
- * What the store asks of Cassandra, without CQL: adapters/cql-cells.ts translates it, and testing/memory-cells.ts keeps the cells in memory.
+ * The operations that the store needs from Cassandra, independent of CQL. cql-cells.ts implements them with CQL, and
+ * testing/memory-cells.ts in memory.
  *
- * A row of ours is a partition with a Cassandra row for each item and one more, its head. Each cell has a stamp, its write timestamp in
- * microseconds, and of two values of a cell the one with the higher stamp stays. Every write also sets the head, in the same mutation, so
- * the head's stamp is the highest that anybody has used for the row. The next write takes a higher one, whatever its own clock says. So
- * clocks decide only between writes that did not see each other.
+ * A list is a partition with one Cassandra row per item, plus a head row. Each cell has a stamp (its write timestamp in
+ * microseconds), and the value with the higher stamp wins. Every mutation also updates the head, so the head has the highest
+ * stamp ever used for the list. The next write uses a higher stamp, regardless of its own clock. Clocks therefore order only
+ * concurrent writes.
  *
- * Items are not sorted by position in Cassandra: a move would be a deletion and an insertion then, and an interrupted one would leave the
- * item in two places.
+ * Items are not clustered by position. A move would then be a delete and an insert, and an interrupted move could duplicate the
+ * item.
  */
 import type { CountRequest, Item, NodeId, RowKey, ZoneId } from '@app/contracts';
 import type { Observable } from 'rxjs';
 
-/** Cassandra's consistency levels, as far as they are used. */
+/** The Cassandra consistency levels that the store uses. */
 export type Reach = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'ALL';
 
 export interface CellCall {
   readonly reach: Reach;
-  /** How long the caller waits, ms, > 0. */
+  /** How long the caller waits; greater than 0. */
   readonly timeoutMs: number;
 }
 
 export interface RowHead {
-  /** The highest stamp that was used for the row; 0 if nobody has written it. */
+  /** The highest stamp used for the row, or 0 if the row has never been written. */
   readonly stamp: number;
-  /** About how many items the row has. Writers that do not see each other count wrong. */
+  /** The approximate number of items. Concurrent writers can miscount. */
   readonly itemCount: number;
 }
 
 export interface Answered {
-  /** The Cassandra node that coordinated the call, and its rack. */
+  /** The Cassandra node that coordinated the request, and its rack. */
   readonly coordinator?: { readonly node: NodeId; readonly zone: ZoneId };
-  /** It was late, so another one was asked as well. */
+  /** Whether the request was also sent to a second coordinator because the first was slow. */
   readonly isHedged?: boolean;
 }
 
 export interface StoredItem extends Item {
-  /** Of its value. */
+  /** The stamp of the item's value. */
   readonly stamp: number;
 }
 
 export interface RowCells extends Answered {
   readonly head: RowHead;
-  /** Those of the items asked for that are in the row, in any order. */
+  /** The requested items that exist, in any order. */
   readonly items: readonly StoredItem[];
 }
 
 export interface RowPlaces extends Answered {
   readonly head: RowHead;
-  /** Of every item, in any order. */
+  /** The positions of all items, in any order. */
   readonly places: readonly Place[];
 }
 
@@ -59,14 +60,14 @@ export type Change =
   | { readonly kind: 'place'; readonly place: Place }
   | { readonly kind: 'remove'; readonly item: string };
 
-/** Takes effect as a whole, and any number of times with the effect of once. */
+/** A mutation is atomic and idempotent. */
 export interface Mutation {
-  /** Of the changes: microseconds since 1970, > 0. */
+  /** The stamp of the changes, in microseconds since 1970; greater than 0. */
   readonly stamp: number;
   readonly head: {
-    /** That of the changes, or a later one if they are repeated: whoever looks only at the head must notice them. */
+    /** Equal to the stamp of the changes, or higher on a retry, so that readers that poll only the head notice the retry. */
     readonly stamp: number;
-    /** Null: as it was. */
+    /** Null leaves the count unchanged. */
     readonly itemCount: number | null;
   };
   readonly changes: readonly Change[];
@@ -74,7 +75,7 @@ export interface Mutation {
 
 export interface TokenRange {
   readonly table: string;
-  /** Tokens are spread evenly from -2^63 to 2^63 - 1. */
+  /** Tokens are evenly distributed from -2^63 to 2^63 - 1. */
   readonly after: bigint;
   readonly to: bigint;
   readonly limit: number;
@@ -83,24 +84,26 @@ export interface TokenRange {
 export interface TableRow {
   readonly row: string;
   readonly token: bigint;
-  /** Of its head. */
+  /** The stamp of the row's head. */
   readonly stamp: number;
 }
 
 /**
- * Every method is lazy and cold, and ends with one value or one TriptychError. Unsubscribing drops the answer; Cassandra finishes the call.
- * Errors: STORE_QUORUM_UNAVAILABLE if nothing was done for lack of replicas (details needed, alive), STORE_READ_TIMEOUT, STORE_WRITE_TIMEOUT
- * if a write may have taken effect, STORE_FAILED.
+ * Every method returns a cold Observable that ends with one value or one TriptychError. Unsubscribing discards the response, but
+ * Cassandra still completes the request.
+ *
+ * Errors: STORE_QUORUM_UNAVAILABLE if too few replicas were up and nothing was done (details: needed, alive); STORE_READ_TIMEOUT;
+ * STORE_WRITE_TIMEOUT if a write may have been applied; STORE_FAILED.
  */
 export interface Cells {
-  /** Some items of a row, and its head. @param items none for the head alone */
+  /** Reads the row's head and the named items. Pass no items to read only the head. */
   readItems(key: RowKey, items: readonly string[], call: CellCall): Observable<RowCells>;
-  /** Up to `limit` items in order of their names. `isWhole`: these are all. */
+  /** Reads up to `limit` items in name order. `isWhole` is true if the row has no further items. */
   readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }>;
   readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces>;
   write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Answered>;
-  /** Rows of a table in the order of their tokens, from `after` (exclusive) to `to` (inclusive), at most `limit`. */
+  /** Reads up to `limit` rows of a table in token order, from `after` (exclusive) to `to` (inclusive). */
   readTable(range: TokenRange, call: CellCall): Observable<readonly TableRow[]>;
-  /** In how many rows of a table an item is. */
+  /** Counts the rows of a table that contain an item. */
   count(request: CountRequest, call: CellCall): Observable<number>;
 }

@@ -1,6 +1,6 @@
 /**
- * Connects a ListStore to Cassandra, in the form of `connectListStore`. It connects in the background and tries again until it is closed: until
- * then, all calls fail at once, and `obstacle` says why.
+ * The Cassandra counterpart of `connectListStore`. It connects in the background and retries until it succeeds or is closed.
+ * While it is not connected, every request fails immediately and `obstacle` returns the reason.
  */
 import { FILM_TABLES, type NodeId, nodeId, TriptychError, type ZoneId, zoneId } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
@@ -17,46 +17,52 @@ import { whenConnected } from './when-connected.js';
 export interface CassandraConnectionOptions extends CqlSessionOptions {
   readonly open: OpenCqlSession;
   readonly keyspace: string;
-  /** Copies of each list. A keyspace is created once as many nodes are known. One that has fewer is used, with a warning. */
+  /**
+   * Replicas per list. The keyspace is created only once this many nodes are known. An existing keyspace with fewer replicas
+   * causes a warning.
+   */
   readonly replicationFactor: number;
-  /** Create keyspace and tables that are missing. Otherwise they must be there. */
+  /** Whether to create the keyspace and tables if they are missing. */
   readonly createsSchema: boolean;
   readonly tables?: readonly ListTable[];
   readonly clock?: Clock;
   readonly random?: Random;
-  /** Default: standard error. */
+  /** Default: `process.emitWarning`. */
   readonly warn?: (text: string) => void;
 }
 
 export interface CassandraConnection {
   readonly store: ListStore & TableScan;
   ready(): boolean;
-  /** Why lists cannot be read or written; null if they can. */
+  /** Returns the reason why lists cannot be read or written, or null if they can. */
   obstacle(): TriptychError | null;
   state(): CassandraState;
-  /** Calls in flight fail. Drain the requests first. */
+  /** Fails any requests in flight, so drain them first. */
   close(): void;
 }
 
 export interface CassandraState {
   readonly engine: 'cassandra';
   readonly keyspace: string;
-  /** Copies of each list; null until it is connected. */
+  /** Replicas per list, or null until connected. */
   readonly replicationFactor: number | null;
   readonly nodes: readonly CassandraNode[];
-  /** When nodes write to their disks: `periodic` loses the last seconds if all of them end at once. Null: not known. */
+  /**
+   * Cassandra's `commitlog_sync`, or null if unknown. With `periodic`, a simultaneous crash of all nodes loses the last few
+   * seconds of writes.
+   */
   readonly commitLogSync: string | null;
   /** Non-fatal problems that the operator should fix, one per line; null if there are none. */
   readonly warning: string | null;
   readonly attempts: CellCounts & { readonly uncertainWrites: number };
-  /** None: the driver itself avoids nodes that fail. */
+  /** Always empty, because the driver itself avoids failing nodes. */
   readonly circuits: readonly [];
 }
 
 export interface CassandraNode {
-  /** Its address. */
+  /** The node's address. */
   readonly node: NodeId;
-  /** Its rack. */
+  /** The node's rack. */
   readonly zone: ZoneId;
   readonly address: string;
   readonly connection: 'up' | 'down';
@@ -92,7 +98,8 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       if (isClosed) return void session.close();
       if (options.createsSchema) {
         const nodeCount = session.nodes().length;
-        // With fewer copies it would not survive the loss of a zone, and nobody would notice. Nodes that start together learn of each other later.
+        // Wait for the nodes to discover each other. A keyspace with fewer replicas would silently be unable to survive a zone
+        // loss.
         if (nodeCount < replicationFactor && copiesIn(await readReplication(session, keyspace), options.datacenter) === 0) {
           const hint = `The keyspace ${keyspace} is created once there are ${replicationFactor}. TRIPTYCH_REPLICATION_FACTOR sets how many copies it has`;
           throw new TriptychError(
@@ -112,7 +119,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
           'STORE_TABLE_UNKNOWN',
           `Cassandra: the keyspace ${keyspace} has no copies in the data centre ${options.datacenter}`,
         );
-      // A role that may not read this can still use its own keyspace.
+      // A role without permission to read this can still use its own keyspace.
       const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
       const warnings = [
         copiesMissing(keyspace, replication, options.datacenter, replicationFactor),

@@ -1,4 +1,4 @@
-/** Cells in Cassandra: each call as a CQL statement. A partition is a list of ours, and its first row the head. */
+/** Implements Cells with CQL statements. Each list is a partition whose first row is the head. */
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId } from '@app/contracts';
 import { catchError, defer, from, map, type Observable, type ObservableInput, tap, throwError } from 'rxjs';
 import type {
@@ -22,24 +22,24 @@ type Row = CqlRows['rows'][number];
 
 const ITEM = 'item, position, value, written_at, WRITETIME(value) AS written, stamp, item_count';
 const PLACE = 'item, position, WRITETIME(value) AS written, stamp, item_count';
-/** More than a list holds. */
+/** A page size that exceeds the maximum length of a list. */
 const WHOLE_LIST = 100_000;
-/** Cassandra counts rows in pages of this size, each with a query of its own to the nodes. */
+/** The page size for counting. The coordinator queries the replicas once per page. */
 const COUNTED_AT_ONCE = 5_000;
 
-/** A CqlSession, or a double that answers at once. */
+/** A CqlSession, or a test double that responds synchronously. */
 export interface CqlCalls {
   execute(statement: CqlStatement, options: CqlOptions): ObservableInput<CqlRows>;
   batch(statements: readonly CqlStatement[], options: CqlOptions): ObservableInput<CqlRows>;
 }
 
-/** Counts since the start, as the own engine has them. */
+/** Counters since start-up, in the same shape as those of the built-in engine. */
 export interface CellCounts {
   readonly requests: number;
   readonly attempts: number;
-  /** Not told by the driver. */
+  /** Always 0, because the driver does not report failovers. */
   readonly failovers: number;
-  /** Calls for which a second coordinator was asked, because the first was late. */
+  /** Requests that were also sent to a second coordinator because the first was slow. */
   readonly hedges: number;
   readonly overtaken: number;
   readonly begunAnew: number;
@@ -89,7 +89,7 @@ export class CqlCells implements Cells {
   }
 
   readTable({ table, after, to, limit }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
-    // The head is the first row of its partition.
+    // The head is the first row of each partition.
     const query = `SELECT list, TOKEN(list) AS place, stamp FROM ${tableIn(this.keyspace, table)} WHERE TOKEN(list) > ? AND TOKEN(list) <= ? PER PARTITION LIMIT 1`;
     return this.#read({ query, parameters: [after, to] }, call, limit).pipe(
       map(({ rows }) =>
@@ -164,7 +164,7 @@ function statementOf(change: Change, time: bigint, table: string, list: string):
   }
 }
 
-/** A move that was overtaken by a removal leaves a position without a value, which is no item. */
+/** A move that races with a removal can leave a position without a value. Such a row is not an item. */
 const isItem = ({ item, written, position }: Row): boolean => item !== HEAD && written !== null && position !== null;
 
 function headIn(rows: CqlRows['rows']): RowHead {
@@ -188,7 +188,7 @@ function itemOf({ item, position, value, written_at: writtenAt, written }: Row):
   };
 }
 
-/** Names that no id of ours can have (an IPv6 address) are left out. */
+/** Omits the coordinator if its address or rack is not a valid id, as with an IPv6 address. */
 function answered({ coordinator, isHedged }: CqlRows): Answered {
   const isNamed = coordinator !== null && ID_PATTERN.test(coordinator.address) && ID_PATTERN.test(coordinator.rack);
   return {

@@ -1,30 +1,27 @@
-/**
- * What is used of a Cassandra driver, in plain values: apps/cassandra implements it with cassandra-driver, and only a process that uses
- * Cassandra loads that. Tests put a worker in its place.
- */
+/** The port to a Cassandra driver. libs/cassandra-driver implements it, and is loaded only by processes that use Cassandra. */
 import type { Reach } from './cells.js';
 
 export interface CqlStatement {
   readonly query: string;
-  /** Texts, byte arrays, Dates, whole numbers as `number` for int and as `bigint` for bigint, and arrays of these. */
+  /** Strings, byte arrays, Dates, numbers (for `int`), bigints (for `bigint`), and arrays of these. */
   readonly parameters: readonly unknown[];
 }
 
 export interface CqlOptions {
   readonly consistency: Reach;
   readonly timeoutMs: number;
-  /** The most rows to return. */
+  /** Maximum number of rows to return. */
   readonly rowsMax?: number;
-  /** The call changes the schema: it goes to one node, always the same, and is not repeated. Others are sent to a second node if they are late or fail. */
+  /** Schema changes always go to the same node and are never retried. Other statements are hedged and retried on other nodes. */
   readonly changesSchema?: boolean;
 }
 
 export interface CqlRows {
   readonly rows: readonly Readonly<Record<string, unknown>>[];
-  /** Whether there are more than `rowsMax`. */
+  /** Whether there are more than `rowsMax` rows. */
   readonly hasMore: boolean;
   readonly coordinator: CqlNode | null;
-  /** The first coordinator was late, so another one was asked as well. */
+  /** Whether the request was also sent to a second coordinator because the first was slow. */
   readonly isHedged: boolean;
 }
 
@@ -35,13 +32,13 @@ export interface CqlNode {
   readonly isUp: boolean;
 }
 
-/** Failures are those of the driver: faults.ts reads them. */
+/** Methods fail with the driver's own errors, which driver-errors.ts translates. */
 export interface CqlSession {
-  /** Prepares the statement when it is first used. */
+  /** Prepares the statement on first use. */
   execute(statement: CqlStatement, options: CqlOptions): Promise<CqlRows>;
-  /** All statements are of one partition, and take effect as one. */
+  /** Applies statements for a single partition atomically. */
   batch(statements: readonly CqlStatement[], options: CqlOptions): Promise<CqlRows>;
-  /** Those of the data centre. */
+  /** Returns the nodes of the local data centre. */
   nodes(): readonly CqlNode[];
   close(): Promise<void>;
 }
@@ -52,19 +49,16 @@ export interface CqlSessionOptions {
   /** Coordinators in this rack are preferred. */
   readonly rack: string;
   readonly credentials?: { readonly user: string; readonly password: string };
-  /** Absent: no TLS. */
+  /** Omit this to connect without TLS. */
   readonly tls?: {
-    /** The authorities to trust, in PEM; undefined: those of Node. */
+    /** The certificate authorities to trust, in PEM. Default: Node's built-in authorities. */
     readonly ca: string | undefined;
-    /**
-     * The DNS name that is sent, and that every certificate must have. Default: the node's address, or the name of a contact
-     * point.
-     */
+    /** The DNS name to send, and to require in every certificate. Default: the node's address, or the name of a contact point. */
     readonly serverName?: string;
     /** A client certificate and its key, in PEM. */
     readonly client?: { readonly cert: string; readonly key: string };
   };
 }
 
-/** Settles once one of the contact points has answered. */
+/** Resolves once a contact point has responded. */
 export type OpenCqlSession = (options: CqlSessionOptions) => Promise<CqlSession>;

@@ -1,7 +1,7 @@
-/** The driver's failures as ours, so that callers know what they may assume. */
+/** Translates the driver's errors into TriptychErrors, which tell the caller whether a write may have been applied. */
 import { TriptychError } from '@app/contracts';
 
-/** Codes of the native protocol. */
+/** Error codes of the native protocol. */
 const UNAVAILABLE = 0x1000;
 const OVERLOADED = 0x1001;
 const BOOTSTRAPPING = 0x1002;
@@ -18,13 +18,13 @@ interface DriverError {
   readonly alive?: number;
   readonly received?: number;
   readonly blockFor?: number;
-  /** Of a lost connection: it was lost before. */
+  /** Set if the connection was lost before the request was sent. */
   readonly requestNotWritten?: boolean;
-  /** Of a call that no node has answered: why, for each of them. A text for those that were known to be down. */
+  /** If all nodes failed, the error for each node. The value is a string for nodes that were already known to be down. */
   readonly innerErrors?: Readonly<Record<string, DriverError | string>>;
 }
 
-/** Refusals, and errors of the network that come before anything was sent. */
+/** Errors which guarantee that nothing was applied: rejections, and network errors that occur before sending. */
 const NOT_DONE = new Set<unknown>([
   UNAVAILABLE,
   OVERLOADED,
@@ -36,7 +36,7 @@ const NOT_DONE = new Set<unknown>([
   'EAI_AGAIN',
 ]);
 
-/** @param kind of the call: a write whose answer is missing may have taken effect */
+/** @param kind the kind of request, because a write without a response may have been applied */
 export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
   const error = (cause ?? {}) as DriverError;
   const message = `Cassandra: ${error.message ?? String(cause)}`;
@@ -60,7 +60,7 @@ export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
   if (error.name === 'NoHostAvailableError') {
     const tried = Object.values(error.innerErrors ?? {}).filter((inner) => typeof inner !== 'string');
     const refusal = tried.find(({ code }) => code === UNAVAILABLE);
-    // A node that was lost may have done what another one refused.
+    // A node whose connection was lost may have applied a write that another node rejected.
     const isKnown =
       tried.every(({ code, requestNotWritten }) => NOT_DONE.has(code) || requestNotWritten === true) ||
       (kind === 'read' && refusal !== undefined);
@@ -69,6 +69,7 @@ export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
       : fail(unanswered);
   }
   if (error.name === 'OperationTimedOutError') return fail(unanswered);
-  // A refused statement (its syntax, the schema, permissions) changes nothing, and a lost connection leaves it open. Both count as a failure.
+  // This covers rejected statements (syntax, schema, permissions), which change nothing, and lost connections, whose outcome is
+  // unknown.
   return fail('STORE_FAILED');
 }

@@ -1,4 +1,4 @@
-/** The ListStore over Apache Cassandra. */
+/** Implements ListStore on Apache Cassandra. */
 export { CassandraListStore, type CassandraListStoreOptions } from './cassandra-list-store.js';
 export {
   type CassandraConnection,
@@ -6,7 +6,6 @@ export {
   type CassandraState,
   connectCassandraStore,
 } from './connect-cassandra-store.js';
-export { cassandraDriverIn } from './driver-in.js';
 export type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions, CqlStatement, OpenCqlSession } from './cql-session.js';
 export type { ListTable } from './list-table.js';
 export { tokensOf } from './scan-table.js';

@@ -1,6 +1,6 @@
 /**
- * Our consistency levels as Cassandra's. SESSION reads and writes at a quorum, which keeps its promise at a higher price: no single replica can
- * tell whether it has all that a session has seen.
+ * Maps Triptych's consistency levels to Cassandra's. SESSION uses a quorum, which gives the same guarantee at a higher cost,
+ * because a single replica cannot tell whether it has every write that a session has seen.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { Reach } from './cells.js';
@@ -22,7 +22,7 @@ export function reachOf(level: ConsistencyLevel): Reach {
   });
 }
 
-/** Where to look when an answer is behind its session; null when all replicas have answered. */
+/** The level to try next when a response is older than what the session has seen. Null once all replicas have responded. */
 export const FURTHER: Readonly<Record<Reach, Reach | null>> = {
   LOCAL_ONE: 'LOCAL_QUORUM',
   TWO: 'ALL',

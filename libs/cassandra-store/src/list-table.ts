@@ -1,12 +1,12 @@
-/** What the store needs to know of a table. The tables of the films product (FILM_TABLES) have this form. */
+/** The definition of a table. The entries of FILM_TABLES have this shape. */
 export interface ListTable {
-  /** 1 to 32 characters of a-z and -. */
+  /** 1 to 32 characters: lowercase letters and hyphens. */
   readonly name: string;
-  /** `earliest`: an item that is added again stays as it is. `latest`: an add replaces its value. */
+  /** What adding an existing item does: `earliest` keeps the item unchanged, and `latest` replaces its value. */
   readonly siblings: 'earliest' | 'latest';
   readonly maxItemsPerRow: number;
-  /** Whether a list can be filtered by the attributes in its values. */
+  /** Whether lists can be filtered by the attributes in their values. */
   readonly attributes?: boolean;
-  /** Whether `count` can tell in how many rows an item is. */
+  /** Whether the table supports `count`. */
   readonly counted?: boolean;
 }

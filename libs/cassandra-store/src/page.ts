@@ -1,4 +1,4 @@
-/** What a page can show, and which requests are refused. Pure. */
+/** Pure functions that validate page requests and select the items of a page. */
 import { ITEMS_AT_ONCE_MAX, type ListReply, type ListRequest, TriptychError } from '@app/contracts';
 import type { Place } from './cells.js';
 import type { ListTable } from './list-table.js';
@@ -6,7 +6,7 @@ import { comparePlaces } from './position.js';
 
 export const PAGE_MAX_ITEMS = 500;
 const CONDITIONS_MAX = 4;
-/** The first byte of a value that has attributes: a JSON object follows. */
+/** If a value starts with this byte, the rest is a JSON object of attributes. */
 const WITH_ATTRIBUTES = 1;
 
 export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'>;
@@ -28,13 +28,13 @@ export function requireDistinct(items: readonly string[]): void {
   throw invalid(`1 to ${ITEMS_AT_ONCE_MAX} items are named at once, each once`);
 }
 
-/** The places that a page can show, in the order in which it shows them. */
+/** Returns the candidates for a page, in page order. */
 export function placesFor<P extends Place>(places: readonly P[], { after, fromEnd }: ListRequest): P[] {
   const sorted = places.filter((place) => after === undefined || comparePlaces(place, after) > 0).sort(comparePlaces);
   return fromEnd === true ? sorted.reverse() : sorted;
 }
 
-/** Whether the value has all these attributes. */
+/** Returns whether the value has all the attributes in `where`. */
 export function matches(value: Uint8Array, where: Readonly<Record<string, string>>): boolean {
   if (value[0] !== WITH_ATTRIBUTES) return false;
   try {

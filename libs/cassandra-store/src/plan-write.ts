@@ -1,4 +1,4 @@
-/** Decides what a write changes, from what was read of the row before. Pure: the stamp and the time are given. */
+/** Pure functions that compute the mutation for a write from the current state of the row. */
 import { type Item, type NewItem, type Operation, TriptychError } from '@app/contracts';
 import type { Change, Mutation, Place, RowCells, StoredItem } from './cells.js';
 import type { ListTable } from './list-table.js';
@@ -6,35 +6,38 @@ import { hasNeighbour, lastPosition, positionFor } from './position.js';
 
 export const VALUE_MAX_BYTES = 8 * 1024;
 /**
- * From this part of the limit on, every add counts the items. Before, the head's count is good enough if it is corrected now and then: adds at the
- * same time have read the same count, and all write one more.
+ * Above this fraction of the item limit, every add counts the items exactly. Below it, the head's count is used and periodically
+ * corrected. That count drifts because concurrent adds read the same number and each write that number plus one.
  */
 const EXACT_FROM = 0.9;
-/** Part of the limit after which it is corrected. */
+/** The count is corrected each time the list grows by this fraction of the limit. */
 const COUNTED_EVERY = 0.01;
 const AHEAD_MAX_MS = 60_000;
 
 export interface WriteTerms {
   readonly table: ListTable;
   readonly stamp: number;
-  /** Writes of this session up to this stamp may be unknown to the replicas that were read, and must not undo this one. 0: there are none. */
+  /**
+   * The highest stamp of the session's writes with unknown outcomes, or 0. Such writes may arrive late, and must not undo this
+   * write.
+   */
   readonly overrides: number;
   readonly nowMs: number;
-  /** The date of an item that an add creates, for a copy. Default: now. */
+  /** The date for a new item, which a copy sets to preserve the original date. Default: now. */
   readonly writtenAtMs?: number | undefined;
   readonly mark: string;
-  /** Of the whole row, if `needsPlaces`. */
+  /** The positions of all items, if `needsPlaces` returned true. */
   readonly places: readonly Place[] | null;
 }
 
 export interface PlannedWrite {
-  /** Null if there is nothing to change. */
+  /** Null if nothing needs to change. */
   readonly mutation: Mutation | null;
-  /** The item as the write leaves it. */
+  /** The item after the write. */
   readonly result: Item | null;
 }
 
-/** Whether the rest of the row must be read: to find a neighbour, or to count the items of a list that is nearly full. */
+/** Returns whether the write must read all positions, either to find a neighbour or to count the items exactly. */
 export function needsPlaces(
   { maxItemsPerRow }: ListTable,
   { head, items }: RowCells,
@@ -54,7 +57,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, te
   const { stamp, places } = terms;
   const itemCount = places?.length ?? read.head.itemCount;
   if (operation.kind === 'remove') {
-    // Also if it is not there: an add that did not reach a quorum may still arrive.
+    // Write the tombstone even if the item is absent, because an add that missed its quorum may still arrive.
     const left = Math.max(0, itemCount - (found === null ? 0 : 1));
     return { mutation: mutationOf(stamp, left, [{ kind: 'remove', item }]), result: null };
   }
@@ -71,7 +74,7 @@ export function planWrite(item: string, operation: Operation, read: RowCells, te
     value: replaces ? operation.value : found.value,
     writtenAtMs: replaces ? dateOf(terms.writtenAtMs, terms.nowMs) : found.writtenAtMs,
   };
-  // A removal of unknown outcome must not take the item that was found, so all of it is written again.
+  // Rewrite the whole item if an earlier removal with an unknown outcome could still delete it.
   const isWhole = replaces || found.stamp < terms.overrides;
   if (!isWhole && placement === undefined) return { mutation: null, result };
   const change: Change = isWhole ? { kind: 'put', item: result } : { kind: 'place', place: { item, position: result.position } };
@@ -96,8 +99,9 @@ function planNew(
 }
 
 /**
- * Adds many items at once. The stamps before `terms.stamp` are theirs too, one for each, and give new items their places.
- * @returns null if all are there   @throws TriptychError LIST_FULL, STORE_VALUE_TOO_LARGE
+ * Plans the addition of several items. Their positions come from consecutive stamps that end at `terms.stamp`.
+ * @returns null if nothing needs to change
+ * @throws TriptychError LIST_FULL, STORE_VALUE_TOO_LARGE
  */
 export function planAddAll(items: readonly NewItem[], read: RowCells, terms: WriteTerms): Mutation | null {
   const { table, stamp, nowMs, mark, places } = terms;
@@ -121,7 +125,7 @@ const mutationOf = (stamp: number, itemCount: number, changes: readonly Change[]
   changes,
 });
 
-/** A date that is more than a minute ahead is taken for a mistake. */
+/** Replaces a date that is more than a minute in the future with the current time. */
 const dateOf = (writtenAtMs: number | undefined, nowMs: number): number =>
   writtenAtMs === undefined || writtenAtMs > nowMs + AHEAD_MAX_MS ? nowMs : writtenAtMs;
 

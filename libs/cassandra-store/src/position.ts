@@ -1,14 +1,15 @@
 /**
- * Places in a list, as text that sorts like the list. A place at an end comes from the stamp of the write, which is higher than all stamps of
- * the row, so an item is added without reading the others. A place between two neighbours is a fraction between theirs.
+ * Positions are strings that sort in list order. A position at either end is derived from the write's stamp, which exceeds every
+ * stamp in the row, so adding an item does not require reading the others. A position between two items is a fraction between
+ * theirs.
  *
- *     h  9 digits of (MAX - stamp)   mark      first
- *     t  9 digits of the stamp       mark      last
- *     a fraction   9 digits of the stamp  mark      between two others
+ *     h            9 digits of (MAX - stamp)   mark      first
+ *     t            9 digits of the stamp       mark      last
+ *     a fraction   9 digits of the stamp       mark      between two items
  *
- * The mark belongs to the writing process. With it, two writers who choose one place never write equal positions, and there is always room
- * between two items. The digits are those of ASCII in ascending order. All begin with a letter from h to t, so they can be told apart from places
- * of our own store, which begin with capitals.
+ * The mark identifies the writing process. It keeps the positions of concurrent writers distinct, so there is always room between
+ * two items. The digits are in ASCII order. Every position starts with a letter from h to t, whereas the built-in engine uses
+ * capitals.
  */
 import { type Placement, TriptychError } from '@app/contracts';
 import type { Random } from '@app/time';
@@ -18,10 +19,10 @@ const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const BASE = DIGITS.length;
 const STAMP_DIGITS = 9;
 const MARK_DIGITS = 4;
-/** A longer position is refused: too many items were put at that place. */
+/** A longer position is rejected. It results from inserting too many items at the same place. */
 const LENGTH_MAX = 256;
 
-/** Of one process. It never ends in the digit 0, because nothing sorts directly below that. */
+/** Returns a random mark for this process. It never ends in 0, because no position sorts immediately before such a string. */
 export function writerMark(random: Random): string {
   const below = (count: number): number => Math.floor(count * random.fraction());
   return Array.from({ length: MARK_DIGITS }, (_, at) => DIGITS[at < MARK_DIGITS - 1 ? below(BASE) : 1 + below(BASE - 1)]).join(
@@ -32,14 +33,14 @@ export function writerMark(random: Random): string {
 export const lastPosition = (stamp: number, mark: string): string => `t${digitsOf(stamp)}${mark}`;
 export const firstPosition = (stamp: number, mark: string): string => `h${digitsOf(Number.MAX_SAFE_INTEGER - stamp)}${mark}`;
 
-/** Whether the place depends on other items than the one that is placed. */
+/** Returns whether the placement refers to another item. */
 export const hasNeighbour = (placement: Placement | undefined): boolean => typeof placement === 'object';
 
 export const comparePlaces = (a: Place, b: Place): number => compareText(a.position, b.position) || compareText(a.item, b.item);
 
 /**
- * Where `item` goes. It does not count as a neighbour of others.
- * @param places of the whole list if the placement names a neighbour
+ * Returns the new position of `item`. The item's current position is ignored when looking for neighbours.
+ * @param places the whole list, if the placement names a neighbour
  * @throws TriptychError NEIGHBOUR_NOT_FOUND, or POSITION_EXHAUSTED if there is no room
  */
 export function positionFor(item: string, placement: Placement, places: readonly Place[], stamp: number, mark: string): string {
@@ -59,7 +60,7 @@ export function positionFor(item: string, placement: Placement, places: readonly
   throw new TriptychError('POSITION_EXHAUSTED', `there is no room left beside ${neighbour}`, { neighbour });
 }
 
-/** Digits above `low`, and below `high` whatever follows them. */
+/** Returns a prefix that sorts after `low` and, with any suffix, before `high`. */
 function midpoint(low: string, high: string): string {
   let digits = '';
   for (let at = 0, isBelow = false; ; at++) {

@@ -8,17 +8,17 @@ type Executing = Pick<CqlSession, 'execute'>;
 
 const READ: CqlOptions = { consistency: 'LOCAL_ONE', timeoutMs: 5_000, rowsMax: 1_000 };
 /**
- * A change of the schema waits for all nodes. A second node that does not know a new table yet would create it again, under another id, and
- * Cassandra then drops one of the two with its rows.
+ * Schema changes go to one node and wait for all the others. If a node that had not yet seen a new table created it again, the
+ * table would have two ids, and Cassandra would drop one of them with its rows.
  */
 const CHANGE: CqlOptions = { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000, changesSchema: true };
 
-/** Changes nothing that is there. */
+/** Creates the missing parts of the schema, and leaves existing parts unchanged. */
 export async function createSchema(session: Executing, place: SchemaPlace, tables: readonly ListTable[]): Promise<void> {
   for (const query of schemaStatements(place, tables)) await session.execute({ query, parameters: [] }, CHANGE);
 }
 
-/** What is missing or different; null if all is there. */
+/** Describes the first missing or mismatched column, or returns null if the schema is complete. */
 export async function readSchemaProblem(
   session: Executing,
   keyspace: string,
@@ -34,21 +34,21 @@ export async function readSchemaProblem(
   return schemaProblem(keyspace, tables, found);
 }
 
-/** Empty if there is no such keyspace. */
+/** Returns an empty object if the keyspace does not exist. */
 export async function readReplication(session: Executing, keyspace: string): Promise<Replication> {
   const query = 'SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?';
   const { rows } = await session.execute({ query, parameters: [keyspace] }, READ);
   return (rows[0]?.['replication'] ?? {}) as Replication;
 }
 
-/** How long every table remembers removals, ms. */
+/** Returns the shortest tombstone lifetime of the keyspace's tables. */
 export async function readRemovalsKeptMs(session: Executing, keyspace: string): Promise<number> {
   const query = 'SELECT gc_grace_seconds FROM system_schema.tables WHERE keyspace_name = ?';
   const { rows } = await session.execute({ query, parameters: [keyspace] }, READ);
   return 1_000 * Math.min(...rows.map((row) => Number(row['gc_grace_seconds'])));
 }
 
-/** `periodic`, `batch` or `group`; null if the user may not read it. */
+/** Returns `commitlog_sync` (`periodic`, `batch` or `group`), or null if the role may not read it. */
 export async function readDurability(session: Executing): Promise<string | null> {
   const query = "SELECT value FROM system_views.settings WHERE name = 'commitlog_sync'";
   const rows = await session.execute({ query, parameters: [] }, READ).then(

@@ -1,4 +1,7 @@
-/** Reads at least what a session has seen: if the answer is behind it, further replicas are asked, at last all of them. */
+/**
+ * Keeps a session's reads monotonic: while the response is older than what the session has seen, the read is repeated on more
+ * replicas.
+ */
 import { TriptychError } from '@app/contracts';
 import { catchError, concatMap, type Observable, of } from 'rxjs';
 import type { Reach, RowHead } from './cells.js';
@@ -7,11 +10,14 @@ import { decodeSeen } from './seen.js';
 
 export interface Covering<T> {
   readonly answer: T;
-  /** All replicas answered, and none has what the session has seen: it was lost. */
+  /** True if all replicas responded and none has what the session has seen, which means that the write was lost. */
   readonly isAhead: boolean;
 }
 
-/** @param seen of the row by the session; undefined: nothing   Errors: those of `read`, and STORE_SESSION_AHEAD if further replicas cannot be asked */
+/**
+ * Fails with the errors of `read`, or with STORE_SESSION_AHEAD if the additional replicas are unavailable.
+ * @param seen what the session has seen of the row, if anything
+ */
 export function readCovering<T extends { readonly head: RowHead }>(
   seen: Uint8Array | undefined,
   reach: Reach,
@@ -27,7 +33,7 @@ export function readCovering<T extends { readonly head: RowHead }>(
         });
       }),
     );
-  // The head of a single replica proves nothing: it may have the session's last write and miss the one before.
+  // One replica's head proves nothing, because the replica may have the session's last write but lack an earlier one.
   if (seen !== undefined && reach === 'LOCAL_ONE') return ask('LOCAL_QUORUM');
   return read(reach).pipe(
     concatMap((answer) => {

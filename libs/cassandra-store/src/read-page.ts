@@ -1,6 +1,6 @@
 /**
- * Reads a page of a list. Cassandra has the items in order of their names, so their places must be known to find those of the page. A list of
- * usual length is read whole, in one call. Of a longer one only the places are read, and then the items of the page.
+ * Reads one page of a list. Cassandra sorts items by name, so selecting a page requires all positions. A short list is read in
+ * full with one query. For a longer list, the positions are read first, and then the items of the page.
  */
 import type { Item, ListRequest } from '@app/contracts';
 import { concatMap, map, type Observable, of } from 'rxjs';
@@ -8,9 +8,9 @@ import type { Answered, CellCall, Cells, Place, RowHead, StoredItem } from './ce
 import { itemsByName } from './items-by-name.js';
 import { matches, type Page, placesFor } from './page.js';
 
-/** A list of at most this length is read whole. */
+/** Lists up to this length are read in full. */
 const WHOLE_MAX_ITEMS = 200;
-/** Items that a page with a filter examines, and how many at a time. */
+/** A filtered page examines at most this many items, in batches of the size below. */
 const EXAMINED_MAX = 2_000;
 const EXAMINED_AT_ONCE = 500;
 
@@ -34,8 +34,8 @@ export function readPage(cells: Cells, request: ListRequest, call: CellCall): Ob
 }
 
 /**
- * Reads on until the page is full: items that were removed since their places were read do not shorten it.
- * @param places of the whole list
+ * Reads items until the page is full, so that items removed since their positions were read do not shorten the page.
+ * @param places the positions of the whole list
  */
 function fillPage(
   request: ListRequest,
@@ -63,7 +63,8 @@ function fillPage(
     return readSome(asked.map(({ item }) => item)).pipe(
       concatMap((items) => {
         const byName = itemsByName(items);
-        // With the position by which they were chosen: the next page begins there, also if the last item is moved in between.
+        // Keep the positions that were read first, so that the next page starts at the right place even if the last item has just
+        // moved.
         const read = asked.flatMap(({ item, position }) => (byName.has(item) ? { ...byName.get(item)!, position } : []));
         const found = [...before, ...read.filter(({ value }) => where === undefined || matches(value, where))];
         const end = from + asked.length;

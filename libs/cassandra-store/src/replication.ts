@@ -2,18 +2,18 @@
  * Pure functions that count a keyspace's replicas, and advise the operator if there are too few or their placement ignores racks.
  */
 
-/** As Cassandra has it: the class of its strategy, and the copies in each data centre. */
+/** A keyspace's replication options: the strategy class, and the number of replicas in each data centre. */
 export type Replication = Readonly<Record<string, string>>;
 
 const EVERYWHERE = 'replication_factor';
 
-/** 0: none in this data centre. */
+/** Returns the number of replicas in the data centre, which may be 0. */
 export const copiesIn = (replication: Replication, datacenter: string): number =>
   Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
 
 /**
- * For the operator; null if there are as many as wanted. Only one copy is added at a time: of three copies, two new ones would outvote the
- * one that has the lists until they are repaired.
+ * Returns a warning if the keyspace has too few replicas. It advises adding one replica at a time, because two empty replicas out
+ * of three would form a quorum until they are repaired.
  */
 export function copiesMissing(keyspace: string, replication: Replication, datacenter: string, wanted: number): string | null {
   const copies = copiesIn(replication, datacenter);
@@ -26,7 +26,7 @@ export function copiesMissing(keyspace: string, replication: Replication, datace
   );
 }
 
-/** For the operator; null unless the keyspace uses SimpleStrategy. */
+/** Returns a warning if the keyspace uses SimpleStrategy. */
 export function racksIgnored(keyspace: string, replication: Replication, datacenter: string): string | null {
   if (!isSimple(replication)) return null;
   return (
@@ -37,7 +37,7 @@ export function racksIgnored(keyspace: string, replication: Replication, datacen
   );
 }
 
-/** For the operator; null if logins survive the loss of a zone, or if the replication of system_auth is unknown (empty). */
+/** Returns a warning if a zone loss could prevent logins. Returns null if the replication of system_auth is unknown (empty). */
 export function loginsAtRisk(replication: Replication, datacenter: string, wanted: number): string | null {
   if (Object.keys(replication).length === 0) return null;
   const copies = copiesIn(replication, datacenter);

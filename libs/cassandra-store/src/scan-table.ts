@@ -1,4 +1,4 @@
-/** Finds the rows of a table by their tokens, as Cassandra stores them. */
+/** Scans the rows of a table in token order. */
 import type { TableScanReply, TableScanRequest } from '@app/list-store';
 import { map, type Observable } from 'rxjs';
 import type { CellCall, Cells, TokenRange } from './cells.js';
@@ -6,16 +6,18 @@ import type { CellCall, Cells, TokenRange } from './cells.js';
 const PAGE_ROWS = 500;
 const FIRST_TOKEN = -(2n ** 63n);
 const TOKENS = 2n ** 64n;
-/** Longer than a write can be under way, ms. */
+/** Longer than any write can be in flight. */
 const SETTLED_AFTER_MS = 10_000;
 
-/** The tokens of a part of a table, `after` exclusive. No partition has the first token. */
+/**
+ * Returns the token range of one part of a table. `after` is exclusive, which is safe because no partition has the minimum token.
+ */
 export function tokensOf(part: number, parts: number): Pick<TokenRange, 'after' | 'to'> {
   const endOf = (at: number): bigint => FIRST_TOKEN + (TOKENS * BigInt(at)) / BigInt(parts) - 1n;
   return { after: part === 0 ? FIRST_TOKEN : endOf(part), to: endOf(part + 1) };
 }
 
-/** @param nowMs wall time */
+/** @param nowMs wall-clock time, in ms since 1970 */
 export function scanTable(
   cells: Cells,
   { table, part, parts, after }: TableScanRequest,
@@ -33,6 +35,9 @@ export function scanTable(
     );
 }
 
-/** A write that was overtaken by a later one leaves the head as it is. So a row counts as changed once more when no such write can be left. */
+/**
+ * A delayed write with a lower stamp does not change the head. The version therefore changes once more after all such writes have
+ * arrived.
+ */
 const versionOf = (stamp: number, nowMs: number): string =>
   stamp / 1_000 > nowMs - SETTLED_AFTER_MS ? `${stamp} new` : String(stamp);

@@ -1,7 +1,7 @@
-/** The keyspace: a table for each of ours. Pure. */
+/** Defines the Cassandra schema, with one Cassandra table per list table. */
 import type { ListTable } from './list-table.js';
 
-/** Of the head, which comes first in its partition. No item has it. */
+/** The item name of the head row. It sorts first in its partition, and is not a valid name for an item. */
 export const HEAD = '';
 
 export const COLUMNS = {
@@ -10,22 +10,22 @@ export const COLUMNS = {
   position: 'text',
   value: 'blob',
   written_at: 'timestamp',
-  // Of the head only.
+  // Only the head row uses these columns.
   stamp: 'bigint',
   item_count: 'int',
 } as const;
 
 export interface SchemaPlace {
-  /** Letters, digits and _, in lower case. */
+  /** Lowercase letters, digits and underscores. */
   readonly keyspace: string;
   readonly datacenter: string;
   readonly replicationFactor: number;
 }
 
-/** The name of a table in Cassandra, with its keyspace. */
+/** Returns the qualified Cassandra name of a table. */
 export const tableIn = (keyspace: string, table: string): string => `${keyspace}.${table.replaceAll('-', '_')}`;
 
-/** Each may be repeated. */
+/** Returns idempotent statements that create the schema. */
 export function schemaStatements(
   { keyspace, datacenter, replicationFactor }: SchemaPlace,
   tables: readonly ListTable[],
@@ -52,7 +52,7 @@ export interface FoundColumn {
   readonly type: string;
 }
 
-/** What is missing or different; null if all is there. @param found the columns of the keyspace */
+/** Describes the first missing or mismatched column, or returns null if the schema is complete. */
 export function schemaProblem(keyspace: string, tables: readonly ListTable[], found: readonly FoundColumn[]): string | null {
   if (found.length === 0) return `there is no keyspace ${keyspace}`;
   const types = new Map(found.map(({ table, column, type }) => [`${keyspace}.${table}.${column}`, type]));

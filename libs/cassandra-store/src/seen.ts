@@ -1,20 +1,20 @@
 /**
- * What a session has seen of a row: the stamp of the row's head. An answer with a lower one is behind the session. Also the highest stamp of
- * the session's own writes whose outcome it was not told, so that its next write overrides them.
+ * A session remembers two stamps per row. The first is the head's stamp: a response with a lower one is stale. The second is the
+ * highest stamp of the session's writes with unknown outcomes, which its next write must override.
  *
- * Bytes: the stamp (8, big-endian), then that of the unknown writes (8) if there are any.
+ * Encoding: the first stamp as 8 big-endian bytes, followed by the second in the same form unless it is 0.
  */
 import { hash } from 'node:crypto';
 import type { SeenRows, SessionMemory } from '@app/list-store';
 
 export interface Seen {
   readonly stamp: number;
-  /** 0: none. */
+  /** 0 if no write has an unknown outcome. */
   readonly pending: number;
 }
 
 const STAMP_BYTES = 8;
-/** Of rows that were forgotten. */
+/** The value of `forgotten` once any row has been dropped from the session. */
 const SOME = 1;
 const NOTHING: Seen = { stamp: 0, pending: 0 };
 
@@ -25,7 +25,7 @@ export function encodeSeen({ stamp, pending }: Seen): Uint8Array {
   return bytes;
 }
 
-/** Bytes of another engine, as a session has after a move to Cassandra, are nothing seen. */
+/** Treats another engine's bytes as empty. Sessions still carry such bytes after a migration to Cassandra. */
 export function decodeSeen(bytes: Uint8Array | undefined): Seen {
   if (bytes === undefined || (bytes.length !== STAMP_BYTES && bytes.length !== 2 * STAMP_BYTES)) return NOTHING;
   const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
@@ -35,8 +35,8 @@ export function decodeSeen(bytes: Uint8Array | undefined): Seen {
 }
 
 /**
- * A quorum has all that a quorum acknowledged, whatever the token remembers. So rows are forgotten without harm, the oldest first, and those with
- * a write of unknown outcome last, as long as the session goes on to ask a quorum for them.
+ * A quorum read sees every write that a quorum acknowledged, so a session can safely forget a row as long as it then reads that
+ * row at quorum. The oldest rows are forgotten first, and rows with a write of unknown outcome last.
  */
 export const stampedSessionMemory: SessionMemory = {
   rowId: ({ table, row }) => BigInt(`0x${hash('md5', `${table}/${row}`).slice(0, 16)}`),

@@ -1,15 +1,18 @@
-/** Work of the same name, one after the other in this process. */
+/** Runs tasks that have the same name one at a time, within this process. */
 import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 
 export class Turns {
-  /** By name, in order. The first one is at work, the others wait. */
+  /** The first task of each queue is running, and the others are waiting. */
   readonly #queues = new Map<string, (() => void)[]>();
 
   constructor(private readonly clock: Clock) {}
 
-  /** Begins the work once it is its turn, which ends with the subscription. Fails with `late()` if that takes longer than `timeoutMs`. */
+  /**
+   * Queues `work`, which holds its turn until it ends or is unsubscribed. Fails with `late()` if it has not started within
+   * `timeoutMs`.
+   */
   take<T>(name: string, timeoutMs: number, late: () => TriptychError, work: () => Observable<T>): Observable<T> {
     return new Observable((subscriber) => {
       const queue = this.#queues.get(name) ?? [];

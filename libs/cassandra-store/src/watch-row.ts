@@ -1,8 +1,8 @@
 /**
- * Cassandra does not tell anybody that a row has changed, so watched rows are asked for their heads, and read when a head is new. The more rows
- * devices watch, the less often each is asked: the calls per second are limited. Change data capture would need a program beside each node.
+ * Watches rows by polling their heads, and reads a row when its head changes. Cassandra has no change notifications, and change
+ * data capture would need an agent on every node. The total polling rate is limited, so more watched rows mean longer intervals.
  *
- * A write that was overtaken by a later one changes the row but not its head. So each change is followed by one more reading a little later.
+ * A delayed write with a lower stamp changes the row but not its head, so the row is read once more shortly after each change.
  */
 import { type Item, type ItemChange, type RowKey, TriptychError } from '@app/contracts';
 import type { RowEvent } from '@app/list-store';
@@ -15,14 +15,14 @@ import { encodeSeen } from './seen.js';
 import { within } from './within.js';
 
 export interface WatchPolicy {
-  /** Between two looks at a row, ms. */
+  /** Minimum interval between two polls of a row. */
   readonly pollMs: number;
-  /** Looks per second at all rows of devices together. */
+  /** Maximum total polling rate for the rows that devices watch. */
   readonly pollsPerSecond: number;
-  /** A changed row is read again after this time, ms: longer than a write takes at most. */
+  /** Delay before a changed row is read again. It must exceed the longest time that a write can be in flight. */
   readonly rereadMs: number;
   readonly callTimeoutMs: number;
-  /** Without an answer for so long, a watch fails, ms. */
+  /** A watch fails after this long without a response. */
   readonly patienceMs: number;
 }
 
@@ -34,7 +34,7 @@ export const defaultWatchPolicy: WatchPolicy = {
   patienceMs: 5_000,
 };
 
-/** More than a list holds. */
+/** Exceeds the maximum length of a list. */
 const WHOLE_ROW = 20_000;
 
 interface Shown {
@@ -52,9 +52,10 @@ export class RowWatches {
   ) {}
 
   /**
-   * Starts with the whole row, for each subscriber: Cassandra cannot tell what was removed since an earlier watch.
-   * Errors: STORE_READ_TIMEOUT at the deadline, STORE_QUORUM_UNAVAILABLE when nobody has answered for some seconds.
-   * @param isForDevice false for the settings: a migration counts on it that gateways hear of them in time, however many devices watch lists
+   * Sends every subscriber the whole row first, because Cassandra cannot tell what has been removed since an earlier watch. Fails
+   * with STORE_READ_TIMEOUT at the deadline, and with STORE_QUORUM_UNAVAILABLE after `patienceMs` without a response.
+   * @param isForDevice false exempts the watch from the rate limit; a migration relies on gateways seeing settings changes
+   *   promptly
    */
   watch(key: RowKey, deadlineMs: number, isForDevice: boolean): Observable<RowEvent> {
     const { clock, policy } = this;
@@ -110,7 +111,7 @@ export class RowWatches {
     });
   }
 
-  /** Null if the row is as it was shown. */
+  /** Emits null if the row's head has not changed. */
   #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Shown | null> {
     const call: CellCall = { reach: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
     const late = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not answer in time');
@@ -125,7 +126,7 @@ export class RowWatches {
   }
 }
 
-/** Null if nothing has changed. */
+/** Returns null if no item has changed. */
 function eventOf(shown: Shown | null, now: Shown): RowEvent | null {
   const seen = encodeSeen({ stamp: now.stamp, pending: 0 });
   if (shown === null) return { kind: 'full', items: [...now.items.values()].sort(comparePlaces), seen };

@@ -2,7 +2,7 @@ import type { TriptychError } from '@app/contracts';
 import { defer, throwError } from 'rxjs';
 import type { Cells } from './cells.js';
 
-/** Cells that fail with `failure()` until there are real ones. */
+/** Delegates to `cells()`, and fails with `failure()` while that returns null. */
 export function whenConnected(cells: () => Cells | null, failure: () => TriptychError): Cells {
   const orFail = <K extends keyof Cells>(name: K): Cells[K] =>
     ((...call: unknown[]) =>

@@ -2,7 +2,7 @@ import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { type MonoTypeOperatorFunction, Observable } from 'rxjs';
 
-/** Fails with `late()` unless the source ends within `timeoutMs`. The timer goes with the subscription. */
+/** Fails with `late()` unless the source ends within `timeoutMs`. Unsubscribing cancels the timer. */
 export const within =
   <T>(clock: Clock, timeoutMs: number, late: () => TriptychError): MonoTypeOperatorFunction<T> =>
   (source$) =>

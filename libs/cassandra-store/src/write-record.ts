@@ -1,13 +1,13 @@
 /**
- * A write of unknown outcome as a device keeps it: the kind of change and its stamp. The item itself is in `result`. Repeated with the same stamp it has
- * one effect, however often it is sent.
+ * Encodes a write with an unknown outcome for a device's retry token, as the kind of change and its stamp. The item is in the
+ * token's `result`. A retry reuses the stamp, so it is idempotent.
  */
 import { TriptychError } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
 import type { Change, Mutation } from './cells.js';
 
 const KINDS = ['put', 'place', 'remove'] as const;
-/** No other engine begins its records with this byte. */
+/** No other engine's records start with this byte. */
 const VERSION = 0xca;
 const RECORD_BYTES = 10;
 
@@ -19,15 +19,16 @@ export function recordOf({ stamp, changes: [change] }: Mutation): Uint8Array {
   return record;
 }
 
-/** @throws TriptychError RETRY_TOKEN_INVALID if the write is another engine's */
+/** @throws TriptychError RETRY_TOKEN_INVALID if another engine made the write */
 export function recordedStamp({ delta }: PendingWrite): number {
   return recorded(delta).stamp;
 }
 
 /**
- * @param headStamp a new one
- * @param oldest stamp of an item that may be written: Cassandra forgets removals, and an older one could bring back what was removed since
- * @throws as above, and if it is older
+ * Rebuilds the mutation for a retry.
+ * @param headStamp a new stamp for the head
+ * @param oldest the oldest stamp with which an item may be added; an older add could outlive the tombstone of a later removal
+ * @throws TriptychError RETRY_TOKEN_INVALID if the add is older than that, or another engine made the write
  */
 export function repeatedMutation({ item, delta, result }: PendingWrite, headStamp: number, oldest: number): Mutation {
   const { kind, stamp } = recorded(delta);

@@ -3,8 +3,9 @@
  * an interrupted load resumes. A marker is written last, when a quorum has every film.
  */
 import { lastValueFrom } from 'rxjs';
-import { cassandraDriverIn, connectCassandraStore } from '@app/cassandra-store';
+import { connectCassandraStore } from '@app/cassandra-store';
 import { type CallContext, ITEMS_AT_ONCE_MAX, serviceContext } from '@app/contracts';
+import { openCassandra } from '@app/engines';
 import { migrateConfiguration } from '@app/environment';
 import { CATALOG_LOADED, type CatalogRow, catalogRows, type Film, readFilms } from '@app/films';
 import type { ListStore } from '@app/list-store';
@@ -21,23 +22,15 @@ const ROWS_AT_ONCE = 4;
 const WRITE_TIMEOUT_MS = 10_000;
 const CONNECT_TIMEOUT_MS = 10_000;
 
-/**
- * @param build the directory of the build that contains the Cassandra driver
- * @returns the number of films, or 0 if this edition was already loaded or `signal` aborted the load
- */
-export async function loadCatalog(
-  cluster: ClusterConnection,
-  build: string,
-  output: Output,
-  signal: AbortSignal,
-): Promise<number> {
+/** @returns the number of films, or 0 if this edition was already loaded or `signal` aborted the load */
+export async function loadCatalog(cluster: ClusterConnection, output: Output, signal: AbortSignal): Promise<number> {
   const films = readFilms();
   const { clusterId, zone, seeds, replicationFactor, cassandra } = migrateConfiguration(cluster.variables());
   const placement = { contactPoints: seeds, rack: zone, replicationFactor };
   const connection =
     cassandra === null
       ? connectListStore({ seeds, clusterId, nodeName: OWN_CALLS.name, zone, network: cluster.network() })
-      : connectCassandraStore({ ...cassandra, ...placement, createsSchema: false, open: cassandraDriverIn(build) });
+      : connectCassandraStore({ ...cassandra, ...placement, createsSchema: false, open: openCassandra });
   try {
     await whenReady(connection, CONNECT_TIMEOUT_MS, signal);
     return signal.aborted ? 0 : await fillCatalog(connection.store, films, output, signal);

@@ -1,4 +1,4 @@
-/** The engine, or the two between which lists move, that the settings of a gateway name. */
+/** Creates the engine that a gateway's configuration selects, or the pair of engines during a migration. */
 import type { Address, GatewayConfiguration } from '@app/environment';
 import type { ListStore } from '@app/list-store';
 import type { MigratingStore } from '@app/migration';
@@ -10,9 +10,9 @@ import { migratingEngine } from './migrating-engine.js';
 
 export interface ConfiguredEngine extends Pick<ListEngine, 'sessionMemory' | 'obstacle' | 'state' | 'begin' | 'close'> {
   readonly store: ListStore;
-  /** Null unless lists move between two stores. */
+  /** Null unless a migration is configured. */
   readonly migration: MigratingStore | null;
-  /** By what they are for. `new` is there only during a migration. */
+  /** `new` exists only during a migration. */
   readonly sides: { readonly old: ListEngine; readonly new?: ListEngine };
 }
 
@@ -21,14 +21,13 @@ type EngineConfiguration = Pick<
   'seeds' | 'clusterId' | 'nodeId' | 'zone' | 'replicationFactor' | 'cassandra' | 'migration'
 >;
 
-/** @param build the directory of build.json   @param reportsAs the name under which others wait for it during a migration; null: nobody does */
+/** @param reportsAs the name under which migration steps wait for this process, or null if they need not wait for it */
 export function configuredEngine(
   configuration: EngineConfiguration,
   {
     warn,
     ...own
   }: Pick<ListStoreConnectionOptions, 'network' | 'release' | 'faults' | 'onConnection'> & Pick<CassandraEngineOptions, 'warn'>,
-  build: string,
   settings: Pick<LiveSettings, 'current' | 'version' | 'take'>,
   reportsAs: string | null = configuration.nodeId,
 ): ConfiguredEngine {
@@ -36,7 +35,7 @@ export function configuredEngine(
   const triptych = (nodes: readonly Address[]): ListEngine =>
     triptychEngine({ seeds: nodes, clusterId, nodeName: nodeId, zone, replicationFactor, ...own });
   const overCassandra = (nodes: readonly Address[], access: NonNullable<typeof cassandra>): ListEngine =>
-    cassandraEngine({ ...access, build, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
+    cassandraEngine({ ...access, ...(warn && { warn }), contactPoints: nodes, rack: zone, replicationFactor });
   const old = cassandra === null ? triptych(seeds) : overCassandra(seeds, cassandra);
   if (migration === null) return { ...old, migration: null, sides: { old } };
   const next = migration.cassandra === null ? triptych(migration.seeds) : overCassandra(migration.seeds, migration.cassandra);

@@ -1,4 +1,4 @@
-/** Connects gateways and tools to whatever keeps the lists. */
+/** Connects gateways and commands to the built-in engine, to Cassandra, or to both during a migration. */
 export { type ConfiguredEngine, configuredEngine } from './configured-engine.js';
-export { cassandraEngine, type CassandraEngineOptions, type ListEngine, triptychEngine } from './list-engine.js';
+export { type ListEngine, openCassandra, triptychEngine } from './list-engine.js';
 export { quorumObstacle, type ReachedNode } from './quorum-obstacle.js';

@@ -1,8 +1,8 @@
-/** What keeps the lists: the own engine, or Cassandra. Both come with their sessions, their state, and what keeps them from serving. */
+/** One interface for the built-in engine and Cassandra: the store, its session format, its state and its readiness. */
 import {
-  cassandraDriverIn,
   type CassandraConnectionOptions,
   connectCassandraStore,
+  type OpenCqlSession,
   stampedSessionMemory,
 } from '@app/cassandra-store';
 import type { TriptychError } from '@app/contracts';
@@ -21,27 +21,30 @@ import { quorumObstacle } from './quorum-obstacle.js';
 export interface ListEngine extends MigrationSide {
   readonly store: ListStore & TableScan;
   readonly sessionMemory: SessionMemory;
-  /** Why lists cannot be served; null if they can. */
+  /** Returns the reason why lists cannot be served, or null if they can. */
   obstacle(): TriptychError | null;
   state(): Pick<ListStoreState, 'nodes' | 'attempts' | 'circuits'>;
-  /** Begins what it does besides answering calls. Once. */
+  /** Starts the engine's background work. Call it once. */
   begin(): void;
   close(): void;
 }
 
-/** How to tell what each engine gives to devices: by the first byte of what a session has seen and of a write of unknown outcome, or a letter. */
+/**
+ * Recognizes each engine's data in what devices send back: session and retry data by the first byte, and positions by the first
+ * letter.
+ */
 export const MADE_BY: Readonly<Record<'triptych' | 'cassandra', Pick<MigrationSide, 'made' | 'madePosition'>>> = {
   triptych: { made: ([first]) => first === 1, madePosition: (position) => /^[H-T]/.test(position) },
   cassandra: { made: ([first]) => first === 0 || first === 0xca, madePosition: (position) => /^[h-t]/.test(position) },
 };
 
-export interface CassandraEngineOptions extends Omit<CassandraConnectionOptions, 'open'> {
-  /** The directory of build.json, which has the driver. */
-  readonly build: string;
-}
+export type CassandraEngineOptions = Omit<CassandraConnectionOptions, 'open'>;
 
-export function cassandraEngine({ build, ...options }: CassandraEngineOptions): ListEngine {
-  const connection = connectCassandraStore({ ...options, open: cassandraDriverIn(build) });
+/** Loads the driver on first use, so that processes without Cassandra never load it. */
+export const openCassandra: OpenCqlSession = async (options) => (await import('@app/cassandra-driver')).openCqlSession(options);
+
+export function cassandraEngine(options: CassandraEngineOptions): ListEngine {
+  const connection = connectCassandraStore({ ...options, open: openCassandra });
   const obstacle = (): TriptychError | null => {
     const { nodes, replicationFactor } = connection.state();
     return connection.obstacle() ?? (replicationFactor === null ? null : quorumObstacle(nodes, replicationFactor));

@@ -1,4 +1,4 @@
-/** Two engines as one, while lists move from the first to the second. Settings decide which of them serves. */
+/** Combines two engines during a migration. The cluster's settings decide which one is serving. */
 import type { ListStore } from '@app/list-store';
 import { type MigratingStorePorts, MigratingStore, otherSide } from '@app/migration';
 import type { ListEngine } from './list-engine.js';

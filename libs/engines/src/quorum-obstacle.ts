@@ -12,11 +12,14 @@ export interface ReachedNode {
   readonly connection: string;
 }
 
-/** Why no row can have a quorum; null if some can. @param members of the ring, at least one */
+/**
+ * Returns an error if no row can have a quorum, and null otherwise.
+ * @param members the members of the ring; at least one
+ */
 export function quorumObstacle(members: readonly ReachedNode[], replicationFactor: number): TriptychError | null {
   const needed = Math.floor(replicationFactor / 2) + 1;
   const up = members.filter(({ connection }) => connection === 'up' || connection === 'idle');
-  // The copies of a row are spread over as many zones as possible.
+  // A row's replicas are spread over as many zones as possible.
   const alive = zonesOf(members) >= replicationFactor ? zonesOf(up) : up.length;
   if (alive >= needed) return null;
   return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few store nodes can be reached', { needed, alive });

@@ -1,10 +1,10 @@
-/** How sessions remember rows during a migration: in the way of the store that serves. What they have from the other one is forgotten first. */
+/** During a migration, sessions use the format of the serving store. Entries from the other store are forgotten first. */
 import type { SeenRows, SessionMemory } from '@app/list-store';
 import type { MigrationSide } from '@app/migration';
 
 type RememberingSide = Pick<MigrationSide, 'made'> & { readonly sessionMemory: SessionMemory };
 
-/** @param serving the side that serves at the moment of the call */
+/** @param serving returns the side that is currently serving */
 export function servingMemory(serving: () => RememberingSide): SessionMemory {
   const memory = (): SessionMemory => serving().sessionMemory;
   return {

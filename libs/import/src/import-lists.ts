@@ -1,5 +1,6 @@
 /** Adds the lists of a file, a Redis server or a Cassandra table to the serving store. */
-import { cassandraDriverIn, type OpenCqlSession } from '@app/cassandra-store';
+import type { OpenCqlSession } from '@app/cassandra-store';
+import { openCassandra } from '@app/engines';
 import type { ListStore } from '@app/list-store';
 import { type Checkpoints, isComplete, partsOf } from '@app/migration';
 import { callContext, copyRounds, type JobPorts } from '@app/migration-control';
@@ -19,7 +20,6 @@ const GENRE_REFRESH_MS = 60_000;
 
 export interface ImportPorts extends JobPorts {
   readonly target: ListStore;
-  readonly build?: string;
   /** Default: the Cassandra driver. */
   readonly openCql?: OpenCqlSession;
 }
@@ -39,7 +39,7 @@ export interface ImportSummary {
 
 /** @throws SourceError; UsageError as in `checkSource`; the abort reason if the signal is aborted before the source is open */
 export async function importLists(from: string, options: SourceOptions, ports: ImportPorts): Promise<ImportSummary> {
-  const { target, clock, output, signal, openCql = (terms) => cassandraDriverIn(ports.build!)(terms) } = ports;
+  const { target, clock, output, signal, openCql = openCassandra } = ports;
   const genres$ = catalogGenres(target, () => callContext(clock));
   const genreOf = await unlessAborted(lastValueFrom(genres$), signal);
   const progress = output.progress({ label: 'reading the source' });

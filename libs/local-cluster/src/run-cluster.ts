@@ -74,6 +74,6 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
     entries: entriesIn(programs),
     ...(configuration.console && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),
     environment: { ...environment, TRIPTYCH_CORS: cors, TRIPTYCH_LOG_LEVEL: logLevel, TRIPTYCH_FAULTS: faults ? 'on' : 'off' },
-    ...catalogLoading(build, output),
+    ...catalogLoading(output),
   };
 }

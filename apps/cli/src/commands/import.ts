@@ -46,7 +46,7 @@ export const importCommand = (context: Context) =>
   importSyntax().action((source, options) => {
     checkSource(source, options, Date.now());
     return runJob(context, { ...options, reportsAs: `import-${hostname()}-${process.pid}` }, async ({ engine }, ports) => {
-      const summary = await importLists(source, options, { ...ports, target: engine.store, build: context.build });
+      const summary = await importLists(source, options, { ...ports, target: engine.store });
       report(context, options.json, summary, []);
       return summary.isComplete;
     });

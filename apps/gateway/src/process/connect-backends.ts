@@ -41,7 +41,7 @@ export function connectBackends({
   const settingsEvents = new EventEmitter<{ change: [version: number] }>();
   const localSettings = { ...DEFAULT_SETTINGS, userLimit: limits.perUser, addressLimit: limits.perAddress ?? Infinity };
   const settings = new LiveSettings(localSettings, (version) => settingsEvents.emit('change', version));
-  const engine = configuredEngine(configuration, { ...link, ...named }, build, settings);
+  const engine = configuredEngine(configuration, { ...link, ...named }, settings);
   settingsEvents.on('change', (version) => {
     log.info({ settingsVersion: version }, 'settings applied');
     engine.migration?.settingsChanged();

@@ -1,18 +1,18 @@
 /**
- * Cassandra nodes that answer as a test says, on loopback addresses: as much of version 4 of the native protocol as the driver needs. So the
- * driver's own behaviour can be tested without a real cluster, also towards nodes that hang or refuse.
+ * Scriptable Cassandra nodes on loopback addresses. They implement just enough of native protocol version 4 to test the driver
+ * without a real cluster, including against nodes that hang or reject requests.
  */
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { createServer as createTlsServer, type TlsOptions } from 'node:tls';
 
-/** `never`: no answer. `lost`: the connection breaks. */
+/** `never` sends no response, and `lost` breaks the connection. */
 export type FakeAnswer = 'done' | 'unavailable' | 'overloaded' | 'never' | 'lost';
 
 const HEADER_BYTES = 9;
 const VERSION = 4;
-/** Operations of the protocol: requests, then answers. */
+/** Protocol opcodes: requests, then responses. */
 const [STARTUP, OPTIONS, QUERY, PREPARE, EXECUTE, REGISTER, BATCH] = [1, 5, 7, 9, 10, 11, 13];
 const [ERROR, READY, SUPPORTED, RESULT] = [0, 2, 6, 8];
 
@@ -42,7 +42,7 @@ const TYPES = {
 } as const;
 type Column = readonly [name: string, type: keyof typeof TYPES, value: Buffer];
 
-/** @param columns of each row, at least those of the first */
+/** The column names and types are taken from the first row. */
 function rowsOf(rows: readonly (readonly Column[])[]): Buffer {
   const names = (rows[0] ?? []).flatMap(([name, type]) => [text(name), TYPES[type]]);
   return Buffer.concat([
@@ -58,15 +58,15 @@ function rowsOf(rows: readonly (readonly Column[])[]): Buffer {
 }
 
 export class FakeNode {
-  /** The statements that it was asked to execute. Of a batch the first one. */
+  /** The statements that the node received. For a batch, only the first statement is recorded. */
   readonly executed: string[] = [];
-  /** What it says to a statement. */
+  /** Decides the response to a statement. */
   answer: (query: string) => FakeAnswer | Promise<FakeAnswer> = () => 'done';
-  /** It accepts connections, but answers only once this is settled. */
+  /** The node accepts connections, but does not respond until this promise resolves. */
   awake: Promise<void> = Promise.resolve();
-  /** Whether it answers a query of its system tables, or says that it is overloaded. */
+  /** If this returns false, queries of the system tables fail as overloaded. */
   describesCluster: () => boolean = () => true;
-  /** How often a control connection has asked for events, which is its last step. */
+  /** The number of event registrations, which are the last step in setting up a control connection. */
   registrationCount = 0;
   readonly #sockets = new Set<Socket>();
   readonly #prepared = new Map<string, string>();
@@ -87,7 +87,7 @@ export class FakeNode {
     return this.#sockets.size;
   }
 
-  /** @param port 0: any   @returns the port */
+  /** Returns the port on which the node listens. Pass 0 for any free port. */
   async listen(port: number): Promise<number> {
     this.#server.listen(port, this.address);
     await once(this.#server, 'listening');
@@ -145,7 +145,7 @@ export class FakeNode {
         const query = body.toString('utf8', 4, 4 + body.readInt32BE(0));
         const id = hash('md5', query, 'buffer');
         this.#prepared.set(id.toString('hex'), query);
-        // No parameters, and no columns.
+        // The statement has no parameters and no result columns.
         return { kind: RESULT, body: Buffer.concat([int(4), short(id.length), id, int(0), int(0), int(0), int(4), int(0)]) };
       }
       case EXECUTE:
@@ -192,13 +192,13 @@ export class FakeNode {
 }
 
 export interface FakeCassandra {
-  /** One in each of the racks zone-a, zone-b and zone-c. */
+  /** One node in each of the racks zone-a, zone-b and zone-c. */
   readonly nodes: readonly [FakeNode, FakeNode, FakeNode];
   readonly contactPoints: readonly { readonly host: string; readonly port: number }[];
   close(): void;
 }
 
-/** All nodes of a cluster have the same port. */
+/** Starts three nodes that share one port number, as Cassandra requires. */
 export async function fakeCassandra(datacenter = 'eu', tls?: TlsOptions): Promise<FakeCassandra> {
   const nodes = ['a', 'b', 'c'].map(
     (zone, at): FakeNode =>
@@ -215,7 +215,7 @@ export async function fakeCassandra(datacenter = 'eu', tls?: TlsOptions): Promis
     };
   } catch (error) {
     close();
-    // Somebody else has the port on another address.
+    // Another process is using the port on one of the other addresses.
     if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return fakeCassandra(datacenter, tls);
     throw error;
   }

@@ -1,4 +1,4 @@
-/** The contract of a ListStore, for this store over any cells. Everything that Cassandra cannot promise is named here. */
+/** Runs the ListStore contract suite on any implementation of Cells, and lists the guarantees that Cassandra cannot give. */
 import { FILM_TABLES } from '@app/contracts';
 import type { ListStoreHarness } from '@app/list-store/testing';
 import { listStoreContract } from '@app/list-store/testing';
@@ -7,7 +7,7 @@ import { CassandraListStore } from '../cassandra-list-store.js';
 import type { Cells } from '../cells.js';
 import { LosingCells } from './losing-cells.js';
 
-/** @param open returns cells in which no row was written */
+/** @param open returns empty cells */
 export function contractOverCells(name: string, open: (clock: SimClock) => Cells): void {
   const harnessOf = ({ maxItems }: { readonly maxItems: number }): ListStoreHarness => {
     const clock = new SimClock();

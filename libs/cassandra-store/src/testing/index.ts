@@ -1,4 +1,4 @@
-/** The contract of a ListStore over any cells, for tests over a real Cassandra. */
+/** Test support, including what is needed to run the ListStore contract suite on a real Cassandra. */
 export { CqlCells } from '../cql-cells.js';
 export { faultOf } from '../faults.js';
 export { createSchema, readSchemaProblem } from '../prepare-keyspace.js';

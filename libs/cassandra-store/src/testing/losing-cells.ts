@@ -2,7 +2,7 @@ import { type RowKey, TriptychError } from '@app/contracts';
 import { concatMap, type Observable, throwError } from 'rxjs';
 import type { Answered, CellCall, Cells, Mutation } from '../cells.js';
 
-/** Cells whose next writes, as often as asked, time out: with effect (true) or without. */
+/** Makes one write time out for each entry of `lost`. The write is applied first if the entry is true. */
 export class LosingCells implements Cells {
   readonly lost: boolean[] = [];
 

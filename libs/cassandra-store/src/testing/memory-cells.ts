@@ -1,4 +1,4 @@
-/** Cells in memory with Cassandra's rule: of two values of a cell the one with the higher stamp stays, and a removal wins a tie. */
+/** In-memory cells with Cassandra's conflict rule: the higher stamp wins, and a removal wins a tie. */
 import { hash } from 'node:crypto';
 import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
@@ -23,7 +23,7 @@ interface Cell<T> {
 interface ItemRow {
   position?: Cell<string>;
   value?: Cell<{ readonly bytes: Uint8Array; readonly writtenAtMs: number }>;
-  /** Everything up to this stamp is gone. */
+  /** The stamp of the tombstone, which hides all cells up to and including this stamp. */
   removed: number;
 }
 

@@ -1,7 +1,7 @@
 import type { RowKey } from '@app/contracts';
 import type { Cells } from '../cells.js';
 
-/** Shared cells under other row names, so that each test begins with rows that nobody has written. */
+/** Prefixes row names, so that tests that share a keyspace each start with empty rows. */
 export class RowsApart implements Cells {
   constructor(
     private readonly cells: Cells,

@@ -4,7 +4,7 @@ import type { Cells } from '../cells.js';
 
 const SLOWEST_MS = 10;
 
-/** Cells that take some milliseconds for each call, so that others come in between. */
+/** Delays each call by a few random milliseconds, so that concurrent calls interleave. */
 export class SlowCells implements Cells {
   constructor(
     private readonly cells: Cells,

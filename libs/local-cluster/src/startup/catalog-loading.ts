@@ -8,10 +8,10 @@ import { waitForCatalog } from './wait-for-catalog.js';
  * Returns the hooks that load the film catalog during one start. A failure is only a warning, because lists work without the catalog
  * and the next start loads the missing films.
  */
-export function catalogLoading(build: string, output: Output): Record<'preload' | 'load', DataLoader> {
+export function catalogLoading(output: Output): Record<'preload' | 'load', DataLoader> {
   let count = 0;
   const loadFilms: DataLoader = async ({ connection }, signal) => {
-    count = await loadCatalog(connection, build, output, signal);
+    count = await loadCatalog(connection, output, signal);
     if (count > 0) output.print(`Loaded ${count} films into the catalog.`);
   };
   const loadAndWait: DataLoader = async (cluster, signal) => {
