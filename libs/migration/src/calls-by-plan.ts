@@ -1,7 +1,9 @@
 import type { BehaviorSubject } from 'rxjs';
 import type { MigrationPlan } from './migration-plan.js';
 
-/** Counts the calls under way by the plan that they began with: a step of a migration waits until those of earlier plans are over. */
+/**
+ * Counts in-flight calls by the plan under which they started. A migration step waits until no call of an earlier plan remains.
+ */
 export class CallsByPlan {
   readonly #counts = new Map<MigrationPlan, number>();
 
@@ -11,7 +13,7 @@ export class CallsByPlan {
     return [...this.#counts.keys()].every((plan) => plan === this.plan.value);
   }
 
-  /** Returns a function to call once, when the call is over. */
+  /** Returns a function to call exactly once, when the call has ended. */
   begin(plan: MigrationPlan): () => void {
     this.#counts.set(plan, (this.#counts.get(plan) ?? 0) + 1);
     return () => {

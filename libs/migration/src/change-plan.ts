@@ -1,6 +1,7 @@
 /**
- * Changes the plan of a migration step by step: a step is over once every gateway follows it and has no write of an earlier plan under way.
- * Gateways that have been silent for too long are left out; they hold their writes by themselves (gateway-reports.ts).
+ * Changes the migration plan in steps. A step is complete once every gateway has applied it and has no write in flight under an
+ * earlier plan. A step does not wait for gateways that have been silent for too long, because they hold their own writes
+ * (gateway-reports.ts).
  */
 import { pause } from '@app/circuit';
 import type { Clock } from '@app/time';
@@ -10,13 +11,13 @@ import type { MigrationPlan, Side } from './migration-plan.js';
 
 export interface PlanPorts {
   readonly clock: Clock;
-  /** Tells all gateways. Emits the version of the settings that has the change. */
+  /** Publishes a change to all gateways, and emits the settings version that contains it. */
   readonly change: (change: Partial<MigrationPlan>) => Observable<number>;
-  /** Of both stores. */
+  /** Reads the reports in both stores. */
   readonly reports: () => Observable<readonly GatewayReport[]>;
 }
 
-/** Some gateways have not followed a change in time. */
+/** Some gateways did not apply a change in time. */
 export class GatewaysBehind extends Error {
   override readonly name = 'GatewaysBehind';
 
@@ -26,23 +27,29 @@ export class GatewaysBehind extends Error {
 }
 
 const LOOK_EVERY_MS = 30;
-/** While writes are held. Devices wait for 2 seconds. */
+/** The timeout of a step while writes are held. It must be well below the 2 seconds for which devices wait. */
 const HELD_STEP_MS = 500;
 
 export class PlanChanges {
-  /** When each gateway was last seen with a new report, by store: one that is gone may have left an older one in the other store. */
+  /**
+   * When each report last changed. Reports are tracked per store, because a stopped gateway may have left a different one in
+   * each.
+   */
   readonly #heard = new Map<string, { readonly beat: number; readonly sinceMs: number }>();
 
   constructor(private readonly ports: PlanPorts) {}
 
-  /** Completes when all follow it. Errors: GatewaysBehind after `withinMs`; the change stays in force then. */
+  /**
+   * Completes when all gateways have applied the change. Fails with GatewaysBehind after `withinMs`, but the change remains in
+   * effect.
+   */
   apply(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
     return defer(() => this.ports.change(change)).pipe(
       concatMap((version) => this.#followed(version, this.ports.clock.monotonicMs() + withinMs)),
     );
   }
 
-  /** Completes once it is known of each gateway whether it is alive: it has reported anew, or has been silent for too long. Takes some seconds. */
+  /** Completes once every gateway has either sent a new report or been silent for `SILENT_MS`. This takes several seconds. */
   ready(): Observable<never> {
     const first = new Map<string, number>();
     const look = (): Observable<never> =>
@@ -60,9 +67,10 @@ export class PlanChanges {
   }
 
   /**
-   * Lets the other store serve. Call it after `ready`. Both must have each write already. Writes wait for some tenths of a second, and none fails. If a gateway does
-   * not follow in time, everything stays as it was, or all serve from the new side: writes go on in any case.
-   * @param objection says why not, once writes are held; null: go on
+   * Performs the cutover. Call it after `ready`, once both stores have every write. Writes are held for a few tenths of a second,
+   * and none fails. If a gateway does not apply a step in time, either the old side keeps serving or all gateways switch. Writes
+   * are released in both cases.
+   * @param objection called while writes are held; returning an error cancels the cutover
    */
   serveFrom(serving: Side, objection: () => Error | null = () => null): Observable<never> {
     const release$ = this.apply({ holdsWrites: false });

@@ -1,6 +1,6 @@
 /**
- * Compares all lists of a part of a table, whatever is known of them, also those that only the other store has. A difference counts if it is
- * still there a little later, since users change lists all the time.
+ * Compares all lists in one part of a table, regardless of checkpoints and including lists that only the target has. Users keep
+ * changing lists, so a difference counts only if it is still present a little later.
  */
 import { pause } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
@@ -18,22 +18,22 @@ export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'keep
 
 export interface ComparedList {
   readonly key: RowKey;
-  /** Null: the lists could not be compared. */
+  /** Null if the lists could not be compared. */
   readonly difference: ListDifference | null;
 }
 
-/** Longer than a change by a user takes from one store to the other. */
+/** Longer than it takes a user's change to reach both stores. */
 const SETTLED_MS = 2_000;
 const LOOKS_MAX = 5;
 
 /**
- * Lists that were found in one store only, and compared. The stores divide a table into parts in ways of their own, so such a list can turn up in
- * another part of the other one. It is forgotten then.
+ * Prevents a list from being compared twice. The two stores partition a table differently, so a list can appear in one part of
+ * the source and in another part of the target. A list is remembered from its first appearance until its second.
  */
 export class ComparedRows {
   readonly #rows = new Set<string>();
 
-  /** Whether it was not compared yet. */
+  /** Returns true on the list's first appearance. */
   add(table: string, row: string): boolean {
     const name = `${table}/${row}`;
     if (this.#rows.delete(name)) return false;
@@ -43,8 +43,9 @@ export class ComparedRows {
 }
 
 /**
- * The number of lists, and those that differ. Lists that only the target has count unless it may keep them. Errors: those of a scan that keeps failing.
- * @param compared the same for all parts of a check
+ * Emits the number of lists, and the lists that differ. Lists that only the target has are included unless `keepsExtra` is set.
+ * Fails if a scan keeps failing.
+ * @param compared shared by all parts of one check
  */
 export function checkPart(
   ports: CheckPorts,
@@ -72,8 +73,8 @@ export function checkPart(
 }
 
 /**
- * Looks again a little later. There is one pause for all lists: with one for each, a million different lists would take a day. Lists that could
- * not be compared are tried a few more times, because a store may have been busy.
+ * Compares the lists again after a single shared pause: pausing once per list would take a day for a million lists. Lists that
+ * could not be compared are retried a few more times, because a store may have been busy.
  */
 function stillDifferentIn(
   ports: CheckPorts,
@@ -98,7 +99,7 @@ function stillDifferentIn(
   );
 }
 
-/** Those that differ at this moment, or could not be compared. */
+/** Emits the lists that currently differ or could not be compared. */
 function differentIn(ports: CheckPorts, keys: readonly RowKey[]): Observable<readonly ComparedList[]> {
   const compare = (key: RowKey): Observable<ComparedList> =>
     compareLists(ports, key).pipe(

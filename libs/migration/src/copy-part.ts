@@ -1,4 +1,7 @@
-/** Copies what has changed in a part of a table since the last time: all of it at first, and then again and again what users did meanwhile. */
+/**
+ * Copies the lists in one part of a table that have changed since the last checkpoint. Without a checkpoint, it copies all of
+ * them.
+ */
 import type { CallContext, RowKey } from '@app/contracts';
 import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
 import { catchError, concatMap, defer, EMPTY, expand, from, map, mergeMap, type Observable, of, reduce } from 'rxjs';
@@ -21,24 +24,24 @@ export interface Checkpoints {
 export interface CopyPorts extends ListCopyPorts {
   readonly source: Pick<ListStore, 'list'> & TableScan;
   readonly checkpoints: Checkpoints;
-  /** Emits once the next list may be read, and completes. */
+  /** Emits and completes when the next list may be read. */
   readonly turn: () => Observable<unknown>;
-  /** Lists to copy at the same time. */
+  /** The number of lists to copy concurrently. */
   readonly atOnce: number;
 }
 
 export interface CopyCounts {
-  /** Lists in the part. */
+  /** The number of lists in the source. */
   readonly lists: number;
-  /** Those that had changed since the last time. */
+  /** Lists that have changed since the last checkpoint. */
   readonly changed: number;
-  /** Of these, the ones that differed in the other store. */
+  /** Changed lists that differed in the target. */
   readonly copied: number;
-  /** Items added, removed, rewritten or moved there. */
+  /** Items that were added, removed, rewritten or moved in the target. */
   readonly items: number;
-  /** Lists left for the next time, since a store failed or their users were changing them all the time. */
+  /** Lists left for the next round, because a store failed or their users kept changing them. */
   readonly left: number;
-  /** One that a store has refused, or at which it failed. */
+  /** One of the lists for which a store returned an error. */
   readonly failedList: { readonly key: RowKey; readonly error: unknown } | null;
 }
 
@@ -53,7 +56,7 @@ export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   failedList: a.failedList ?? b.failedList,
 });
 
-/** One value at the end. Errors: those of the scan. Lists that fail are counted, and copied the next time. */
+/** Emits the counts at the end, and fails only if the scan does. Lists that fail are counted and retried in the next round. */
 export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCounts> {
   return defer(() => {
     const saved = ports.checkpoints.load(part);
@@ -74,7 +77,7 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
   });
 }
 
-/** The pages of a part, one after the other. */
+/** Emits the pages of a part in order. */
 export function scanPart(scan: TableScan, part: TablePart, context: () => CallContext): Observable<TableScanReply> {
   return scan
     .scan(part, context())
@@ -86,7 +89,7 @@ function copyList(ports: CopyPorts, table: string, row: ScannedRow, known: Known
   const key = { table, row: row.row };
   return repairList(ports, key).pipe(
     map(({ found, isEqual }: RepairedList) => {
-      // The version is from before the copying: a change since then gives the list another one.
+      // This version was read before the copy, so any later change is detected in the next round.
       if (isEqual) known.set(row);
       return { ...changed, copied: found.steps.length > 0 ? 1 : 0, items: found.steps.length, left: isEqual ? 0 : 1 };
     }),

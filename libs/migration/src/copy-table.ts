@@ -1,4 +1,4 @@
-/** Copies tables part by part with several workers, and goes on with what users change meanwhile, until it is told to stop. */
+/** Runs one copy round over all parts of a set of tables, with several workers. */
 import type { Clock } from '@app/time';
 import { catchError, defer, from, map, mergeMap, type Observable, of, scan, startWith } from 'rxjs';
 import { addCounts, type CopyCounts, type CopyPorts, copyPart, NO_COPIES, type TablePart } from './copy-part.js';
@@ -6,19 +6,19 @@ import { addCounts, type CopyCounts, type CopyPorts, copyPart, NO_COPIES, type T
 export interface CopyRound extends CopyCounts {
   readonly partsDone: number;
   readonly parts: number;
-  /** Parts that could not be scanned, and why. They are tried again in the next round. */
+  /** The parts that could not be scanned. They are retried in the next round. */
   readonly failedParts: readonly { readonly part: TablePart; readonly error: unknown }[];
-  /** When the round began, by the monotonic clock: what was acknowledged before is in the other store after a round without failedParts. */
+  /** When the round began, on the monotonic clock. */
   readonly beganMs: number;
   /** The same time, in ms since 1970. */
   readonly beganWallMs: number;
 }
 
-/** All parts of some tables. @param parts of each */
+/** Divides each table into `parts` parts. */
 export const partsOf = (tables: readonly string[], parts: number): TablePart[] =>
   tables.flatMap((table) => Array.from({ length: parts }, (_, part) => ({ table, part, parts })));
 
-/** Emits after each part, and completes after the last. @param workers parts to copy at the same time */
+/** Emits the running totals after each part. `workers` is the number of parts to copy concurrently. */
 export function copyRound(
   ports: CopyPorts & { readonly clock: Clock },
   parts: readonly TablePart[],
@@ -56,6 +56,6 @@ export function copyRound(
   });
 }
 
-/** Whether the other store has all that was acknowledged before the round began. */
+/** Returns whether the target has every write that was acknowledged before the round began. */
 export const isComplete = ({ partsDone, parts, failedParts, left }: CopyRound): boolean =>
   partsDone === parts && failedParts.length === 0 && left === 0;

@@ -1,9 +1,9 @@
 /**
- * Gateways tell through the stores which plan they follow, so that a migration can wait for all of them before its next step, on any number of
- * machines. Each writes a report every few seconds and after each change.
+ * Each gateway reports the plan that it has applied by writing to the stores, every few seconds and after each change. This lets
+ * a migration step wait for all gateways, wherever they run.
  *
- * Nobody waits for a gateway that has been silent for long: it is gone, or holds its writes, since it knows when its last report arrived
- * (migrating-store.ts).
+ * A step does not wait for a gateway that has been silent for a long time. Such a gateway has either stopped, or has noticed that
+ * its lease expired and is holding its writes (migrating-store.ts).
  */
 import type { CallContext, RowKey } from '@app/contracts';
 import { parseJson } from '@app/contracts';
@@ -16,20 +16,24 @@ export const REPORTS: RowKey = { table: 'catalog', row: 'gateways' };
 const REPORT_EVERY_MS = 2_000;
 const REPORT_TIMEOUT_MS = 1_500;
 const REPORTS_MAX = 500;
-/** After this time without a report that has arrived, a gateway holds its writes. */
+/** A gateway holds its writes if it has not stored a report for this long. */
 const LEASE_MS = 8_000;
-/** After this time without a new report others ignore it. Longer, since clocks run at slightly different speeds and writes need time to end. */
+/**
+ * A gateway is ignored after this long without a new report. The margin over the lease covers clock drift and writes in flight.
+ */
 export const SILENT_MS = 15_000;
 
 export interface GatewayReport {
   readonly gateway: string;
-  /** The engine that has the report. A gateway writes it where it writes lists, so each engine may have another one. */
+  /**
+   * The engine from which the report was read. Reports are routed like other writes, so the two engines may hold different ones.
+   */
   readonly at: MigrationSide['engine'];
-  /** The settings that it follows; null if it has not read them yet. */
+  /** The settings version that the gateway has applied, or null if it has not read the settings yet. */
   readonly version: number | null;
-  /** Whether no write of an earlier plan is under way. */
+  /** True if no write is in flight under an earlier plan. */
   readonly isSettled: boolean;
-  /** Changes with each report. */
+  /** A heartbeat that changes with every report. */
   readonly beat: number;
 }
 
@@ -38,25 +42,28 @@ export interface ReportingPorts {
   readonly store: Pick<ListStore, 'write'>;
   readonly clock: Clock;
   readonly state: () => Pick<GatewayReport, 'version' | 'isSettled'>;
-  /** @param hasLapsed others may have stopped waiting since the report before, or there was none */
+  /**
+   * Called when a report has been stored. `hasLapsed` is true for the first report, and if the lease expired since the previous
+   * one.
+   */
   readonly onArrival: (hasLapsed: boolean) => void;
 }
 
 export class GatewayReporter {
   #beat = 0;
-  /** When the last report that arrived was sent. */
+  /** When the last successful report was sent. */
   #lastMs = -Infinity;
   #cancel: Cancel = () => {};
   #call: Subscription | undefined;
 
   constructor(private readonly ports: ReportingPorts) {}
 
-  /** Whether others still wait for this gateway. */
+  /** True while migration steps are certain to wait for this gateway. */
   get hasLease(): boolean {
     return this.ports.clock.monotonicMs() - this.#lastMs <= LEASE_MS;
   }
 
-  /** Also after each change of the state, which others wait for. */
+  /** Sends a report now and schedules the next one. Call it after each change of state, because a step may be waiting for it. */
   report(): void {
     this.#cancel();
     this.#call?.unsubscribe();
@@ -71,7 +78,7 @@ export class GatewayReporter {
         complete: () => {
           const hasLapsed = beganMs - this.#lastMs > LEASE_MS;
           this.#lastMs = beganMs;
-          // One that waits for others to settle is waited for itself.
+          // Report frequently while unsettled, because a step is waiting for this gateway.
           this.#next(beganMs, isSettled ? REPORT_EVERY_MS : 100);
           onArrival(hasLapsed);
         },
@@ -83,7 +90,7 @@ export class GatewayReporter {
     this.#call?.unsubscribe();
   }
 
-  /** Nobody waits for it from then on. */
+  /** Deletes the report, so that steps no longer wait for this gateway. */
   leave(): Observable<unknown> {
     return defer(() => {
       this.stop();
@@ -105,7 +112,7 @@ const callBy = (name: string, clock: Clock): CallContext => ({
   principal: { kind: 'service', name },
 });
 
-/** The last report of each gateway that ever wrote one there. */
+/** Reads the latest report of each gateway from one store. */
 export function readReports(
   { engine, store }: Pick<MigrationSide, 'engine' | 'store'>,
   context: CallContext,

@@ -1,4 +1,4 @@
-/** Moves lists from one store to another while devices use them. */
+/** Moves lists from one store to another while devices continue to use them. */
 export { type Checkpoints, type CopyCounts, type CopyPorts, type TablePart } from './copy-part.js';
 export { copyRound, type CopyRound, isComplete, partsOf } from './copy-table.js';
 export { type ListDifference, listDifference, type ListStep } from './list-difference.js';

@@ -1,7 +1,7 @@
 /**
- * The versions of the lists that were last found equal in both stores, so that the next look copies only what has changed since. Names and
- * versions are kept as hashes of 8 bytes: a million lists take 16 MB on disk. That two of them share a hash happens in one of 30 million
- * migrations, and the comparison at the end would notice.
+ * The source versions of the lists that were last found equal in both stores, so that the next round copies only what has
+ * changed. Names and versions are stored as 8-byte hashes, so a million lists take 16 MB on disk. At that size, a collision
+ * occurs in one of 30 million migrations, and the final check would detect it.
  */
 import { hash } from 'node:crypto';
 import type { ScannedRow } from '@app/list-store';
@@ -12,7 +12,7 @@ const ENTRY_BYTES = 2 * HASH_BYTES;
 export class KnownVersions {
   readonly #versions = new Map<bigint, bigint>();
 
-  /** @param bytes from `encode`; those of a torn file count as far as they are whole */
+  /** Decodes the output of `encode`. An incomplete last entry is ignored. */
   static decode(bytes: Uint8Array): KnownVersions {
     const known = new KnownVersions();
     const view = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);

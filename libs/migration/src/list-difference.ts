@@ -1,29 +1,29 @@
 /**
- * What has to be done to a list so that it equals another one. Items that only changed their order are moved, as few of them as possible:
- * those of the longest run that is already in order stay (Schensted 1961).
+ * Computes the steps that make one list equal to another. It moves as few items as possible, by keeping the longest subsequence
+ * that is already in order (Schensted 1961).
  */
 import type { Item } from '@app/contracts';
 
-/** `after` is the item before it in the wanted list; null puts it first. */
+/** `after` is the preceding item in the wanted list, or null for the first item. */
 export type ListStep =
   | { readonly kind: 'remove'; readonly item: string }
   | { readonly kind: 'add'; readonly item: Item; readonly after: string | null }
   | { readonly kind: 'move'; readonly item: string; readonly after: string | null };
 
 export interface ListDifference {
-  /** Names of items that the list lacks. */
+  /** The names of the items that the list lacks. */
   readonly missing: readonly string[];
   readonly extra: readonly string[];
-  /** Those with another value or date. */
+  /** Items with a different value or date. */
   readonly changed: readonly string[];
-  /** Of these, those with another date only. */
+  /** The changed items that differ only in their date. */
   readonly redated: readonly string[];
   readonly misplaced: readonly string[];
-  /** In the order in which to carry them out. */
+  /** The steps, in the order in which they must be applied. */
   readonly steps: readonly ListStep[];
 }
 
-/** @param wanted the list as it should be   @param present the list as it is; each in its order */
+/** Returns the difference between the list as it should be and as it is. Both must be in list order. */
 export function listDifference(wanted: readonly Item[], present: readonly Item[]): ListDifference {
   const wantedByName = new Map(wanted.map((item) => [item.item, item]));
   const placeOf = new Map(present.map(({ item }, place) => [item, place]));
@@ -33,7 +33,7 @@ export function listDifference(wanted: readonly Item[], present: readonly Item[]
   const redated = different
     .filter(({ item, value }) => Buffer.compare(value, wantedByName.get(item)!.value) === 0)
     .map(({ item }) => item);
-  // Written anew, since an add leaves the value of an item that is there.
+  // Changed items are removed and added again, because an add may keep an existing item's value.
   const rewritten = new Set(changed);
   const steps: ListStep[] = [...extra, ...changed].map((item) => ({ kind: 'remove', item }));
   const kept = wanted.map(({ item }) => item).filter((item) => placeOf.has(item) && !rewritten.has(item));
@@ -58,9 +58,9 @@ export function listDifference(wanted: readonly Item[], present: readonly Item[]
 export const hasSameContent = (a: Item, b: Item): boolean =>
   a === b || (a.writtenAtMs === b.writtenAtMs && Buffer.compare(a.value, b.value) === 0);
 
-/** The indexes of a longest rising subsequence. @param numbers all different */
+/** Returns the indexes of a longest increasing subsequence of distinct numbers. */
 function longestRun(numbers: readonly number[]): Set<number> {
-  /** For each length, the index at which the best run of it ends: the one with the lowest last number. */
+  /** For each length, the index of the lowest number that ends a subsequence of that length. */
   const ends: number[] = [];
   const previous: (number | undefined)[] = [];
   numbers.forEach((number, at) => {

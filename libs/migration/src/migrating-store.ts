@@ -1,10 +1,10 @@
 /**
- * All that a gateway needs to take part in a migration: the two stores as one, following the settings of the cluster, and reports of how far
- * it is. Until it has read the settings it cannot know which store serves, so a gateway must not serve before that.
+ * A gateway's part in a migration: it presents both stores as one, follows the plan in the cluster's settings, and reports its
+ * progress. A gateway must not serve before it has read the settings, because they say which store is serving.
  *
- * A write that follows an outdated plan can be lost. So each step of a migration waits until every gateway that reports has followed it. A
- * gateway that has just started, or was cut off or paused for longer than others wait, holds its writes until it has reported and then read the
- * settings. They contain every step taken before its report arrived, and later steps wait for it again.
+ * A write under an outdated plan can be lost, so each step waits until every reporting gateway has applied it. A gateway that has
+ * just started, or whose lease has expired, holds its writes until it has reported and then read the settings. Those settings
+ * contain every step taken before the report arrived, and later steps wait for the gateway again.
  */
 import type { ListStore } from '@app/list-store';
 import { changeSettings, type LiveSettings, placeOf, readSettings } from '@app/settings';
@@ -17,16 +17,18 @@ import { ShadowCalls } from './shadow-calls.js';
 import { TwoStores } from './two-stores.js';
 
 export interface MigratingStorePorts extends Pick<MigrationPorts, 'sides'> {
-  /** The name of this gateway. */
   readonly gateway: string;
   readonly settings: Pick<LiveSettings, 'current' | 'version' | 'take'>;
   readonly clock: Clock;
   readonly random: Random;
-  /** Others wait for those who report. False for a command that only reads, or changes the plan itself. Default: true. */
+  /**
+   * Whether migration steps wait for this process. False for a command that only reads, or that changes the plan itself. Default:
+   * true.
+   */
   readonly isReporting?: boolean;
 }
 
-/** Whoever holds writes releases them within a second. If that command has died, a gateway does it. */
+/** A command releases held writes within a second. If it has died, a gateway releases them after this time. */
 const HELD_MAX_MS = 3_000;
 
 export class MigratingStore {
@@ -34,7 +36,7 @@ export class MigratingStore {
   readonly shadow: ShadowCalls;
   readonly store: TwoStores;
   readonly #reporter: GatewayReporter;
-  /** Whether the steps of a migration wait for this gateway, and it knows all earlier ones. */
+  /** True if migration steps wait for this gateway, and it has applied all earlier steps. */
   #isMember: boolean;
   #joining: Subscription | undefined;
   #cancelRelease: Cancel = () => {};
@@ -68,15 +70,16 @@ export class MigratingStore {
     return this.#plan.value;
   }
 
-  /** For the changes of settings, which must not wait for themselves. */
+  /** A view of the store that bypasses the write hold. Settings changes use it, because they are what releases the hold. */
   get unheld(): Pick<ListStore, 'list' | 'write'> {
     return this.store.unheld;
   }
 
   /**
-   * Tells all gateways. Emits the version of the settings that has the change. Errors: those of `changeSettings`.
-   * Only the store that serves has to hear of the end of the double writes: they are ended when the other one has failed.
-   * @param copies of each row that the cluster keeps
+   * Publishes a change to all gateways, and emits the settings version that contains it. Fails with the errors of
+   * `changeSettings`. A change that turns dual writes off goes only to the serving store, so that it succeeds when the other
+   * store has failed.
+   * @param copies the cluster's replication factor
    */
   changePlan(
     change: Partial<MigrationPlan>,
@@ -89,13 +92,13 @@ export class MigratingStore {
     }).pipe(map(({ version }) => version));
   }
 
-  /** Call it after each change of the settings. */
+  /** Call this after every settings change. */
   settingsChanged(): void {
     this.#follow();
     if (this.ports.isReporting !== false) this.#reporter.report();
   }
 
-  /** Tells others not to wait for this gateway any more. Call it after its last write. Errors: those of a write. */
+  /** Stops migration steps from waiting for this gateway. Call it after the last write. Fails with the errors of a write. */
   leave(): Observable<unknown> {
     return this.ports.isReporting === false ? EMPTY : this.#reporter.leave();
   }
@@ -118,7 +121,7 @@ export class MigratingStore {
     this.#follow();
   }
 
-  /** After a report has arrived. If the settings have changed since, the next report is under way already. */
+  /** Called after a report has been stored. If the settings have changed since then, another report is already in flight. */
   #join(): void {
     if (this.#isMember) return;
     const { settings, clock } = this.ports;
@@ -130,7 +133,7 @@ export class MigratingStore {
         this.#isMember = true;
         this.#follow();
       },
-      // It is tried again after the next report.
+      // The read is retried after the next report.
       error: () => {},
     });
   }
@@ -139,7 +142,7 @@ export class MigratingStore {
     const { settings, clock, sides } = this.ports;
     const plan = planFrom(settings.current.migration, sides);
     const next = { ...plan, holdsWrites: plan.holdsWrites || !this.#isMember };
-    // Writes that began under an equal plan need not be waited for.
+    // Keep the same plan object if nothing changed, so that its writes in flight do not count as outdated.
     if (!isSamePlan(next, this.#plan.value)) this.#plan.next(next);
     this.#cancelRelease();
     if (plan.holdsWrites) this.#cancelRelease = clock.after(HELD_MAX_MS, () => this.#release());

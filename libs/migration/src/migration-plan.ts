@@ -1,21 +1,21 @@
-/** What gateways do while lists move from one store to another. All of them follow the same plan, each as soon as it hears of it. */
+/** The plan tells gateways how to route requests during a migration. Each gateway applies a change as soon as it receives it. */
 import type { BehaviorSubject } from 'rxjs';
 import type { ListStore } from '@app/list-store';
 
-/** The store that the lists were in before the migration, or the other one. */
+/** `old` is the store that held the lists before the migration. */
 export type Side = 'old' | 'new';
 
 export interface MigrationPlan {
-  /** The store whose answers devices get, and that lists are copied from. It changes only while nothing is copied and writes are held. */
+  /** The store that serves devices and is the source of copies. It changes only while writes are held and no copy is running. */
   readonly serving: Side;
-  /** A write is acknowledged only once both stores have it. */
+  /** Dual writes: a write is acknowledged only once both stores have it. */
   readonly writesBoth: boolean;
   /**
-   * New writes wait. So none is under way while some gateways serve from one store and some from the other: devices could see it in one and,
-   * a moment later, not in the other.
+   * New writes wait. No write may be in flight while gateways disagree about the serving store, or a device could see the write
+   * in one store and then miss it in the other.
    */
   readonly holdsWrites: boolean;
-  /** Shares of users, 0 to 1, whose writes and reads are repeated at the other store, after the device has its answer. */
+  /** The fractions of users (0 to 1) whose writes and reads are repeated on the other store after the response has been sent. */
   readonly shadowWrites: number;
   readonly shadowReads: number;
 }
@@ -29,11 +29,11 @@ export const NOT_MIGRATING: MigrationPlan = {
   shadowReads: 0,
 };
 
-/** Both stores, and how to tell what comes from which: devices bring back what either has given them. */
+/** One of the two stores. Devices send back opaque data from either store, so each side can recognize its own. */
 export interface MigrationSide {
   readonly engine: 'triptych' | 'cassandra';
   readonly store: ListStore;
-  /** Of `seen` and `delta`. */
+  /** Returns whether this store produced the `seen` or `delta` bytes. */
   readonly made: (bytes: Uint8Array) => boolean;
   readonly madePosition: (position: string) => boolean;
 }

@@ -1,8 +1,8 @@
-/** Rows that are about one store, and not copied to the other. */
+/** Rows that describe a single store, and are never copied to the other. */
 import type { RowKey } from '@app/contracts';
 import { REPORTS } from './gateway-reports.js';
 
-/** Has the name of the store, as an item. */
+/** Holds the store's random id as an item. */
 export const STORE_ROW: RowKey = { table: 'catalog', row: 'store' };
 
 /** Holds each gateway's key ids, which gateways use to compare their secret files. */

@@ -1,9 +1,9 @@
-/** What a store may be told of a request: devices bring back what another store has given them, and a store would refuse that. */
+/** Removes the other store's data from a request. Devices send such data back after a cutover, and this store would reject it. */
 import { TriptychError } from '@app/contracts';
 import type { ListStoreRequest, WriteRequest } from '@app/list-store';
 import type { MigrationSide } from './migration-plan.js';
 
-/** Leaves out what another store has given the session. */
+/** Drops the request's session state if the other store produced it. */
 export function ownTerms<R extends ListStoreRequest>(side: MigrationSide, request: R): R {
   if (request.seen === undefined || side.made(request.seen)) return request;
   const { seen: _, ...rest } = request;
@@ -11,8 +11,9 @@ export function ownTerms<R extends ListStoreRequest>(side: MigrationSide, reques
 }
 
 /**
- * As a write of this store alone. @throws TriptychError RETRY_TOKEN_INVALID if it continues one of another store. It could have taken effect and
- * been undone by a later one since, which nobody can tell here.
+ * Like `withoutForeignSession`, for a write to this store only.
+ * @throws TriptychError RETRY_TOKEN_INVALID if it retries a write to the other store; that write may have been applied and since
+ *   undone, which this store cannot detect
  */
 export function ownWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
   if (request.pending !== undefined && !side.made(request.pending.delta)) {

@@ -1,4 +1,7 @@
-/** The plan of a migration has an old and a new store. The settings that carry it name engines: they are still there in the next migration. */
+/**
+ * Converts between a plan and its settings. The settings name engines rather than old and new, because they persist into the next
+ * migration.
+ */
 import { type MigrationSettings, migrationTexts } from '@app/settings';
 import type { MigrationPlan, MigrationPorts } from './migration-plan.js';
 
@@ -9,6 +12,6 @@ export const planFrom = ({ serving, ...plan }: MigrationSettings, sides: Sides):
   serving: serving === sides.new.engine ? 'new' : 'old',
 });
 
-/** What a change of the plan does to the settings. */
+/** Returns the settings that a change of the plan sets. */
 export const planTexts = ({ serving, ...change }: Partial<MigrationPlan>, sides: Sides): ReturnType<typeof migrationTexts> =>
   migrationTexts({ ...change, ...(serving !== undefined && { serving: sides[serving].engine }) });

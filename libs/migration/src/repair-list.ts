@@ -1,9 +1,10 @@
 /**
- * Makes a list in one store equal to the same list in another one, while users may be changing both.
+ * Makes a list in the target equal to the list in the source, while users may be changing both.
  *
- * It reads the source first and then the target, carries out what differs, and begins again until it finds no difference. A change by a user
- * that reaches the source and then the target can make one pass wrong, for instance remove a film that has just been added to both. The next
- * pass sees that, since it reads the source anew. So the last pass, which writes nothing, is right, and later changes by users reach both.
+ * Each pass reads the source, then the target, and applies the difference. Passes repeat until there is no difference. A
+ * concurrent write can make one pass wrong: for example, the pass may remove a film that was just added to both stores. The next
+ * pass corrects this, because it reads the source again. The last pass writes nothing, so its result is correct, and later writes
+ * by users reach both stores.
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -28,32 +29,35 @@ import { writeUntilCertain } from './write-until-certain.js';
 export interface ListCopyPorts {
   readonly source: Pick<ListStore, 'list'>;
   readonly target: Pick<ListStore, 'list' | 'write' | 'addAll'>;
-  /** Terms of the next call. */
+  /** Returns the context for the next call. */
   readonly context: () => CallContext;
-  /** Leave items alone that only the target has: for a source that does not claim to be complete, such as a file. Default: remove them. */
+  /**
+   * Whether to keep items that only the target has. Set it for a source that may be incomplete, such as a file. Default: false.
+   */
   readonly keepsExtra?: boolean;
 }
 
 const PAGE = 500;
-/** A list that users change during this many passes in a row is left for later. */
+/** A list that still differs after this many passes is left for later. */
 const PASSES_MAX = 10;
-/** After so many passes, items may differ in their dates. */
+/** After this many passes, differences in dates alone are tolerated. */
 const DATES_PASSES = 2;
 
 export interface RepairedList {
-  /** What differed at first. */
+  /** The difference that the first pass found. */
   readonly found: ListDifference;
-  /** False if users changed the list all the time, so that it has to be tried again later. */
+  /** False if users kept changing the list, so that it must be retried later. */
   readonly isEqual: boolean;
 }
 
-/** Errors: those of the stores. Nothing is lost then: trying again goes on with what still differs. */
+/** Fails with the errors of the stores. Retrying is safe, and continues with the remaining differences. */
 export function repairList(ports: ListCopyPorts, key: RowKey): Observable<RepairedList> {
   const pass = (number: number, first?: ListDifference): Observable<RepairedList> =>
     compareLists(ports, key).pipe(
       concatMap((difference) => {
         const found = first ?? difference;
-        // A store corrects dates that are far ahead of its own clock, however often they are written.
+        // A store always replaces dates that are far in its future, so rewriting them does not help. Each such item accounts for
+        // two steps.
         const isEqual = difference.steps.length === (number > DATES_PASSES ? 2 * difference.redated.length : 0);
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
         return carryOut(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));
@@ -62,7 +66,9 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
   return defer(() => pass(1));
 }
 
-/** How the target differs from the source now. Items that it may keep are no difference. */
+/**
+ * Emits the current difference between the source and the target. With `keepsExtra`, additional items in the target are ignored.
+ */
 export function compareLists(
   { source, target, context, keepsExtra }: Omit<ListCopyPorts, 'target'> & { readonly target: Pick<ListStore, 'list'> },
   key: RowKey,
@@ -81,7 +87,7 @@ function commonItems(present: readonly Item[], wanted: readonly Item[]): Item[] 
   return present.filter(({ item }) => names.has(item));
 }
 
-/** All items in order, at QUORUM. */
+/** Reads a whole list in order, at QUORUM. */
 export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: () => CallContext): Observable<Item[]> {
   const page = (after?: Item) =>
     store.list(
@@ -97,7 +103,10 @@ export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: (
   );
 }
 
-/** Emits once it is over, also if a user's change got in its way: then the next pass finds what is left. */
+/**
+ * Applies the steps and emits once. It also emits if a concurrent write invalidates a step, because the next pass finds what
+ * remains.
+ */
 function carryOut(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<null> {
   const appended = lastAdds(steps);
   const writes = steps.slice(0, steps.length - appended.length).map((step) => () => carryOutStep(ports, key, step));
@@ -118,7 +127,7 @@ function carryOut(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference):
 const isOvertaken = (error: unknown): boolean =>
   error instanceof TriptychError && (error.code === 'NEIGHBOUR_NOT_FOUND' || error.code === 'ITEM_NOT_FOUND');
 
-/** New items at the end of the list, which can be added at once. `steps` are in the order of the list, so these follow each other. */
+/** Returns the trailing run of consecutive adds, which can be written in one batch. */
 function lastAdds(steps: readonly ListStep[]): Item[] {
   const items: Item[] = [];
   let next: string | undefined;

@@ -1,4 +1,4 @@
-/** Mends the lists that a check has found. */
+/** Repairs the lists in which a check has found differences. */
 import { pause } from '@app/circuit';
 import type { RowKey } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -7,15 +7,15 @@ import { type ListCopyPorts, repairList } from './repair-list.js';
 
 export interface RepairPorts extends ListCopyPorts {
   readonly clock: Clock;
-  /** Lists at the same time. */
+  /** The number of lists to repair concurrently. */
   readonly atOnce: number;
 }
 
 const ROUNDS_MAX = 5;
-/** Between two rounds: a store may have been busy. */
+/** The pause between two rounds, which gives a busy store time to recover. */
 const PAUSE_MS = 2_000;
 
-/** The number of lists that are still different, because their users change them all the time or a store keeps failing. */
+/** Emits the number of lists that still differ, because users keep changing them or a store keeps failing. */
 export function repairLists(ports: RepairPorts, keys: readonly RowKey[], roundsLeft = ROUNDS_MAX): Observable<number> {
   const leftOver = (key: RowKey): Observable<RowKey> =>
     repairList(ports, key).pipe(

@@ -1,7 +1,7 @@
 /**
- * Repeats writes and reads of some users at the store that does not serve them, to see how it does under their load. The device has had its
- * answer by then: what goes wrong here is counted, and costs it nothing. Calls beyond a limit are left out, so a slow store fills no memory.
- * What it misses comes later, with the copying of changed lists.
+ * Shadow traffic: repeats some users' writes and reads on the store that is not serving, to test it under real load. The device
+ * already has its response, so failures are only counted. Calls beyond a limit are skipped, so that a slow store cannot exhaust
+ * memory. The next copy round supplies any writes that were missed.
  */
 import type { AddAllRequest, CallContext, Item, ListRequest, RowKey } from '@app/contracts';
 import type { ListReply, ListStore, ListStoreRequest, WriteRequest } from '@app/list-store';
@@ -13,17 +13,20 @@ import { writeUntilCertain } from './write-until-certain.js';
 
 export interface ShadowCallsPorts extends MigrationPorts {
   readonly clock: Clock;
-  /** Whether a user takes part in a share of the users, 0 to 1. Always the same ones, and all of them stay as the share grows. */
+  /**
+   * Returns whether a user is within a fraction (0 to 1) of all users. The selection is stable, and only grows as the fraction
+   * grows.
+   */
   readonly isIn: (share: number, user: string) => boolean;
 }
 
-/** Since the start of the process. */
+/** Totals since the process started. */
 export interface ShadowCounts {
   readonly done: number;
   readonly failed: number;
-  /** Left out, because too many were under way or the plan had changed. */
+  /** Calls that were skipped because too many were in flight or the plan had changed. */
   readonly skipped: number;
-  /** Reads after which the two stores still had different lists when they were compared again. */
+  /** Reads whose results differed, and still differed when both stores were compared again. */
   readonly different: number;
   readonly latencies: LatencyHistogram;
 }
@@ -32,13 +35,13 @@ type Counts = { -readonly [Name in keyof ShadowCounts]: ShadowCounts[Name] };
 
 const UNDER_WAY_MAX = 256;
 const TIMEOUT_MS = 5_000;
-/** After this time a shadow write has arrived. */
+/** The time allowed for a shadow write to arrive. */
 const SETTLED_MS = 2_000;
 
 export class ShadowCalls {
   readonly writes: Counts = { done: 0, failed: 0, skipped: 0, different: 0, latencies: new LatencyHistogram() };
   readonly reads: Counts = { done: 0, failed: 0, skipped: 0, different: 0, latencies: new LatencyHistogram() };
-  /** Writes that wait for an earlier one to the same row: in another order they would have another effect. */
+  /** Writes that are queued behind an earlier write to the same row, because their order matters. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #writesByPlan: CallsByPlan;
   #underWay = 0;
@@ -47,12 +50,12 @@ export class ShadowCalls {
     this.#writesByPlan = new CallsByPlan(ports.plan);
   }
 
-  /** Whether no write of an earlier plan is under way. It could arrive after a change that both stores have. */
+  /** True if no shadow write is in flight under an earlier plan. Such a write could overwrite a later dual write. */
   get areWritesSettled(): boolean {
     return this.#writesByPlan.areSettled;
   }
 
-  /** @param left the item as the write left it at the serving store */
+  /** @param left the item in the serving store after the write */
   write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
     const request = {
       table,
@@ -69,7 +72,7 @@ export class ShadowCalls {
     this.#repeatWrite(request, (store) => store.addAll(request, this.#context()));
   }
 
-  /** Compares the first page of a list. */
+  /** Repeats a read of a list's first page, and compares the results. */
   read({ table, row, limit, after, where, fromEnd }: ListRequest & ListStoreRequest, served: ListReply): void {
     const plan = this.ports.plan.value;
     if (!this.ports.isIn(plan.shadowReads, row) || after !== undefined || where !== undefined || fromEnd) return;
@@ -77,7 +80,7 @@ export class ShadowCalls {
     const page = (store: ListStore): Observable<ListReply> => store.list({ table, row, limit, level: 'QUORUM' }, this.#context());
     this.#run(this.reads, page(this.#other(plan)), (found) => {
       if (isSameList(found, served)) return;
-      // Perhaps a write has not reached both yet.
+      // A write may not have reached both stores yet, so compare again later.
       this.ports.clock.after(SETTLED_MS, () =>
         forkJoin([page(old.store), page(next.store)]).subscribe({
           next: ([one, other]) => void (isSameList(one, other) || this.reads.different++),

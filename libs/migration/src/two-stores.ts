@@ -1,7 +1,7 @@
 /**
- * The ListStore of a gateway during a migration. Devices are served by one store, as the plan says; the other one gets what the plan wants it
- * to have. What a device brings back from the other store (what its session has seen, a place in a list) is translated or left out: an
- * answer at QUORUM has every acknowledged write, since both stores have it before the plan changes sides.
+ * A gateway's ListStore during a migration. One store serves devices, and the other receives the writes that the plan specifies.
+ * Session state and list positions from the other store are dropped or translated. This is safe because both stores have every
+ * acknowledged write before a cutover, so a QUORUM read sees them all.
  */
 import {
   type AddAllRequest,
@@ -34,7 +34,7 @@ import { writeOne } from './write-one.js';
 
 export interface TwoStoresPorts extends MigrationPorts {
   readonly clock: Clock;
-  /** Called before each write. It may change the plan, so that the write waits. */
+  /** Called before each write. It may change the plan to hold the write. */
   readonly beforeWrite?: () => void;
 }
 
@@ -48,13 +48,13 @@ export class TwoStores implements ListStore {
     this.#writes = new CallsByPlan(ports.plan);
   }
 
-  /** The same without waiting where writes are held: for the changes of the plan itself, which release them. */
+  /** A view of this store that bypasses the write hold. Plan changes use it, because they are what releases the hold. */
   readonly unheld: Pick<ListStore, 'list' | 'write'> = {
     list: (request, context) => this.list(request, context),
     write: (request, context) => defer(() => this.#writeUnder(this.ports.plan.value, request, context)),
   };
 
-  /** Whether all writes that began under an earlier plan are over. */
+  /** True if no write is in flight under an earlier plan. */
   get isSettled(): boolean {
     return this.#writes.areSettled && this.shadow.areWritesSettled;
   }
@@ -94,7 +94,7 @@ export class TwoStores implements ListStore {
     return defer(() => this.#serving.store.count(request, context));
   }
 
-  /** Changes stores with the plan: the watcher then gets the whole row once. */
+  /** Switches stores at a cutover, after which the watcher receives the whole row once. */
   watch(request: WatchRequest, context: CallContext): Observable<RowEvent> {
     const { plan, sides } = this.ports;
     return plan.pipe(
@@ -123,7 +123,7 @@ export class TwoStores implements ListStore {
     return writeOne(side, request, context).pipe(tap((reply) => this.shadow.write(request, reply.item)));
   }
 
-  /** Begins a write as soon as the plan lets it, and follows that plan to its end. */
+  /** Starts a write as soon as writes are not held. The write uses that plan until it ends. */
   #underPlan<T>(context: CallContext, write: (plan: MigrationPlan) => Observable<T>): Observable<T> {
     return defer(() => {
       this.ports.beforeWrite?.();
@@ -131,7 +131,7 @@ export class TwoStores implements ListStore {
     }).pipe(concatMap((plan) => write(plan).pipe(finalize(this.#writes.begin(plan)))));
   }
 
-  /** The first plan that lets writes begin. */
+  /** Emits the first plan that does not hold writes, or fails at the deadline. */
   #released({ deadlineMs }: CallContext): Observable<MigrationPlan> {
     const { plan, clock } = this.ports;
     const late$ = new Observable<never>((subscriber) =>
@@ -144,7 +144,10 @@ export class TwoStores implements ListStore {
     return merge(plan.pipe(filter(({ holdsWrites }) => !holdsWrites)), late$).pipe(take(1));
   }
 
-  /** The place behind the same item in this store. If the item is gone, the list starts again: rather an item twice than one not at all. */
+  /**
+   * Translates a page cursor to the same item's position in this store. If the item is gone, paging restarts, because repeating
+   * items is better than skipping any.
+   */
   #translated<R extends ListRequest & ListStoreRequest>(
     side: MigrationSide,
     request: R,

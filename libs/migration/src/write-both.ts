@@ -1,12 +1,12 @@
 /**
- * A write that is acknowledged only once both stores have it, so that afterwards either of them can serve.
+ * A dual write is acknowledged only once both stores have it, so that either store can serve afterwards.
  *
- * It goes to the serving store first, then to the other one, and then both are read. They differ if two devices changed the same item at the
- * same moment, and their writes came to the two stores in different orders. Then the other store gets what the serving one has, so devices
- * see no change that nobody made. Whoever writes last also reads last, so in the end both are equal.
+ * It goes to the serving store first and then to the other, after which the item is read from both. They can differ if two
+ * devices changed the item concurrently and the writes reached the stores in different orders. The serving store's version is
+ * then copied to the other, so devices never see a spurious change. The last writer also reads last, so the stores converge.
  *
- * A write of unknown outcome is continued in the store where it was started, because only that store can tell whether a later write has undone
- * it. If the other store serves by now, it gets the write as a new one, unless the write was undone.
+ * A write with an unknown outcome is retried in the store where it started, because only that store can tell whether a later
+ * write has undone it. If a cutover has happened since, the new serving store receives it as a new write, unless it was undone.
  */
 import type { CallContext, Item, RowKey } from '@app/contracts';
 import { type PendingWrite, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
@@ -18,7 +18,10 @@ import { HALF_DONE, isHalfDoneAt, readReply, writeOne } from './write-one.js';
 type Sides = Readonly<Record<Side, MigrationSide>>;
 type ItemKey = RowKey & { readonly item: string };
 
-/** Errors: those of a write. STORE_WRITE_UNCERTAIN with `pending` also if only the other store fails; what is continued goes on there. */
+/**
+ * Fails with the errors of a write. If only the second store fails, the error is STORE_WRITE_UNCERTAIN, and a retry completes the
+ * write there.
+ */
 export function writeBoth(
   sides: Sides,
   plan: MigrationPlan,
@@ -69,13 +72,17 @@ export function writeBoth(
   );
 }
 
-/** What the other store refuses because its list differs, such as a neighbour that it lacks, is settled by the comparison. */
+/** Ignores a rejection by the second store, such as a missing neighbour. The comparison that follows resolves the difference. */
 function ignoreRefusal(error: unknown): Observable<null> {
   const { applied } = error as { readonly applied?: string };
   return applied === 'no' ? of(null) : throwError(() => error);
 }
 
-/** @param rewrites so far. An add is enough where it replaces the value; if it does not, the item has to be written anew */
+/**
+ * Copies the item until both stores agree. The first attempt is a plain add. Later attempts remove the item first, because an add
+ * may keep its value.
+ * @param rewrites the number of attempts so far
+ */
 function makeEqual(
   source: MigrationSide,
   target: MigrationSide,
@@ -85,7 +92,7 @@ function makeEqual(
 ): Observable<null> {
   return forkJoin([readItem(source, key, context), readItem(target, key, context)]).pipe(
     concatMap(([wanted, found]) => {
-      // A store corrects dates that are far ahead of its own clock.
+      // Eventually ignore the date, because a store replaces dates that are far in its future.
       if (isSame(wanted, found, rewrites > 1)) return of(null);
       return replace(target, key, wanted, rewrites === 0, context).pipe(
         concatMap(() => makeEqual(source, target, key, context, rewrites + 1)),

@@ -1,11 +1,11 @@
-/** A write at one of two stores, which may continue one of unknown outcome. */
+/** Writes to one of the two stores. The write may be a retry of one with an unknown outcome. */
 import type { CallContext } from '@app/contracts';
 import type { ListStoreRequest, PendingWrite, WriteReply, WriteRequest } from '@app/list-store';
 import { defer, map, type Observable } from 'rxjs';
 import type { MigrationSide } from './migration-plan.js';
 import { ownTerms, ownWrite } from './own-terms.js';
 
-/** The delta of a write that this engine has, and of which the other one is not known to have it. */
+/** The `delta` that marks a dual write which this engine has applied, but the other engine may not have. */
 export const HALF_DONE: Readonly<Record<MigrationSide['engine'], Uint8Array>> = {
   triptych: Uint8Array.of(0xfe),
   cassandra: Uint8Array.of(0xfd),
@@ -14,7 +14,7 @@ export const HALF_DONE: Readonly<Record<MigrationSide['engine'], Uint8Array>> = 
 export const isHalfDoneAt = ({ engine }: MigrationSide, { delta }: PendingWrite): boolean =>
   delta.length === 1 && delta[0] === HALF_DONE[engine][0];
 
-/** Errors: those of a write, and RETRY_TOKEN_INVALID for one that was begun at another store. */
+/** Fails with the errors of a write, or with RETRY_TOKEN_INVALID if the write was started in the other store. */
 export function writeOne(side: MigrationSide, request: WriteRequest, context: CallContext): Observable<WriteReply> {
   return defer(() => {
     const { pending } = request;
@@ -24,7 +24,7 @@ export function writeOne(side: MigrationSide, request: WriteRequest, context: Ca
   });
 }
 
-/** Answers with the item as it is now. */
+/** Builds the reply to a write from the item's current state. */
 export function readReply(side: MigrationSide, request: WriteRequest, context: CallContext): Observable<WriteReply> {
   const { table, row, item, level, fallback, seen } = request;
   const terms: ListStoreRequest = { table, row, ...(level && { level }), ...(fallback && { fallback }), ...(seen && { seen }) };

@@ -2,10 +2,10 @@ import type { CallContext } from '@app/contracts';
 import type { ListStore, PendingWrite, WriteFailure, WriteReply, WriteRequest } from '@app/list-store';
 import { catchError, type Observable, throwError } from 'rxjs';
 
-/** How often a write of unknown outcome is repeated. */
+/** Maximum number of attempts for a write with an unknown outcome. */
 const REPEATS_MAX = 10;
 
-/** An outcome that stays unknown could surface later and undo what a user has done since. So the same operation is sent until it is known. */
+/** Retries a write until its outcome is known. Otherwise the write could surface later and undo a user's change. */
 export function writeUntilCertain(
   store: Pick<ListStore, 'write'>,
   request: WriteRequest,

@@ -1,4 +1,7 @@
-/** Lists in a table of one's own in Cassandra as a source to copy from. It only reads. A user whose last film was removed is gone from the table. */
+/**
+ * Reads lists from a Cassandra table with the operator's own schema. It never writes. A user without films has no partition in
+ * such a table.
+ */
 import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';
 import { CassandraTable } from './cassandra-table.js';
@@ -12,12 +15,12 @@ import { rejectUnclearTable } from './table-choice.js';
 import { TimeZone } from './time-zone.js';
 
 export interface CassandraOptions extends Omit<ListOptions, 'undatedMs' | 'table'>, Omit<RecordOptions, 'timeZone' | 'table'> {
-  /** Default: favorites, if the table has no seconds and no stars. */
+  /** Default: favorites, provided that the table has no column for seconds or stars. */
   readonly table?: ListTable | undefined;
   readonly columns?: NamedColumns | undefined;
-  /** Of dates in texts that do not say theirs. Default: UTC. */
+  /** The time zone of text dates that have none. Default: UTC. */
   readonly timeZone?: string | undefined;
-  /** The date of films that have none, ms since 1970. Without it such lists are refused. */
+  /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
   readonly undatedMs?: number | undefined;
 }
 
@@ -32,7 +35,7 @@ const FORM: UrlForm = {
 };
 
 /**
- * @param url cassandra://user:password@host:port/keyspace/table?datacenter=NAME, with `tls=on` for TLS. No message shows it
+ * @param url cassandra://user:password@host:port/keyspace/table?datacenter=NAME, with `tls=on` for TLS; never shown in messages
  * @throws SourceError if the table cannot be used
  */
 export async function cassandraSource(url: string, options: CassandraOptions, open: OpenCqlSession): Promise<LiveSource> {

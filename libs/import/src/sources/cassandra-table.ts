@@ -1,4 +1,4 @@
-/** A table of one's own in Cassandra, with a row for each film of a user: which columns it has, and how to read it. */
+/** Discovers the columns of an existing Cassandra table, which has one row per user and film, and queries it. */
 import type { CqlRows, CqlSession, CqlStatement } from '@app/cassandra-store';
 import { TriptychError } from '@app/contracts';
 import { columnsOf, FIELDS, type Field, type NamedColumns } from './columns.js';
@@ -12,11 +12,11 @@ const USERS_PAGE = 1_000;
 
 export interface UserPage {
   readonly users: readonly string[];
-  /** The token of the last one; null at the end. */
+  /** The token of the last user, or null on the last page. */
   readonly next: string | null;
 }
 
-/** A user's id goes back to Cassandra as what it was. */
+/** Converts a user id from text back to the type of its column. */
 const WHOLE_NUMBERS: Readonly<Record<string, (text: string) => unknown>> = {
   int: Number,
   smallint: Number,
@@ -31,13 +31,13 @@ const isOpaque = (type: string): boolean =>
 export class CassandraTable {
   private constructor(
     private readonly session: CqlSession,
-    /** With its keyspace, quoted. */
+    /** The quoted name, including the keyspace. */
     private readonly name: string,
     readonly columns: Readonly<Partial<Record<Field, string>>>,
     private readonly userType: string,
   ) {}
 
-  /** @throws SourceError if there is no such table, or it is not divided by user */
+  /** @throws SourceError if the table does not exist or is not partitioned by user */
   static async open(session: CqlSession, keyspace: string, table: string, named: NamedColumns): Promise<CassandraTable> {
     const query = 'SELECT column_name, kind, type FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ?';
     const { rows } = await ask(session, { query, parameters: [keyspace, table] });
@@ -68,14 +68,14 @@ export class CassandraTable {
     return new CassandraTable(session, `${identifier(keyspace)}.${identifier(table)}`, columns, user!.type);
   }
 
-  /** How the columns were understood, for the user. */
+  /** A line that tells the user how the columns were interpreted. */
   get reading(): string {
     return `columns: ${Object.entries(this.columns)
       .map(([field, name]) => `${field} = ${quoted(name)}`)
       .join(', ')}`;
   }
 
-  /** Users in the order of their tokens, after one of them. @param after and to are tokens */
+  /** Returns a page of users in token order, from token `after` (exclusive) to token `to` (inclusive). */
   async users(after: bigint, to: bigint): Promise<UserPage> {
     const user = identifier(this.columns.user!);
     const query = `SELECT DISTINCT ${user}, TOKEN(${user}) AS place FROM ${this.name} WHERE TOKEN(${user}) > ? AND TOKEN(${user}) <= ?`;
@@ -83,7 +83,7 @@ export class CassandraTable {
     return { users: rows.map((row) => textOf(row[this.columns.user!])), next: hasMore ? String(rows.at(-1)!['place']) : null };
   }
 
-  /** The films of a user in the order of the table. */
+  /** Returns a user's films in the table's clustering order. */
   async filmsOf(user: string): Promise<FieldTexts[]> {
     const names = Object.values(this.columns).map(identifier).join(', ');
     const query = `SELECT ${names} FROM ${this.name} WHERE ${identifier(this.columns.user!)} = ?`;
@@ -95,7 +95,7 @@ export class CassandraTable {
   }
 }
 
-/** Dates as ISO 8601. Empty for a cell without a value. */
+/** Formats a date as ISO 8601, and null as an empty string. */
 const textOf = (value: unknown): string =>
   value instanceof Date ? (value.toJSON() ?? 'Invalid Date') : String((value ?? '') as string);
 

@@ -1,6 +1,6 @@
 /**
- * The genre of each film, from the catalog of the store that lists are copied to. The services store it with a favorite, so that lists can be
- * filtered by it.
+ * Looks up film genres in the target store's catalog. A favorite is stored with its genre, so that lists can be filtered by
+ * genre.
  */
 import type { CallContext } from '@app/contracts';
 import { genreIdOf } from '@app/films';
@@ -11,8 +11,8 @@ import { defer, map, type Observable } from 'rxjs';
 export type KnownGenre = (film: string) => string | null;
 
 /**
- * Cold, one value. Errors: those of `ListStore.list`. Subscribing again adds what is new in the catalog to the same value; films that are no longer
- * there keep their genre.
+ * Returns a cold Observable that emits one lookup function, or fails with the errors of `ListStore.list`. Subscribing again
+ * updates functions that were already emitted. Films that have left the catalog keep their genre.
  */
 export function catalogGenres(store: Pick<ListStore, 'list' | 'get'>, context: () => CallContext): Observable<KnownGenre> {
   const films = storedFilms(store);

@@ -1,15 +1,15 @@
-/** Finds out what the columns of a file mean, by the names that people give them, or by the names that the user gives. */
+/** Maps columns to fields, using common column names or the names given with `--column`. */
 import { quoted, SourceError } from './source-error.js';
 
 export const FIELDS = ['user', 'film', 'date', 'order', 'device', 'seconds', 'stars'] as const;
 export type Field = (typeof FIELDS)[number];
 
-/** For each field, the place of its column. */
+/** The index of each field's column. */
 export type Columns = Partial<Record<Field, number>>;
-/** What the user says: the name of the column of a field. */
+/** The column name that the user has given for each field. */
 export type NamedColumns = Partial<Record<Field, string>>;
 
-/** Without spaces, signs and capitals. */
+/** Common column names for each field, in the form that `plainName` returns. */
 const NAMES: Readonly<Record<Field, string>> = {
   user: 'user userid userkey useruuid uid username member memberid customer customerid account accountid profile profileid subscriber subscriberid viewer viewerid',
   film: 'film filmid filmkey movie movieid item itemid video videoid asset assetid content contentid',
@@ -21,7 +21,7 @@ const NAMES: Readonly<Record<Field, string>> = {
 };
 const FIELD_OF = new Map(FIELDS.flatMap((field) => NAMES[field].split(' ').map((name) => [name, field] as const)));
 
-/** "Added_At " is addedat. Keeps the letters of all scripts. */
+/** Converts "Added_At " to "addedat". Letters of every script are kept. */
 const plainName = (name: string): string =>
   name
     .normalize('NFKD')
@@ -29,9 +29,9 @@ const plainName = (name: string): string =>
     .toLowerCase();
 
 /**
- * Null if these are not the names of columns.
- * @param needed the fields that must have a column. Default: user, film, and all that the user names
- * @throws SourceError if two columns could have the same meaning
+ * Returns null if a required field has no column, which means that `names` is not a header.
+ * @param needed the required fields; by default user, film and every field in `named`
+ * @throws SourceError if two columns match the same field
  */
 export function columnsOf(names: readonly string[], named: NamedColumns, needed?: readonly Field[]): Columns | null {
   const plain = names.map(plainName);
@@ -62,7 +62,7 @@ export function columnsOf(names: readonly string[], named: NamedColumns, needed?
   return columns;
 }
 
-/** Exactly as the user writes it, or else nearly so. */
+/** Returns the exact matches or, if there are none, the matches that ignore case and punctuation. */
 function placesOf(name: string, names: readonly string[], plain: readonly string[]): number[] {
   const where = (all: readonly string[], wanted: string): number[] =>
     all.flatMap((one, at) => (one.trim() === wanted ? [at] : []));

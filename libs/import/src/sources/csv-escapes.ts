@@ -1,15 +1,16 @@
-/** Decides whether the backslashes of a CSV file are escapes, by reading the file in both ways. */
+/** Decides whether the backslashes in a CSV file are escapes, by parsing the file both ways. */
 import { type CsvRecord, csvRecords } from './csv-records.js';
 import type { Escapes } from './field-rows.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile } from './text-file.js';
 
-/** How `COPY TO` writes a timestamp by default. */
+/** The default timestamp format of cqlsh's `COPY TO`. */
 const CQLSH_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?[+-]\d{4}$/;
 
 /**
- * @param used the places of the columns that are imported
- * @throws SourceError if both readings are valid, they differ in a used column, and nothing shows that cqlsh wrote the file
+ * @param used the indexes of the imported columns
+ * @throws SourceError if both interpretations are valid, they differ in an imported column, and nothing shows that cqlsh wrote
+ *   the file
  */
 export async function escapesOf(file: TextFile, separator: string, used: readonly number[]): Promise<Escapes> {
   const [plainRecords, escapedRecords] = [

@@ -11,20 +11,20 @@ export interface Header {
   readonly columns: Columns;
   readonly cells: readonly string[];
   readonly separator: string;
-  /** 0 if the file has none. */
+  /** The header's line number, or 0 if the file has no header. */
   readonly line: number;
 }
 
 const SEPARATORS = [',', ';', '\t', '|'];
-/** Titles and remarks above the header. */
+/** Allows for titles and remarks above the header. */
 const HEADER_WITHIN_ROWS = 30;
-/** Including blank ones. */
+/** This limit also counts blank lines. */
 const HEADER_WITHIN_LINES = 100_000;
 
 interface FirstRecords {
   readonly separator: string;
   readonly records: readonly CsvRecord[];
-  /** The error that ended the reading. It matters only if the separator is correct. */
+  /** The error that ended parsing. It matters only if the separator is correct. */
   readonly error: SourceError | null;
 }
 
@@ -42,7 +42,7 @@ async function firstRecords(file: TextFile, separator: string, escapes: Escapes,
 }
 
 /**
- * Chooses the separator with which a row contains the most known column names.
+ * Finds the header row, using the separator that yields the most known column names.
  * @throws SourceError
  */
 export async function findHeader(file: TextFile, named: NamedColumns): Promise<Header> {
@@ -82,7 +82,7 @@ const isFilm = (cells: readonly string[], { user, film, date }: Columns): boolea
   [user!, film!].every((at) => ID_PATTERN.test(cells[at]!.trim())) && (date === undefined || looksLikeDate(cells[date]!));
 
 /**
- * Chooses the separator with which the first row has one value for each name.
+ * Applies `--header`, using the separator that splits the first row into one value per name.
  * @throws SourceError
  */
 export async function givenHeader(file: TextFile, header: readonly string[], named: NamedColumns): Promise<Header> {

@@ -10,7 +10,7 @@ import { quoted, SourceError } from './source-error.js';
 import { chunksOf, lineEndsIn, type TextFile } from './text-file.js';
 
 export interface CsvRecord {
-  /** Raw bytes as Latin-1, regardless of the encoding: see `textOf`. */
+  /** The raw bytes as Latin-1, regardless of the file's encoding. Decode them with `textOf`. */
   readonly cells: readonly string[];
   /** The line on which the record begins, starting at 1. */
   readonly line: number;
@@ -21,14 +21,14 @@ export interface CsvRecord {
 export interface CsvDialect {
   /** One ASCII character. */
   readonly separator: string;
-  /** A function is called once, when the first backslash is read. */
+  /** If this is a function, it is called once, at the first backslash. */
   readonly escapes: Escapes | (() => Promise<Escapes>);
 }
 
 /**
- * The records that are not blank.
- * @param lastLine no record that begins after this line is read
- * @throws SourceError with the line, after the records before it
+ * Yields the records that are not blank.
+ * @param lastLine records that begin after this line are not read
+ * @throws SourceError with the line number, after yielding the preceding records
  */
 export async function* csvRecords(
   file: Pick<TextFile, 'name' | 'stream'>,
@@ -52,11 +52,11 @@ export async function* csvRecords(
 }
 
 const [TAB, LF, CR, SPACE, QUOTE, BACKSLASH] = [9, 10, 13, 32, 34, 92];
-/** `\N` is a missing value of MySQL, which is recognized later. */
+/** `\N` is MySQL's null. It is kept here, and recognized later as a placeholder. */
 const ESCAPED: Readonly<Record<string, string>> = { '"': '"', '\\': '\\', n: '\n', r: '\r', t: '\t', N: '\\N' };
 
 class RecordScanner {
-  /** Of the last record, inside its quoted values. */
+  /** The number of line breaks inside the quoted values of the last record. */
   innerLineEnds = 0;
   /** Whether the most recently scanned record ended with a line break. */
   hasLineEnd = true;
@@ -73,19 +73,19 @@ class RecordScanner {
     this.#separatorCode = separator.charCodeAt(0);
   }
 
-  /** The beginning of a record that needs more text. */
+  /** The unparsed text, which is the start of an incomplete record. */
   get rest(): string {
     return this.text.slice(this.#start);
   }
 
-  /** @returns how many */
+  /** Returns the number of lines skipped. */
   skipEmptyLines(): number {
     const from = this.#start;
     while (this.text.charCodeAt(this.#start) === LF) this.#start++;
     return this.#start - from;
   }
 
-  /** Null if the text ends before the record does. */
+  /** Returns the next record, or null if the text ends before the record does. */
   next(): string[] | null {
     const { text } = this;
     if (this.#start === text.length) return null;
@@ -105,7 +105,10 @@ class RecordScanner {
     return cells;
   }
 
-  /** Moves to the separator, line end or end of the text after the value. Null if a quote may be closed in the next chunk. */
+  /**
+   * Reads a value and stops at the separator, line break or end of text after it. Returns null if its closing quote may be in the
+   * next chunk.
+   */
   #cell(): string | null {
     const from = this.#at;
     const open = this.#afterPadding(from);
@@ -125,7 +128,7 @@ class RecordScanner {
       this.innerLineEnds += lineEnds;
       return this.hasEscapes ? unescaped(content) : content.replaceAll('""', '"');
     }
-    // As in `"Big" TV`, the quotes are part of the value. That is certain only if they enclose no separator and no line end.
+    // In `"Big" TV`, the quotes are part of the value. This is unambiguous only if they enclose no separator or line break.
     if (!this.hasEscapes && lineEnds === 0 && !content.includes(this.separator)) return this.#unquoted(from);
     throw new SourceError(
       `a quote (") is opened here, and text follows the quote that closes it: ${quoted(this.text.slice(open, this.#at + 1))}`,
@@ -137,7 +140,7 @@ class RecordScanner {
     while (!this.#endsCell(at)) at++;
     this.#at = at;
     const cell = this.text.slice(from, at);
-    // The end of a chunk may divide an escape; the record is then scanned again.
+    // The end of a chunk may split an escape. In that case the record is scanned again with the next chunk.
     return this.hasEscapes && (this.isLast || at < this.text.length) ? unescaped(cell) : cell;
   }
 

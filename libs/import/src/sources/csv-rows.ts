@@ -11,7 +11,7 @@ import { bare, isEmpty, isPlaceholder } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
 import { nameOf, type TextFile, textOf } from './text-file.js';
 
-/** @throws SourceError if the columns are unclear */
+/** @throws SourceError if the columns cannot be identified */
 export async function csvTable(file: TextFile, options: TableOptions): Promise<FieldRows> {
   const { header, columns: named } = options;
   const {
@@ -41,7 +41,7 @@ export async function csvTable(file: TextFile, options: TableOptions): Promise<F
     notes: () => [...notes.values()],
     async *rows() {
       for await (const { cells: row, line, hasLineEnd } of csvRecords(file, { separator, escapes: options.escapes ?? detect })) {
-        // Files that were joined have their header again.
+        // Concatenated files repeat their header.
         if (line <= headerLine || used.every((at) => bare(nameOf(row[at] ?? '')) === bare(cells[at]!))) continue;
         const texts: Partial<Record<Field, string>> = {};
         within(file, line, () => {
@@ -74,8 +74,8 @@ function headerNames(cells: readonly string[]): (text?: string) => boolean {
 }
 
 /**
- * `="007"` and `'007` keep a spreadsheet from changing an id.
- * @returns the value, and what to report if it differs from the text
+ * Removes padding, and the markers in `="007"` and `'007` that stop a spreadsheet from reformatting an id.
+ * @returns the value, and a note to print if the value differs from the text
  */
 function clean(field: Field, text: string, exactIds: boolean): [value: string, note?: string] {
   const content = bare(text);

@@ -3,9 +3,9 @@ import { DAY_ORDERS, dateOf, type DayOrder, type WrittenDate } from './date-text
 import { quoted, SourceError } from './source-error.js';
 
 export interface OrderOptions {
-  /** The user's choice, which always wins. */
+  /** The value of `--dates`, which takes precedence. */
   readonly dates?: DayOrder | undefined;
-  /** The orders that the dates of the whole file allow. Default: all. */
+  /** The orders that are consistent with all dates in the file. Default: every order. */
   readonly possibleOrders?: readonly DayOrder[] | undefined;
 }
 
@@ -16,7 +16,7 @@ const DATE_SHAPE =
   /^\d{4}-\d\d-\d\d[T ]\d\d:\d\d|^\p{L}{3},? [\p{L}\d ]{5,12} \d\d:\d\d:\d\d |^\d\d-\p{L}{3}-\d{2,4} \d|^\/Date\(\d/u;
 const DAY_MS = 86_400_000;
 
-/** Whether the first number of the date could be the day, the month or the year, as in 04/03/24 and 24-Jan-05. */
+/** Returns whether the date's first number could be the day, the month or the year, as in 04/03/24 and 24-Jan-05. */
 export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text) || MONTH_BETWEEN.test(text);
 /** Dates with dots have the day first unless the user specifies otherwise. */
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
@@ -32,7 +32,7 @@ export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
   });
 
 /**
- * Reads the year first only if the user specifies it.
+ * Parses a date. An ambiguous date is read as year-first only with `--dates year-first`.
  * @throws SourceError if the text is not a date, or is ambiguous
  */
 export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: OrderOptions, nowMs: number): WrittenDate {
@@ -62,9 +62,7 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
 
 const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`;
 
-/**
- * Whether a value in an unknown column is probably a date. Numbers with fewer than 8 digits are usually not spreadsheet dates.
- */
+/** Returns whether a value in an unknown column is probably a date. Numbers with fewer than 8 digits are not treated as dates. */
 export function looksLikeDate(value: string): boolean {
   const text = value.trim();
   if (!/\d\d/.test(text) || /^\d{1,7}(?:[.,]\d+)?$/.test(text)) return false;

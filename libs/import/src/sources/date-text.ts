@@ -1,13 +1,13 @@
 /**
- * Reads dates as databases, programs, spreadsheets and people write them. `Date.parse` would take 5/1/2024 for May without a word, the time
- * zone of this machine for the one that was meant, and 2024-02-30 for March.
+ * Parses the date formats of databases, programs, spreadsheets and people. `Date.parse` is unsuitable: it silently reads 5/1/2024
+ * as May and 2024-02-30 as March, and it assumes this machine's time zone.
  */
 
 export const DAY_ORDERS = ['day-first', 'month-first', 'year-first'] as const;
 export type DayOrder = (typeof DAY_ORDERS)[number];
 
 export interface WrittenDate {
-  /** Ms since 1970. Without a zone: as if the clock had shown UTC. */
+  /** Milliseconds since 1970. A date without a time zone is read as UTC. */
   readonly ms: number;
   readonly hasZone: boolean;
 }
@@ -41,7 +41,7 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
   }
   if (/^\d+(?:[.,]\d+)?(?:e\+?\d+)?$/i.test(text)) return ofNumber(text);
   const lower = text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
-  // The name of a zone in brackets can be ignored only after its offset.
+  // A time zone name in parentheses is safe to ignore only if it follows an offset.
   const plain = lower
     .replace(/(?<=[+-]\d\d:?\d\d ?|utc ?|gmt ?)\([^)]*\)$/, '')
     .replace(/(?<=\d)t(?=\d)/, ' ')
@@ -82,7 +82,7 @@ function timeOf(hour: number, minute: string, second: string, fraction: string):
     : null;
 }
 
-/** 30 February is none. */
+/** Returns null for a day that does not exist, such as 30 February. */
 function dayOf(year: number, month: number, day: number): number | null {
   const ms = Date.UTC(year, month - 1, day);
   return year >= 1_000 && new Date(ms).getUTCMonth() === month - 1 && day >= 1 ? ms : null;
@@ -91,7 +91,7 @@ function dayOf(year: number, month: number, day: number): number | null {
 const YEAR_FIRST = /^(\d{4})([-/.])(\d{1,2})\2(\d{1,2})\.?$/;
 const ANY_ORDER = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{1,2})$/;
 
-/** The day in a text without the time. */
+/** Parses a date from which the time of day has been removed. */
 function dayIn(text: string, order: DayOrder): number | null {
   const words = text.split(/[\s,]+/).filter((word) => word !== '' && !IGNORED.has(word.replace(/\.$/, '')));
   const [only = ''] = words;
@@ -113,7 +113,7 @@ function dayIn(text: string, order: DayOrder): number | null {
   return first.length === 2 && third.length <= 2 ? dayOf(yearOf(first), Number(second), Number(third)) : null;
 }
 
-/** "5 Jan 2024", "January 5th 2024", "5-Jan-24"; with the year first also "24-Jan-05". */
+/** Parses "5 Jan 2024", "January 5th 2024" and "5-Jan-24", and in year-first order also "24-Jan-05". */
 function dayInWords(words: readonly string[], order: DayOrder): number | null {
   const months = words.filter((word) => MONTHS.has(word));
   const numbers = words.filter((word) => !MONTHS.has(word)).map((word) => word.replace(/^(\d{1,2})(?:st|nd|rd|th|er|o)$/, '$1'));
@@ -138,14 +138,14 @@ const UNITS: readonly (readonly [from: number, below: number, power: number])[] 
   [3.15e14, 1e16, -3],
   [7e17, 1e19, -6],
 ];
-/** Days of spreadsheets count from 30 December 1899. These are 2000 to 2099. */
+/** Spreadsheets count days from 30 December 1899. The accepted range is 2000 to 2099. */
 const [FIRST_SHEET_DAY, LAST_SHEET_DAY, SHEET_DAY_OF_1970] = [36_526, 73_050, 25_569];
 
 function ofNumber(text: string): WrittenDate | null {
   const value = Number(text.replace(',', '.'));
   if (value >= FIRST_SHEET_DAY && value < LAST_SHEET_DAY)
     return { ms: Math.round((value - SHEET_DAY_OF_1970) * (DAY_MS / 1_000)) * 1_000, hasZone: false };
-  // "1.70446E+12" has lost its end.
+  // Reject a number that has lost digits, such as "1.70446E+12".
   const [digits = '', exponent] = text.toLowerCase().split('e');
   if (exponent !== undefined && digits.replace(/\D/, '').length <= Number(exponent)) return null;
   const unit = UNITS.find(([from, below]) => value >= from && value < below);
@@ -156,7 +156,7 @@ function ofNumber(text: string): WrittenDate | null {
 
 const LANGUAGES = ['en', 'de', 'fr', 'es', 'it', 'pt', 'nl', 'sv', 'da', 'nb', 'fi', 'pl', 'cs', 'tr'];
 
-/** Month and weekday names, as they stand in dates. No name means two months in these languages. */
+/** Returns the names of months or weekdays as they appear in dates. No name refers to two different months in these languages. */
 function namesOf(part: 'month' | 'weekday'): [name: string, number: number][] {
   return LANGUAGES.flatMap((language) =>
     (['long', 'short'] as const).flatMap((style) => {

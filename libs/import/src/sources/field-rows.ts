@@ -1,38 +1,41 @@
-/** What the readers of CSV and of JSON have in common. */
+/** The interface that the CSV and JSON readers share. */
 import type { Field, NamedColumns } from './columns.js';
 import type { FieldTexts } from './film-record.js';
 import { quoted, SourceError } from './source-error.js';
 
 export interface FieldRow {
   readonly texts: FieldTexts;
-  /** From 1. */
+  /** The line number, starting at 1. */
   readonly line: number;
 }
 
 export interface FieldRows {
-  /** How the file names its fields. */
+  /** The file's name for each field. */
   readonly names: Readonly<Partial<Record<Field, string>>>;
-  /** How the rows read so far were changed or interpreted, in lines for the user. */
+  /** Returns lines that tell the user how the rows read so far were changed or interpreted. */
   notes(): readonly string[];
-  /** Errors: SourceError. */
+  /** @throws SourceError */
   rows(): AsyncIterable<FieldRow>;
 }
 
-/** `none`: a quote in a quoted value is doubled. `backslash`: `\"`, `\\`, `\n`, `\r`, `\t` and `\xHH`, with or without quotes. */
+/**
+ * With `none`, a quote inside a quoted value is doubled. With `backslash`, any value may contain `\"`, `\\`, `\n`, `\r`, `\t` and
+ * `\xHH`.
+ */
 export type Escapes = 'none' | 'backslash';
 
 export interface TableOptions {
   readonly columns: NamedColumns;
-  /** The names of the columns, for a file that has none. */
+  /** The column names, for a file without a header. */
   readonly header?: readonly string[] | undefined;
-  /** The user has said which date the films get. */
+  /** Whether `--undated` was given. */
   readonly isUndated?: boolean;
-  /** Default: as the file shows. */
+  /** Default: detected from the file. */
   readonly escapes?: Escapes | undefined;
   readonly exactIds?: boolean | undefined;
 }
 
-/** Whether to reject a record whose only date is in a column or key that is not read. */
+/** Returns whether to reject a record whose only date is in a column or key that is not imported. */
 export const asksForDate = ({ isUndated }: Pick<TableOptions, 'isUndated'>): boolean => isUndated !== true;
 
 export const unknownDates = (what: 'column' | 'key', name: string): SourceError =>
@@ -41,7 +44,7 @@ export const unknownDates = (what: 'column' | 'key', name: string): SourceError 
       'or say which date all films get: --undated 2024-12-31',
   );
 
-/** Adds the place to what is refused. */
+/** Calls `read`, and adds the file name and line number to any SourceError. */
 export function within<T>(file: { readonly name: string }, line: number, read: () => T): T {
   try {
     return read();

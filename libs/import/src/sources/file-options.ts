@@ -1,4 +1,3 @@
-/** The options for a file of lists, and the source that it becomes. */
 import type { ListStore, TableScan } from '@app/list-store';
 import type { NamedColumns } from './columns.js';
 import type { Escapes } from './field-rows.js';
@@ -7,22 +6,22 @@ import type { ListTable, RecordOptions } from './film-record.js';
 
 export interface FileOptions
   extends Pick<ListOptions, 'order' | 'takesLatest' | 'genreOf'>, Pick<RecordOptions, 'dates' | 'decimal' | 'exactIds'> {
-  /** Wall time, ms since 1970. */
+  /** The current time, in ms since 1970. */
   readonly nowMs: number;
-  /** Default: favorites, if the file has no seconds and no stars. */
+  /** Default: favorites, provided that the file has no seconds or stars. */
   readonly table?: ListTable | undefined;
   readonly columns?: NamedColumns | undefined;
-  /** The names of the columns, for a file that has none. */
+  /** The column names, for a file without a header. */
   readonly header?: readonly string[] | undefined;
   /** For CSV files only. Default: detected from the file. */
   readonly escapes?: Escapes | undefined;
-  /** Stops the reading with an error. */
+  /** Aborts the reading with an error. */
   readonly signal?: AbortSignal | undefined;
-  /** Of a file that is neither UTF-8 nor marked, such as windows-1252. */
+  /** The encoding of a file that is not UTF-8 and has no byte order mark, such as windows-1252. */
   readonly encoding?: string | undefined;
-  /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
+  /** The time zone of dates that have none, such as Europe/Berlin. Default: UTC. */
   readonly timeZone?: string | undefined;
-  /** The date of films that have none, ms since 1970. Default: that of the file. */
+  /** The date for films that have none, in ms since 1970. Default: the file's modification time. */
   readonly undatedMs?: number | undefined;
 }
 
@@ -30,8 +29,8 @@ export interface FileSource extends Pick<ListStore, 'list'>, TableScan {
   readonly table: ListTable;
   readonly lists: number;
   readonly films: number;
-  /** How the file was understood, in lines for the user. */
+  /** Lines that tell the user how the file was interpreted. */
   readonly reading: readonly string[];
-  /** Frees its space on the disk. */
+  /** Frees the temporary disk space. */
   close(): void;
 }

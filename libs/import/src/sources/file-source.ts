@@ -1,8 +1,8 @@
 /**
- * Favorites, bookmarks or ratings in a file, as a source to copy lists from: CSV or JSON lines, one film of a user a row.
+ * Reads favorites, bookmarks or ratings from a CSV or JSON file that has one record per user and film.
  *
- * The whole file is read and checked before the first list is copied, so a file with an error changes nothing. The rows of a user can be
- * anywhere in it. They are sorted into groups on the disk, and a group is small enough to be put in order in memory.
+ * The whole file is validated before the first list is copied, so an invalid file changes nothing. A user's records can be
+ * anywhere in the file, so they are first partitioned on disk into groups that are small enough to sort in memory.
  */
 import { csvTable } from './csv-rows.js';
 import type { FileOptions, FileSource } from './file-options.js';
@@ -12,13 +12,13 @@ import { SortedLists } from './sorted-lists.js';
 import { sortRows } from './sort-rows.js';
 import { openText } from './text-file.js';
 
-/** So many bytes of the file a group. */
+/** The number of input bytes per group. */
 const GROUP_BYTES = 1 << 21;
 const GROUPS_MAX = 4_096;
-/** What gzip saves of such files. */
+/** The typical compression ratio for such files. */
 const GZIP_RATIO = 8;
 
-/** @throws SourceError with the line, the value and the cause, for each of the first errors */
+/** @throws SourceError that gives the line, the value and the cause for each of the first few errors */
 export async function fileSource(name: string, options: FileOptions): Promise<FileSource> {
   const file = await openText(name, options.encoding, options.signal);
   const naming = { ...options, columns: options.columns ?? {}, isUndated: options.undatedMs !== undefined };

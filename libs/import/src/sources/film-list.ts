@@ -1,4 +1,4 @@
-/** Makes the list of a user from its films, as the services would have stored it. */
+/** Builds a user's list from film records, in the format in which the services store it. */
 import { hash } from 'node:crypto';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply, TableScanRequest } from '@app/list-store';
@@ -9,19 +9,24 @@ import { quoted, SourceError } from './source-error.js';
 
 export interface ListOptions {
   readonly table: ListTable;
-  /** How to order films that have no position. Default: as they stand, refused if their dates are in another order. */
+  /**
+   * How to order films that have no position. By default they keep the source order, and are rejected if their dates contradict
+   * it.
+   */
   readonly order?: 'rows' | 'dates' | undefined;
-  /** Of a film that is there twice, take the later one. Default: refuse it if they differ. */
+  /** Whether to keep the later of two records for the same film. By default, conflicting records are rejected. */
   readonly takesLatest?: boolean | undefined;
-  /** The date of films that have none, ms since 1970. */
+  /** The date for films that have none, in ms since 1970. */
   readonly undatedMs: number;
-  /** The genre that is stored with a favorite, as a slug, so that lists can be filtered by it. */
+  /** Returns the genre slug that is stored with a favorite. */
   readonly genreOf?: ((film: string) => string | null) | undefined;
 }
 
 /**
- * Each film once, in the order of the list.
- * @param records of one user, as they stand   @param place names one of them, for messages   @throws SourceError
+ * Removes duplicates, and sorts the films into list order.
+ * @param records one user's records, in source order
+ * @param place describes a record's location, for messages
+ * @throws SourceError
  */
 export function filmsOf(
   records: readonly FilmRecord[],
@@ -48,7 +53,7 @@ export function itemsOf(films: readonly FilmRecord[], { table, genreOf, undatedM
   }));
 }
 
-/** The list, if all films have a date or the user has chosen one for those without. @throws SourceError; the parameters are those of `filmsOf` */
+/** Combines `filmsOf` and `itemsOf`. Also throws a SourceError if a film has no date and there is no `undatedMs`. */
 export function datedItemsOf(
   records: readonly FilmRecord[],
   given: Omit<ListOptions, 'undatedMs'> & { readonly undatedMs?: number | undefined },
@@ -75,7 +80,7 @@ function eachOnce(
     if (other === undefined) films.set(record.film, record);
     else if (takesLatest) {
       if ((record.atMs ?? Infinity) < (other.atMs ?? Infinity)) continue;
-      // It then stands where the later one does.
+      // Delete first, so that the film takes the position of the later record.
       films.delete(record.film);
       films.set(record.film, record);
     } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
@@ -110,7 +115,7 @@ function inOrder(
 export const orderWithoutEffect = (): SourceError =>
   new SourceError('--order has no effect, because the films have positions: remove the option, or the column of the positions');
 
-/** Changes with the items. */
+/** Returns a hash of the list's content. */
 export function versionOf(items: readonly Item[]): string {
   const content = items
     .map(
@@ -121,7 +126,7 @@ export function versionOf(items: readonly Item[]): string {
   return hash('sha1', content, 'base64url');
 }
 
-/** What a store would answer that has the whole list. */
+/** Returns the page that a store holding these items would return. */
 export function pageOf(items: readonly Item[], { limit, after }: Pick<ListRequest, 'limit' | 'after'>): ListReply {
   const from = after === undefined ? 0 : items.findIndex(({ position }) => position > after.position);
   const rest = from === -1 ? [] : items.slice(from);
@@ -133,7 +138,7 @@ export function pageOf(items: readonly Item[], { limit, after }: Pick<ListReques
   };
 }
 
-/** Users are spread evenly, and always in the same way. */
+/** Assigns users to groups evenly and deterministically. */
 export const groupOf = (user: string, groups: number): number => Math.floor(placeOf('copy', user) * groups);
 export const isInPart = (user: string, { part, parts }: Pick<TableScanRequest, 'part' | 'parts'>): boolean =>
   groupOf(user, parts) === part;

@@ -1,4 +1,4 @@
-/** Reads one film of a user's list from texts, and refuses what the services would not have written. */
+/** Parses the text fields of one record, and rejects values that the services would not accept. */
 import { FILM_TABLES, ID_PATTERN } from '@app/contracts';
 import { BOOKMARKS, type MarkKind, RATINGS } from '@app/services';
 import type { Field } from './columns.js';
@@ -12,13 +12,13 @@ export type ListTable = 'favorites' | 'bookmarks' | 'ratings';
 export interface FilmRecord {
   readonly user: string;
   readonly film: string;
-  /** Ms since 1970; null if it has no date. */
+  /** The date in ms since 1970, or null if the record has none. */
   readonly atMs: number | null;
-  /** Its place in the list, from any number on; null if there is none. */
+  /** The film's position in the list, or null if the record has none. Positions may start at any number. */
   readonly order: number | null;
-  /** The device of a favorite, the seconds of a bookmark, the stars of a rating. */
+  /** The device of a favorite, the seconds of a bookmark, or the stars of a rating. */
   readonly value: string | number | null;
-  /** Where it stands in the source. */
+  /** The record's line or entry number in the source. */
   readonly line: number;
 }
 
@@ -26,13 +26,16 @@ export type FieldTexts = Readonly<Partial<Record<Field, string>>>;
 
 export interface RecordOptions extends OrderOptions {
   readonly table: ListTable;
-  /** Of dates that do not say theirs. Default: UTC. */
+  /** The time zone of dates that have none. Default: UTC. */
   readonly timeZone?: TimeZone | undefined;
-  /** What 1,234 means. */
+  /** The decimal separator, which decides how 1,234 is read. */
   readonly decimal?: DecimalSign | undefined;
-  /** Takes ids as they are, even those that look like a number that a program has changed. */
+  /** Whether to accept ids that look like placeholders or reformatted numbers. */
   readonly exactIds?: boolean | undefined;
-  /** Wall time, ms since 1970. A function for what is read for hours, so that films added meanwhile are not in the future. */
+  /**
+   * The current time, in ms since 1970. A live source passes a function, so that films added during a long import are not in the
+   * future.
+   */
   readonly nowMs: number | (() => number);
 }
 
@@ -44,9 +47,9 @@ export const MARKS: Readonly<Record<ListTable, MarkKind<unknown> | null>> = {
 export const maxFilmsOf = (table: ListTable): number => FILM_TABLES.find(({ name }) => name === table)!.maxItemsPerRow;
 
 const DEVICE_MAX_LENGTH = 128;
-/** Clocks differ; stores take dates up to a minute ahead. */
+/** The stores accept dates up to one minute in the future, to allow for clock skew. */
 export const AHEAD_MAX_MS = 60_000;
-/** How databases and programs write that there is nothing. */
+/** Placeholders that databases and programs write for a missing value. */
 const NOTHING = /^(?:null|\(null\)|\\n|nan|n\/a|#n\/a|none|nil|undefined|-|0000-00-00(?: 00:00:00)?)$/i;
 
 export const isPlaceholder = (text: string): boolean => NOTHING.test(text);
@@ -66,10 +69,9 @@ const given = (text: string | undefined): string | undefined => {
   return content === '' || NOTHING.test(content) ? undefined : content;
 };
 
-/** Whether nothing is in it. */
 export const isEmpty = (texts: FieldTexts): boolean => Object.values(texts).every((text) => bare(text) === '');
 
-/** @throws SourceError with the value, and without the place */
+/** @throws SourceError that quotes the value; the caller adds the location */
 export function recordOf(texts: FieldTexts, line: number, options: RecordOptions): FilmRecord {
   return {
     user: idOf('user', texts.user, options),
@@ -140,7 +142,7 @@ function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string |
   const clock = what === 'seconds' ? CLOCK.exec(text) : null;
   const number =
     clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
-  // Players measure fractions of a second.
+  // Video players report fractions of a second.
   const value = what === 'seconds' ? Math.floor(number) : number;
   if (Number.isInteger(value) && value >= kind.min && value <= kind.max) return value;
   throw new SourceError(

@@ -1,6 +1,6 @@
 /**
- * Sorts lines into groups on the disk, so that a file of any size can be put in order with little memory. It is one file without a name: the
- * system frees its space however the process ends.
+ * Partitions lines into groups on disk, so that a file of any size can be sorted with little memory. The groups share one
+ * unlinked temporary file, so the operating system frees the space however the process ends.
  */
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +9,7 @@ import type { FilmRecord } from './film-record.js';
 import { SourceError } from './source-error.js';
 
 const BLOCK_CHARACTERS = 1 << 15;
-/** 64 MiB. A group is read into memory, and usually has 2 MiB. */
+/** Limits a group to 64 MiB, because it is read into memory. A typical group has 2 MiB. */
 const GROUP_MAX_BLOCKS = 2_048;
 
 interface Group {
@@ -34,7 +34,10 @@ export class GroupedScratch {
     return this.#groups.length;
   }
 
-  /** @param line without a line end   @throws SourceError when the disk or the group is full */
+  /**
+   * @param line must not contain a line break
+   * @throws SourceError if the disk or the group is full
+   */
   add(groupIndex: number, line: string): void {
     const group = this.#groups[groupIndex]!;
     if (group.blocks.length === GROUP_MAX_BLOCKS) {
@@ -47,7 +50,7 @@ export class GroupedScratch {
     if (group.characters >= BLOCK_CHARACTERS) this.#write(group);
   }
 
-  /** The lines of a group in the order in which they came. */
+  /** Returns a group's lines in the order in which they were added. */
   lines(groupIndex: number): string[] {
     const { blocks, lines } = this.#groups[groupIndex]!;
     const written = blocks.flatMap(({ at, bytes }) => {
@@ -78,7 +81,7 @@ export class GroupedScratch {
   }
 }
 
-/** Ids have no tabs, and JSON has no line ends. */
+/** The encoding is unambiguous because ids and JSON strings contain no tabs or line breaks. */
 export const encodeRecord = ({ user, film, atMs, order, value, line }: FilmRecord): string =>
   `${user}\t${film}\t${atMs ?? ''}\t${order ?? ''}\t${line}\t${value === null ? '' : JSON.stringify(value)}`;
 

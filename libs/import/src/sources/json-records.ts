@@ -7,7 +7,7 @@ import { RECORD_MAX_BYTES, RECORD_MAX_DEPTH, RECORD_MAX_VALUES, tooDeep, tooLarg
 import { quoted, SourceError } from './source-error.js';
 import { chunksOf, lineEndsIn, type TextFile, textOf } from './text-file.js';
 
-/** A number as it was written. A double would change the ids 1.10 and 12345678901234567890. */
+/** Preserves the digits of a number. Converting to a double would change ids such as 1.10 and 12345678901234567890. */
 export class JsonNumber {
   constructor(readonly source: string) {}
 
@@ -16,7 +16,7 @@ export class JsonNumber {
   }
 }
 
-/** The value of a key is a JsonNumber unless `String` gives back its digits. */
+/** Numbers that would not survive conversion to a double and back are JsonNumbers. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 export interface JsonRecord {
@@ -25,13 +25,13 @@ export interface JsonRecord {
   readonly line: number;
 }
 
-/** @throws SourceError with the line, after the records before it */
+/** @throws SourceError with the line number, after yielding the preceding records */
 export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): AsyncGenerator<JsonRecord> {
   const gap = /[ \t\r\n,]*/y;
   let [line, rest, isInArray] = [1, '', false];
   for await (const { chunk, isLast } of chunksOf(file)) {
     const text = rest + chunk;
-    /** The end of the last record or bracket, which is in `line`. */
+    /** The offset after the last record or bracket. `line` is the line number at this offset. */
     let done = 0;
     for (;;) {
       gap.lastIndex = done;
@@ -54,10 +54,13 @@ export async function* jsonRecords(file: Pick<TextFile, 'name' | 'stream'>): Asy
   if (isInArray) throw new SourceError(`${file.name} is truncated: its JSON array is not closed`);
 }
 
-/** @throws SourceError unless the text is one object within the limits */
+/** @throws SourceError unless the text is a single object within the record limits */
 export const objectIn = (text: string): JsonObject => parsed(text, extentOf(text, 0, true)!.keyCount);
 
-/** Null if more text is needed. It checks only enough syntax to notice that an object lacks its end. */
+/**
+ * Finds the end of an object, or returns null if more text is needed. It checks only enough syntax to detect an unterminated
+ * object.
+ */
 function extentOf(text: string, start: number, isLast: boolean): { readonly end: number; readonly keyCount: number } | null {
   const malformed = (): SourceError => notAnObject(text.slice(start, start + 100).split(/[\r\n]/)[0]!);
   if (text[start] !== '{') throw malformed();
@@ -86,7 +89,7 @@ function extentOf(text: string, start: number, isLast: boolean): { readonly end:
   return null;
 }
 
-/** A reviver is slow, so it is used only for objects with such a number. */
+/** Detects numbers that may lose digits. A reviver is slow, so it is used only for objects that contain one. */
 const INEXACT_NUMBER = /"\s*:\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
 const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
   typeof value === 'number' && String(value) !== context!.source ? new JsonNumber(context!.source) : value;

@@ -26,7 +26,7 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   };
 }
 
-/** Describes a key that the user has named and no object so far has had; null if there is none. */
+/** Describes a key from `--column` that no object has had so far, or returns null if there is none. */
 export function missingKey(named: NamedColumns, readers: readonly ObjectShapes[]): string | null {
   const missing = Object.entries(named).find(([, name]) => !readers.some(({ matched }) => matched.has(name)));
   return missing === undefined ? null : `the key ${quoted(missing[1])} of --column ${missing[0]}`;
@@ -35,9 +35,9 @@ export function missingKey(named: NamedColumns, readers: readonly ObjectShapes[]
 const SHAPES_CACHED = 1_000;
 const CACHED_SHAPE_MAX_LENGTH = 10_000;
 
-/** Reads the fields of objects, most of which have the same keys. */
+/** Reads the fields of objects, and caches the field mapping for each set of keys. */
 export class ObjectShapes {
-  /** The names in `named` that an object has had. */
+  /** The names in `named` that have occurred in at least one object. */
   readonly matched = new Set<string>();
   readonly #known = new Map<string, Columns>();
   /** The column names that may be paths to nested keys. */
@@ -51,7 +51,7 @@ export class ObjectShapes {
     this.#paths = Object.values(named).filter((name) => name.includes('.'));
   }
 
-  /** @throws SourceError if it has no user or film, or if its keys are unclear */
+  /** @throws SourceError if the object has no user or film, or if its keys are ambiguous */
   textsOf(given: JsonObject): FieldTexts {
     const object: JsonObject = isExported(given)
       ? { user: given['row'], film: given['item'], date: given['writtenAt'], ...(given['value'] as JsonObject | null) }
@@ -75,7 +75,7 @@ export class ObjectShapes {
     const shape = JSON.stringify(keys);
     const known = this.#known.get(shape);
     if (known !== undefined) return known;
-    // An object may lack what others have.
+    // Require only these two fields, because the others may be missing from individual objects.
     const columns = columnsOf(keys, this.named, ['user', 'film']);
     if (columns === null)
       throw new SourceError(
@@ -88,7 +88,7 @@ export class ObjectShapes {
   }
 }
 
-/** Whether it is an item of a table that was exported from a backup of ours. */
+/** Returns whether the object has the format that `triptych export` writes. */
 const isExported = (object: JsonObject): boolean => ['row', 'item', 'writtenAt', 'value'].every((key) => key in object);
 
 const isNested = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
@@ -120,7 +120,7 @@ const ignoredDate = (key: string, named: string): SourceError =>
 /** The wrappers in which MongoDB exports a single value. */
 const WRAPPER = /^\$(?:date|oid|uuid|number(?:Int|Long|Double|Decimal))$/;
 
-/** Our API has {"addedFrom": {"device": ...}}. */
+/** Unwraps nested values, such as {"addedFrom": {"device": ...}} from Triptych's own API. */
 function textIn(value: unknown, key: string, field: Field): string {
   if (typeof value === 'string') return value;
   if (value === null || value === undefined) return '';

@@ -1,10 +1,11 @@
 /**
- * Lists that devices go on using, where lists have no versions: in Redis, or in a table of one's own in Cassandra. Each round finds all users,
- * and reads their lists to see which have changed. A list is gone with its last film; those that were seen once are remembered here as empty,
- * so that the other store loses its last film too.
+ * Reads a source that devices are still using and whose lists have no versions: Redis, or an existing Cassandra table. Each round
+ * enumerates all users and reads their lists to detect changes. A list disappears with its last film, so a user who was seen
+ * earlier is reported with an empty list, which removes that film from the target too.
  *
- * A server that has lost its data looks as if all users had removed all their films. So a round fails if more than half of the lists are gone.
- * That can also happen during a round: a missing list counts as empty only if, afterwards, at least half of some others are still there.
+ * A server that has lost its data looks as if every user had removed every film. A round therefore fails if more than half of the
+ * lists are gone. Data can also be lost during a round, so a missing list counts as empty only if at least half of a sample of
+ * lists still exists.
  */
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply, ListStore, TableScan, TableScanReply, TableScanRequest } from '@app/list-store';
@@ -16,17 +17,20 @@ import { SourceError } from './source-error.js';
 
 export interface LiveLists {
   readonly table: ListTable;
-  /** For messages, after "in". */
+  /** Names the source in messages, after the word "in". */
   readonly place: string;
-  /** How the lists are understood, in lines for the user. */
+  /** Lines that tell the user how the source is interpreted. */
   readonly reading: readonly string[];
-  /** All users who have a list, in pages, some of them perhaps twice. */
+  /** Yields pages of the users who have a list. A user may appear more than once. */
   users(): AsyncIterable<readonly string[]>;
-  /** The lists of users, empty where there is none. @throws SourceError for lists that cannot be read */
+  /**
+   * Returns each user's list, which is empty if it does not exist.
+   * @throws SourceError if a list is invalid
+   */
   read(users: readonly string[]): Promise<readonly (readonly Item[])[]>;
-  /** The error to report for an option if no later list uses it; null once every option has been used. */
+  /** Returns the error to report if an option remains unused, or null once every option has been used. */
   unusedOption?(): SourceError | null;
-  /** Whether a user has a list, readable or not. */
+  /** Returns whether the user has a list, even an invalid one. */
   has(user: string): Promise<boolean>;
   close(): void;
 }
@@ -37,7 +41,7 @@ export interface LiveSource extends Pick<ListStore, 'list'>, TableScan {
 }
 
 const PAGE_LISTS = 200;
-/** So many lists show whether most are still there. */
+/** The number of lists that are sampled to detect data loss. */
 const SAMPLE = 20;
 
 /**
@@ -60,16 +64,16 @@ export async function liveSource(lists: LiveLists): Promise<LiveSource> {
 interface Round {
   readonly parts: number;
   readonly started: Set<number>;
-  /** All users seen so far, by part, sorted. */
+  /** All users seen so far, grouped by part and sorted. */
   readonly users: Promise<readonly (readonly string[])[]>;
 }
 
 class ReadInRounds implements LiveSource {
   /** All users seen so far. */
   readonly #seen = new Set<string>();
-  /** The most lists that were there at the same time. */
+  /** The highest number of lists that have existed at the same time. */
   #most: number;
-  /** Some of the users who had a list when the round began. */
+  /** A sample of the users who had a list when the round began. */
   #sample: readonly string[] = [];
   #round: Round | null = null;
 
@@ -108,7 +112,7 @@ class ReadInRounds implements LiveSource {
     };
   }
 
-  /** Looked up once for all parts of a round. If that fails, so does the whole round. */
+  /** Enumerates the users once per round, for all parts. If that fails, the whole round fails. */
   #usersBy(part: number, parts: number, isStart: boolean): Round['users'] {
     if (this.#round?.parts !== parts || (isStart && this.#round.started.has(part)))
       this.#round = { parts, started: new Set(), users: this.#findUsers(parts) };

@@ -9,7 +9,10 @@ const GROUPED = /^[+-]?\d{1,3}(?:([.,])\d{3})(?:\1\d{3})*(?:(?!\1)[.,]\d+)?$/;
 /** Spaces and apostrophes between groups of digits. */
 const LOOSE_GROUPS = /(?<=\d)[\s'’](?=\d{3}(?!\d))/g;
 
-/** Null: no number. 'ambiguous': "1.234" is 1234 in German and 1.234 in English, so `decimal` has to be known. */
+/**
+ * Returns null if the text is not a number. Returns 'ambiguous' if it needs `decimal`: "1.234" is 1234 in German, but not in
+ * English.
+ */
 export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguous' | null {
   if (text.length > NUMBER_MAX_LENGTH) return null;
   if (PLAIN.test(text)) return Number(text);

@@ -1,18 +1,16 @@
-/**
- * The limits of one record of a source. They bound the memory and the time that any input can take. docs/MIGRATION.md lists them.
- */
+/** Limits on a single record, which bound the memory and time that any input can consume. docs/operate/import.md lists them. */
 import { SourceError } from './source-error.js';
 
 /** The maximum size of a CSV row, a JSON object or a Redis entry. */
 export const RECORD_MAX_BYTES: number = 2 ** 20;
-/** Values of a row, or keys of an object: as many as a spreadsheet has columns. */
+/** Maximum number of values in a row, or keys in an object. It equals a spreadsheet's column limit. */
 export const RECORD_MAX_VALUES = 16_384;
-/** Objects and arrays inside each other, including the record itself. */
+/** Maximum nesting depth of objects and arrays, counting the record itself. */
 export const RECORD_MAX_DEPTH = 32;
-/** Entries of one list in Redis or Cassandra, including duplicates. More than a list can have. */
+/** Maximum number of entries in one Redis or Cassandra list, including duplicates. It exceeds the store's limit for a list. */
 export const LIST_MAX_ENTRIES = 20_000;
 
-/** @param hint continues the sentence */
+/** @param hint is appended to the message */
 export const tooLarge = (hint = ''): SourceError => new SourceError(`the record is larger than 1 MiB${hint}`);
 export const tooManyValues = (): SourceError => new SourceError(`the record has more than ${RECORD_MAX_VALUES} values`);
 export const tooDeep = (): SourceError => new SourceError(`the record is nested more than ${RECORD_MAX_DEPTH} levels deep`);

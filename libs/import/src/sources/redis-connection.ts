@@ -1,4 +1,4 @@
-/** Connects to Redis by a URL. Neither the URL nor the password in it gets into messages. */
+/** Connects to the Redis server at a URL. Messages never show the URL or its password. */
 import { isIP } from 'node:net';
 import type { Redis } from 'ioredis';
 import { SourceError } from './source-error.js';
@@ -21,7 +21,7 @@ const COMMAND_TIMEOUT_MS = 30_000;
 export async function connectRedis(text: string, print?: (line: string) => void): Promise<Redis> {
   const options = optionsOf(text);
   const server = `Redis at ${options.host}:${options.port}`;
-  // Loaded only here: nobody else needs it.
+  // Loaded on demand, because only imports from Redis need it.
   const { Redis } = await import('ioredis');
   let isConnected = false;
   const redis = new Redis({

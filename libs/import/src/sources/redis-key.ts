@@ -7,7 +7,7 @@ export class KeyPattern {
   readonly #before: string;
   readonly #after: string;
 
-  /** @throws SourceError without the place of the user */
+  /** @throws SourceError unless the pattern contains `{user}` exactly once */
   constructor(pattern: string) {
     const [before, after, ...more] = pattern.split(USER);
     if (before === undefined || after === undefined || more.length > 0)
@@ -15,7 +15,7 @@ export class KeyPattern {
     [this.#before, this.#after] = [before, after];
   }
 
-  /** For SCAN. */
+  /** The pattern in the syntax of SCAN's MATCH option. */
   get glob(): string {
     const literal = (text: string): string => text.replaceAll(/[*?[\]\\^]/g, String.raw`\$&`);
     return `${literal(this.#before)}*${literal(this.#after)}`;

@@ -1,4 +1,4 @@
-/** Makes a list from what Redis has under a key, whichever type of Redis it is. */
+/** Converts the value of a Redis key (a list, set, sorted set or hash) into a list of items. */
 import type { Item } from '@app/contracts';
 import { datedItemsOf, type ListOptions } from './film-list.js';
 import { type FieldTexts, recordOf, type RecordOptions } from './film-record.js';
@@ -13,11 +13,14 @@ import { rejectUnclearTable } from './table-choice.js';
 export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order'>, RecordOptions {
   /** True if the user has not chosen the table. Entries with seconds or stars are then rejected. */
   readonly isTableAssumed?: boolean | undefined;
-  /** The names of fields in values that are JSON. */
+  /** The names of the fields in JSON entries. */
   readonly columns?: NamedColumns | undefined;
-  /** What the scores of a sorted set mean besides the order. Default: a date if at least 1e8, otherwise seconds or stars. */
+  /**
+   * With `order`, scores only order a sorted set. By default, a score of at least 1e8 is a date, and a lower one is seconds or
+   * stars.
+   */
   readonly scores?: 'order' | undefined;
-  /** The date of films that have none, ms since 1970. Without it such lists are refused. */
+  /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
   readonly undatedMs?: number | undefined;
 }
 
@@ -36,14 +39,15 @@ export class RedisLists {
     this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM });
   }
 
-  /** Describes a key of `columns` that no entry so far has had; null if there is none. */
+  /** Describes a key from `--column` that no entry has had so far, or is null if there is none. */
   get missingKey(): string | null {
     return missingKey(this.options.columns ?? {}, [this.#members, this.#values]);
   }
 
   /**
-   * @param content the members of a list or a set; members and scores of a sorted set, or fields and values of a hash, in turn
-   * @throws SourceError without the key
+   * @param content the members of a list or set, alternating members and scores of a sorted set, or alternating fields and values
+   *   of a hash
+   * @throws SourceError; the caller adds the key
    */
   itemsOf(user: string, type: RedisType, content: readonly string[]): Item[] {
     const entryCount = type === 'list' || type === 'set' ? content.length : content.length / 2;
@@ -52,10 +56,10 @@ export class RedisLists {
     const entries = this.#texts(user, type, content);
     if (this.options.isTableAssumed === true) for (const texts of entries) rejectUnclearTable('an entry', texts);
     const records = entries.map((texts, at) => recordOf(texts, at + 1, this.options));
-    // ioredis puts U+FFFD in the place of bytes that it cannot decode.
+    // ioredis replaces bytes that it cannot decode with U+FFFD.
     const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
     if (damaged !== undefined) throw new SourceError(`the device ${quoted(String(damaged.value))} is not UTF-8`);
-    // Redis keeps no order of sets and hashes, so it must not decide that of films with the same date.
+    // Redis returns sets and hashes in arbitrary order, so sort by film to order equal dates deterministically.
     const isUnordered = type === 'set' || type === 'hash';
     if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
     return datedItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, ({ line }) => `entry ${line}`);
@@ -79,7 +83,7 @@ export class RedisLists {
     return member.startsWith('{') ? this.#members.textsOf({ [USER]: user, ...objectIn(member) }) : { user, film: member };
   }
 
-  /** Newest first is often kept as a negative date. */
+  /** Ignores the sign, because applications often negate dates to sort the newest first. */
   #scoreTexts(score: string): FieldTexts {
     const size = Math.abs(Number(score));
     if (this.options.scores === 'order') return {};

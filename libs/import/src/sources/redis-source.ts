@@ -1,6 +1,6 @@
 /**
- * Lists in Redis as a source to copy from. It only reads, and never with commands that stop the server for others, such as KEYS. Redis forgets
- * a list with its last film.
+ * Reads lists from Redis. It never writes, and avoids commands that block the server, such as KEYS. Redis deletes a key with its
+ * last film.
  */
 import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Redis } from 'ioredis';
@@ -16,21 +16,21 @@ import { quoted, SourceError } from './source-error.js';
 import { TimeZone } from './time-zone.js';
 
 export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
-  /** With `{user}` in the place of the user, such as `favorites:{user}`. */
+  /** The keys to read, with `{user}` in place of the user id, such as `favorites:{user}`. */
   readonly keyPattern: string;
-  /** Passes over keys whose user cannot be an id: they are no lists. Default: refuse them. */
+  /** Whether to skip keys whose user part is not a valid id. By default, such a key is an error. */
   readonly skipOtherKeys?: boolean | undefined;
   /** Receives notices about skipped keys, and about a database that can no longer be selected. */
   readonly print?: ((line: string) => void) | undefined;
-  /** Of dates that do not say theirs, such as Europe/Berlin. Default: UTC. */
+  /** The time zone of dates that have none, such as Europe/Berlin. Default: UTC. */
   readonly timeZone?: string | undefined;
 }
 
 const SCAN_COUNT = 1_000;
 
 /**
- * @param url redis://user:password@host:port/database, or rediss:// for TLS. No message shows it
- * @throws SourceError if the server cannot be used, or if there are no lists or their first ones cannot be read
+ * @param url redis://user:password@host:port/database, or rediss:// for TLS; never shown in messages
+ * @throws SourceError if the server cannot be used, it has no lists, or the first lists are invalid
  */
 export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
   const lists = new RedisLists({
@@ -49,7 +49,7 @@ export async function redisSource(url: string, options: RedisOptions): Promise<L
 
 class KeptInRedis implements LiveLists {
   readonly reading: readonly string[] = [];
-  /** As reported last. */
+  /** The number of skipped keys that was last reported. */
   #skippedCount = 0;
 
   constructor(
@@ -151,7 +151,7 @@ const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
 };
 const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? COMMANDS[type as RedisType](key) : ['type', key]);
 
-/** ioredis makes an object of a hash. */
+/** Flattens the object that ioredis returns for a hash into alternating fields and values. */
 const inTurn = (reply: unknown): string[] =>
   Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat();
 

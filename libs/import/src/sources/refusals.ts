@@ -1,14 +1,17 @@
-/** Collects what is refused in a source, so that the user can correct several places at once. */
+/** Collects the errors in a source, so that the user can fix several at once. */
 import { SourceError } from './source-error.js';
 
-/** After so many the rest is not read. */
+/** Validation stops after this many errors. */
 const SHOWN = 5;
 
 export class Refusals {
   readonly #messages: string[] = [];
   #all: SourceError | null = null;
 
-  /** @returns undefined if `read` is rejected   @throws SourceError with all messages, once there are enough */
+  /**
+   * Calls `read`. If it throws a SourceError, records the error and returns undefined.
+   * @throws SourceError with all messages, once the limit is reached
+   */
   collect<T>(read: () => T): T | undefined {
     try {
       return read();
@@ -21,7 +24,7 @@ export class Refusals {
     }
   }
 
-  /** @throws SourceError if there are any */
+  /** @throws SourceError with all messages, if any have been recorded */
   raise(): void {
     if (this.#messages.length > 0) throw new SourceError(this.#messages.join('\n'));
   }

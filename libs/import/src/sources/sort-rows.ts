@@ -1,4 +1,4 @@
-/** Reads all rows of a file, checks them, and sorts them into groups of users. */
+/** Reads and validates every row of a file, and partitions the rows into groups by user. */
 import { dependsOnOrder, isDotted, ordersOf } from './date-order.js';
 import { DAY_ORDERS, type DayOrder } from './date-text.js';
 import { type FieldRow, type FieldRows, within } from './field-rows.js';
@@ -13,7 +13,7 @@ import { TimeZone } from './time-zone.js';
 
 export interface SortedRows {
   readonly table: ListTable;
-  /** How the rows were understood, in lines for the user. */
+  /** Lines that tell the user how the rows were interpreted. */
   readonly reading: readonly string[];
 }
 
@@ -25,7 +25,7 @@ const MEANINGS: Readonly<Record<DayOrder, string>> = {
 
 type Named = { readonly name: string };
 
-/** @throws SourceError for the first errors together */
+/** @throws SourceError that lists the first few errors */
 export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<SortedRows> {
   const refusals = new Refusals();
   const sorter = new RowSorter(file, rows, options);
@@ -38,7 +38,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
       }
     }
   } catch (error) {
-    // What cannot be read ends the reading, and is shown with what was refused before.
+    // A syntax error ends the reading, and is reported together with the earlier errors.
     refusals.collect(() => {
       throw error;
     });
@@ -50,7 +50,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
 class RowSorter implements SortedRows {
   #terms: RecordOptions;
   #hasDates = false;
-  /** What dates with three numbers mean, for the user. */
+  /** Tells the user how ambiguous dates are read. */
   #meaning: string | undefined;
 
   constructor(
@@ -80,12 +80,12 @@ class RowSorter implements SortedRows {
     ];
   }
 
-  /** @throws SourceError with the place */
+  /** @throws SourceError with the file name and line number */
   recordOf({ texts, line }: FieldRow): FilmRecord {
     return within(this.file, line, () => recordOf(texts, line, this.#terms));
   }
 
-  /** At the first date with three numbers, reads the dates of the file until they allow only one order. */
+  /** At the first ambiguous date, scans the file's dates until only one order remains possible. */
   async learnDates({ texts }: FieldRow): Promise<void> {
     if (this.options.table === undefined) rejectUnclearTable(this.file.name, texts);
     const { date } = texts;
@@ -99,7 +99,7 @@ class RowSorter implements SortedRows {
       const left = dependsOnOrder(text)
         ? ordersOf(text, this.options.nowMs).filter((order) => possibleOrders.includes(order))
         : [];
-      // A date that fits no order is rejected when its turn comes.
+      // A date that fits no order is rejected later, when its own row is parsed.
       if (left.length > 0) possibleOrders = left;
       if (left.length !== 1) continue;
       this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;

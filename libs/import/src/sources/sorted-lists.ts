@@ -1,4 +1,4 @@
-/** The lists of a file, after its rows were sorted into groups. */
+/** Serves the lists of a file from its groups on disk. */
 import { setImmediate } from 'node:timers/promises';
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply, TableScanReply, TableScanRequest } from '@app/list-store';
@@ -11,14 +11,14 @@ import { decodeRecord, type GroupedScratch } from './grouped-scratch.js';
 import { Refusals } from './refusals.js';
 import { SourceError } from './source-error.js';
 
-/** As many as workers may copy from at the same time. */
+/** One group for each worker, at the default number of workers. */
 const GROUPS_CACHED = 8;
 
 export class SortedLists implements FileSource {
   readonly table: ListTable;
   lists = 0;
   films = 0;
-  /** Those used last, at the end. */
+  /** An LRU cache, with the most recently used group last. */
   readonly #groups = new Map<number, ReadonlyMap<string, readonly Item[]>>();
 
   constructor(
@@ -31,14 +31,14 @@ export class SortedLists implements FileSource {
   }
 
   /**
-   * Checks and counts all lists. Call it once.
-   * @throws SourceError for the first errors together, or the reason of the signal
+   * Validates and counts all lists. Call it once.
+   * @throws SourceError that lists the first few errors, or the abort reason of the signal
    */
   async checked(signal?: AbortSignal): Promise<this> {
     const refusals = new Refusals();
     let [undated, unplaced] = [0, 0];
     for (let group = 0; group < this.scratch.groupCount; group++) {
-      // This takes minutes for a large file, and signals are handled only between turns of the event loop.
+      // Yield to the event loop so that signals are handled. A large file takes minutes.
       await setImmediate();
       signal?.throwIfAborted();
       for (const records of this.#recordsIn(group).values()) {
@@ -66,7 +66,7 @@ export class SortedLists implements FileSource {
     });
   }
 
-  /** A page for each group that the part has users in. */
+  /** Returns one page for each group that overlaps the part. */
   scan(request: TableScanRequest): Observable<TableScanReply> {
     return defer(() => {
       const { table, part, parts, after } = request;

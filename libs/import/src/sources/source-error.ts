@@ -1,9 +1,9 @@
 import { CommandError } from '@app/terminal';
 
-/** Lists cannot be read as they are. The message names the place, the value and the cause, and says what would help. */
+/** The source cannot be imported. The message gives the location, the value, the cause and the remedy. */
 export class SourceError extends CommandError {
   override readonly name = 'SourceError';
 }
 
-/** A text of the user's for a message: on one line, and short. */
+/** Quotes user input for a message, on one line and truncated to 80 characters. */
 export const quoted = (text: string): string => JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}...` : text);

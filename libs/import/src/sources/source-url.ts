@@ -5,17 +5,17 @@ import { withHome } from './home-path.js';
 import { quoted, SourceError } from './source-error.js';
 
 export interface SourceUrl {
-  /** In lower case, without the colon. */
+  /** Lowercase, without the colon. */
   readonly scheme: string;
-  /** An IPv6 address has no brackets. */
+  /** An IPv6 address is given without brackets. */
   readonly host: string;
   readonly port: number | undefined;
-  /** Decoded; '' if the URL has none. */
+  /** Percent-decoded, or '' if the URL has none. */
   readonly user: string;
   readonly password: string;
-  /** The decoded segments. */
+  /** The percent-decoded path segments. */
   readonly path: readonly string[];
-  /** No value is empty. */
+  /** Values are never empty. */
   readonly parameters: ReadonlyMap<string, string>;
 }
 
@@ -40,7 +40,7 @@ const TLS_PARAMETERS = ['servername', 'ca', 'cert', 'key'];
 export const malformedUrl = ({ expected }: UrlForm): SourceError =>
   new SourceError(`${expected}. In a password, write / as %2F, ? as %3F, # as %23, @ as %40, & as %26, + as %2B and % as %25`);
 
-/** @throws SourceError if it is malformed, or has a parameter that is unknown, repeated or empty */
+/** @throws SourceError if the URL is malformed, or has an unknown, repeated or empty parameter */
 export function readUrl(text: string, form: UrlForm): SourceUrl {
   const url = URL.parse(text);
   // A / ? or # in a password would end the host, and messages would then show a part of the password.
@@ -76,7 +76,10 @@ export function readUrl(text: string, form: UrlForm): SourceUrl {
   }
 }
 
-/** Reads the files that the URL names. Undefined without TLS. @throws SourceError */
+/**
+ * Reads the certificate files that the URL names. Returns undefined if TLS is off.
+ * @throws SourceError
+ */
 export function tlsOf({ parameters }: SourceUrl, isEncrypted: boolean, form: UrlForm): UrlTls | undefined {
   if (!isEncrypted) {
     const unused = TLS_PARAMETERS.find((name) => parameters.has(name));

@@ -10,8 +10,9 @@ const FIELDS_OF: Readonly<Record<ListTable, readonly Field[]>> = {
 };
 
 /**
- * The table that the options name or imply; undefined if they leave it open.
- * @param hasOrder whether `--order` is given   @throws SourceError for an option of another table
+ * Returns the table that the options name or imply, or undefined if they do not determine it.
+ * @param hasOrder whether `--order` is given
+ * @throws SourceError if an option does not apply to the table
  */
 export function chosenTable(given: ListTable | undefined, columns: NamedColumns, hasOrder: boolean): ListTable | undefined {
   const table = given ?? (columns.seconds === undefined ? (columns.stars === undefined ? undefined : 'ratings') : 'bookmarks');

@@ -1,8 +1,9 @@
 /**
- * Opens a file of text, whatever it was saved as: gzipped or not, UTF-8, UTF-16 or a code page. It can be read several times.
+ * Opens a text file for repeated reading. The file may be gzipped, and encoded in UTF-8, UTF-16 or a legacy code page.
  *
- * What has no mark and is not UTF-16 is passed on as it is. Its separators and ids are ASCII, and for the few texts that are not, `textOf`
- * tells whether they are UTF-8. So a file of another code page is only refused if it matters.
+ * A file that is not UTF-16 and has no declared encoding is passed through unchanged. Separators and ids are ASCII, and `textOf`
+ * checks that the few other values are UTF-8. A file in another code page is therefore rejected only if an imported value is
+ * affected.
  */
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
@@ -12,17 +13,17 @@ import { quoted, SourceError } from './source-error.js';
 
 export interface TextFile {
   readonly name: string;
-  /** On the disk. */
+  /** The size on disk. */
   readonly sizeBytes: number;
   readonly isGzipped: boolean;
   /** The first non-blank character, or '' for an empty file. */
   readonly firstCharacter: string;
   readonly modifiedMs: number;
-  /** From the beginning, without a byte-order mark. In UTF-8, or in an unknown code page with ASCII in it. */
+  /** Streams the content from the start, without a byte order mark. It is UTF-8, or an unknown ASCII-compatible code page. */
   stream(): Readable;
 }
 
-/** Other files that end up here, by how they begin. */
+/** The magic numbers of other formats that users may try to import. */
 const FOREIGN: readonly (readonly [start: string, help: string])[] = [
   ['504b0304', 'is a spreadsheet or a zip archive: save it as CSV, or unpack it'],
   ['d0cf11e0', 'is a spreadsheet: save it as CSV'],
@@ -34,7 +35,11 @@ const FOREIGN: readonly (readonly [start: string, help: string])[] = [
 ];
 const SAMPLE_BYTES = 4_096;
 
-/** @param encoding as in the Encoding Standard   @param signal makes all streams of the file fail   @throws SourceError */
+/**
+ * @param encoding a label from the WHATWG Encoding Standard
+ * @param signal aborts every stream of the file
+ * @throws SourceError
+ */
 export async function openText(file: string, encoding?: string, signal?: AbortSignal): Promise<TextFile> {
   const { start, stats } = await startOf(file).catch((error: unknown) => {
     throw new SourceError(`${file} cannot be read: ${(error as Error).message}`);
@@ -85,7 +90,10 @@ async function firstChunk(stream: Readable, file: string): Promise<Buffer> {
   }
 }
 
-/** The bytes of `stream` as Latin-1. The last chunk is empty. @throws SourceError */
+/**
+ * Yields the file's bytes as Latin-1 strings. The last chunk is empty.
+ * @throws SourceError
+ */
 export async function* chunksOf(
   file: Pick<TextFile, 'name' | 'stream'>,
 ): AsyncGenerator<{ readonly chunk: string; readonly isLast: boolean }> {
@@ -113,7 +121,7 @@ const MARKS: readonly (readonly [bytes: string, encoding: string])[] = [
   ['feff', 'utf-16be'],
 ];
 
-/** `name` is null for UTF-8, and for what may be UTF-8. */
+/** `name` is null if the file is UTF-8, or is assumed to be. */
 function encodingOf(file: string, sample: Buffer, asked: string | undefined): { name: string | null; markBytes: number } {
   const label = asked === undefined ? undefined : labelOf(asked);
   if (label === null) {
@@ -128,7 +136,7 @@ function encodingOf(file: string, sample: Buffer, asked: string | undefined): { 
   }
   const known = marked ?? label;
   if (known !== undefined) return { name: known === 'utf-8' ? null : known, markBytes: mark.length / 2 };
-  // Mostly ASCII, so every other byte of UTF-16 is 0.
+  // The text is mostly ASCII, so in UTF-16 every other byte is 0.
   const zeros = (first: number): number => sample.filter((byte, at) => byte === 0 && at % 2 === first).length;
   if (zeros(1) > sample.length / 4) return { name: 'utf-16le', markBytes: 0 };
   if (zeros(0) > sample.length / 4) return { name: 'utf-16be', markBytes: 0 };
@@ -144,7 +152,7 @@ function labelOf(name: string): string | null {
 }
 
 function through(source: Readable, transform: Transform): Readable {
-  // Errors come out of the transform.
+  // Errors surface on the returned stream.
   return pipeline(source, transform, () => {}) as unknown as Readable;
 }
 
@@ -174,7 +182,10 @@ function decoding(name: string, markBytes: number, file: string): Transform {
 const utf8 = new TextDecoder('utf-8', { fatal: true });
 const windows1252 = new TextDecoder('windows-1252');
 
-/** The text of bytes from `stream`, which are given as Latin-1. @throws SourceError if they are not UTF-8 */
+/**
+ * Decodes UTF-8 bytes that are given as a Latin-1 string.
+ * @throws SourceError if they are not valid UTF-8
+ */
 export function textOf(bytes: string): string {
   if (!/[^\0-\x7f]/.test(bytes)) return bytes;
   try {
@@ -187,7 +198,7 @@ export function textOf(bytes: string): string {
   }
 }
 
-/** The name of a column. If it is not UTF-8, a wrong code page only means that it is not recognized. */
+/** Decodes a column name, falling back to windows-1252. A wrong guess only means that the column is not recognized. */
 export function nameOf(bytes: string): string {
   try {
     return textOf(bytes);

@@ -1,19 +1,22 @@
-/** Finds the moment at which clocks of a time zone showed a time. */
+/** Converts local times in a named time zone to UTC. */
 import { quoted, SourceError } from './source-error.js';
 
 const HOUR_MS = 3_600_000;
 
 export class TimeZone {
   readonly #format: Intl.DateTimeFormat;
-  /** By hour: formatting is slow, and dates are close together. */
+  /** Caches offsets per quarter of an hour, because formatting is slow and dates tend to be close together. */
   readonly #offsets = new Map<number, number>();
 
-  /** @param name such as Europe/Berlin   @throws SourceError for an unknown one */
+  /** @throws SourceError unless `name` is a known time zone, such as Europe/Berlin */
   constructor(name: string) {
     this.#format = formatIn(name);
   }
 
-  /** @param localMs what the clock showed, as if it were UTC   @returns ms since 1970; of an hour that came twice, the first */
+  /**
+   * Returns the time in ms since 1970. For a local time that occurs twice, returns the first occurrence.
+   * @param localMs the local time, read as if it were UTC
+   */
   momentOf(localMs: number): number {
     const early = localMs - this.#offsetAt(localMs - 24 * HOUR_MS);
     const late = localMs - this.#offsetAt(localMs + 24 * HOUR_MS);

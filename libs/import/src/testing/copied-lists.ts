@@ -1,4 +1,4 @@
-/** Copies a source as `triptych migrate` does: into a store in memory, and into a simulated cluster. */
+/** Copies a source as `triptych import` does, into an in-memory store and into a simulated cluster. */
 import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
@@ -15,10 +15,10 @@ export type Lists = Readonly<Record<string, readonly string[]>>;
 type Target = CopyPorts['target'] & TableScan;
 
 const PARTS = 4;
-/** What a simulated clock shows at first. */
+/** The initial time of a SimClock. */
 export const NOW_MS = new SimClock().wallMs();
 
-/** The lists of a table after the copy, with item, date and value. They must be the same in both stores. */
+/** Returns each list's items, dates and values after the copy, and checks that both stores agree. */
 export async function copiedLists(source: CopyPorts['source'], table = 'favorites'): Promise<Lists> {
   const cluster = new TestCluster({ seed: 5 });
   const memory = new MemoryListStore(cluster.clock);
@@ -83,7 +83,7 @@ async function listsIn(
   return lists;
 }
 
-/** The source may be a real server, so both kinds of time go on. */
+/** Advances virtual time and also yields to the event loop, because the source may be a real server. */
 async function inVirtualTime<T>(clock: SimClock, work$: Observable<T>): Promise<T> {
   let isOver = false;
   const result = lastValueFrom(from(work$)).finally(() => (isOver = true));

@@ -1,4 +1,4 @@
-/** Opens a source as the command line does, and shows what it would copy. */
+/** Opens a source as the command line does, and returns what it would copy. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -7,7 +7,7 @@ import { importSyntax } from '../../../../apps/cli/src/commands/import.js';
 import { openSource, type SourceOptions, type SourcePorts } from '../sources/open-source.js';
 
 export interface Imported {
-  /** By user: `film date value` for each film, where the value is the device, the seconds or the stars. */
+  /** For each user, one `film date value` string per film. The value is the device, the seconds or the stars. */
   readonly lists: Readonly<Record<string, readonly string[]>>;
   readonly reading: readonly string[];
 }
@@ -21,7 +21,7 @@ export const sourceOptions = (options: string): SourceOptions =>
     .parse(['source', ...options.split(' ').filter(Boolean)], { from: 'user' })
     .opts();
 
-/** @param options as on the command line, separated by spaces   @throws SourceError */
+/** @param options command-line options, separated by spaces */
 export async function imported(from: string, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
   const { source, table, reading } = await openSource(from, sourceOptions(options), { clock, ...ports });
   try {
@@ -44,7 +44,7 @@ export async function imported(from: string, options = '', ports: Partial<Source
   }
 }
 
-/** The same for a file with this content. Errors name it FILE. */
+/** Like `imported`, for a temporary file with this content. Error messages refer to the file as FILE. */
 export async function importedFile(content: string | Buffer, options = '', ports: Partial<SourcePorts> = {}): Promise<Imported> {
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-import-'));
   const file = path.join(directory, 'lists');

@@ -1,4 +1,4 @@
-/** A Redis server of its own for tests, on a free loopback port. */
+/** Starts a private Redis server for a test, on a free loopback port. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -18,7 +18,7 @@ export interface RedisServer {
   stop(): Promise<void>;
 }
 
-/** @param settings more arguments of redis-server   @throws Error if it does not start */
+/** @param settings additional arguments for redis-server */
 export async function startRedis(...settings: readonly string[]): Promise<RedisServer> {
   for (let attempt = 1; ; attempt++) {
     try {

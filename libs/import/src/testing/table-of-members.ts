@@ -1,7 +1,7 @@
-/** A table of films that a user of Cassandra has designed, for tests. */
+/** A fake Cassandra table of favorites, with a schema that an operator might have designed. */
 import type { CqlSession, CqlSessionOptions } from '@app/cassandra-store';
 
-/** Name, kind and type, as Cassandra describes them. */
+/** Each column's name, kind and type, as in `system_schema.columns`. */
 export const COLUMNS: readonly (readonly string[])[] = [
   ['Member', 'partition_key', 'int'],
   ['movie_id', 'clustering', 'text'],
@@ -9,11 +9,11 @@ export const COLUMNS: readonly (readonly string[])[] = [
   ['note', 'regular', 'text'],
 ];
 
-/** Answers the queries that the source sends, from a Map. The token of a user is its number. */
+/** Responds to the source's queries from a Map. A user's token is the user's number. */
 export class TableOfMembers implements CqlSession {
   readonly lists = new Map<number, Map<string, Date | null>>();
   columns = COLUMNS;
-  /** The next query for users after a first page fails. */
+  /** If set, the next query for a later page of users fails. */
   failsMidway = false;
   asked: string[] = [];
   opened: CqlSessionOptions | null = null;

@@ -1,4 +1,7 @@
-/** Devices that add, remove and read films through random gateways, one request after the other each, and record what they did and saw. */
+/**
+ * Simulated devices that add, remove and read films through random gateways, and record a history. Each sends one request at a
+ * time.
+ */
 import type { CallContext } from '@app/contracts';
 import { HistoryRecorder, type Operation } from '@app/history';
 import type { ListStore } from '@app/list-store';
@@ -26,7 +29,7 @@ export class Devices {
     return this.#recorder.operations;
   }
 
-  /** They finish what they have begun. */
+  /** Requests in flight still complete. */
   stop(): void {
     this.#isOver = true;
   }

@@ -1,6 +1,6 @@
 /**
- * A store whose opaque texts and bytes all begin with its mark. It refuses those of any other store, as real ones do, so a test fails where a
- * migration mixes them up.
+ * Prefixes a store's positions and opaque bytes with a mark. Like a real store, it rejects those of any other store, so a test
+ * fails if a migration confuses them.
  */
 import { assert } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
@@ -9,7 +9,7 @@ import type { MigrationSide } from '../migration-plan.js';
 
 const BYTES = new Set(['seen', 'atLeast', 'delta']);
 
-/** @param mark one ASCII letter: `o` for the store that has the lists before a migration */
+/** @param mark one ASCII letter; `o` marks the old store */
 export function markedStore<S extends ListStore>(store: S, mark: string): MigrationSide & { readonly store: S } {
   const give = (value: unknown): unknown =>
     changed(

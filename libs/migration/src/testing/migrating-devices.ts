@@ -1,4 +1,4 @@
-/** Devices that use two gateways during a migration, in virtual time. The test gives the gateways their plans. */
+/** Devices that use two gateways during a migration, in virtual time. The test sets each gateway's plan directly. */
 import type { Operation } from '@app/history';
 import { MemoryListStore } from '@app/list-store/testing';
 import { SeededRandom, SimClock } from '@app/time';
@@ -35,7 +35,7 @@ export class MigratingDevices {
     return this.#devices.history;
   }
 
-  /** Tells both gateways, one after the other, and waits until the writes of the former plan are over. */
+  /** Applies a change to one gateway after the other, and waits for the writes of the previous plan to end. */
   apply(change: Partial<MigrationPlan>): void {
     for (const plan of this.plans) {
       plan.next({ ...plan.value, ...change });
@@ -44,7 +44,7 @@ export class MigratingDevices {
     while (!this.#gateways.every((gateway) => gateway.isSettled)) this.clock.advance(1);
   }
 
-  /** Copies the list while devices go on. */
+  /** Copies the list while the devices continue. */
   copy(from: Side = 'old'): RepairedList {
     let mended: RepairedList | undefined;
     const target = this.#sides[from === 'old' ? 'new' : 'old'].store;
@@ -55,7 +55,7 @@ export class MigratingDevices {
     return mended;
   }
 
-  /** Lets the devices finish. */
+  /** Lets the devices finish their requests. */
   end(): void {
     this.#devices.stop();
     this.clock.advance(100 * CALL_MAX_MS);

@@ -1,4 +1,4 @@
-/** A whole migration, with the parts that gateways and the command `migrate` use, in virtual time. */
+/** Simulates a migration in virtual time, with the components that gateways and `triptych migrate` use. */
 import { assert } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import { MemoryListStore } from '@app/list-store/testing';
@@ -23,7 +23,7 @@ export const context = () =>
 export interface RunningGateway {
   readonly migrating: MigratingStore;
   readonly reach: Reach;
-  /** Ends it without a word. */
+  /** Stops the gateway without withdrawing its report. */
   readonly kill: () => void;
 }
 
@@ -31,7 +31,7 @@ export class Migration {
   readonly clock = new SimClock();
   readonly random: SeededRandom;
   readonly sides: Sides;
-  /** Whether anybody reaches each store. */
+  /** Controls whether each store is reachable at all. */
   readonly reach: Readonly<Record<Side, Reach>>;
   readonly gateways: readonly RunningGateway[];
   readonly #command: MigratingStore;
@@ -49,7 +49,7 @@ export class Migration {
     clock.advance(500);
   }
 
-  /** @param sides from another migration of the same stores: swapped */
+  /** @param sides pass the stores swapped to simulate a later migration in the opposite direction */
   open(
     gateway: string,
     { isReporting = true, sides = this.sides }: { readonly isReporting?: boolean; readonly sides?: Sides } = {},
@@ -73,7 +73,7 @@ export class Migration {
     return { migrating, reach, kill };
   }
 
-  /** As a new run of the command has them. */
+  /** Returns a fresh PlanChanges, as each run of the command has. */
   steps(): PlanChanges {
     const { clock, sides } = this;
     const briefly = () => ({ ...context(), deadlineMs: clock.monotonicMs() + 1_000 });
@@ -105,7 +105,7 @@ export class Migration {
     return last;
   }
 
-  /** All tables, the settings too. */
+  /** Runs one copy round, which includes the settings. */
   copy(from: Side): CopyRound {
     const { clock, sides } = this;
     const checkpoints: Pick<Parameters<typeof copyRound>[0], 'checkpoints'>['checkpoints'] = {
@@ -132,7 +132,7 @@ export class Migration {
     return this.run(copyRound(ports, partsOf(['favorites', 'catalog'], 4), 2))!;
   }
 
-  /** All steps of the command `serve`, with those before it. */
+  /** Turns on dual writes, copies everything, and cuts over. */
   serve(serving: Side): void {
     const from = serving === 'new' ? 'old' : 'new';
     this.run(this.steps().apply({ writesBoth: true }));

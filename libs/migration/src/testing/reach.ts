@@ -1,4 +1,7 @@
-/** Whether a gateway reaches the stores. While it does not, its calls end at their deadline, and streams after two seconds. */
+/**
+ * A network link to the stores that a test can cut. While it is cut, calls fail at their deadline, and streams fail after two
+ * seconds.
+ */
 import { type CallContext, TriptychError } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import type { SimClock } from '@app/time';

@@ -1,10 +1,10 @@
-/** A store whose calls take effect at a random moment within their duration, so the writes of two devices come to two stores in any order. */
+/** Applies each call at a random time within its duration, so that two devices' writes can reach two stores in any order. */
 import type { CallContext } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';
 import type { Random, SimClock } from '@app/time';
 import { concatMap, defer, Observable } from 'rxjs';
 
-/** Of a whole call. */
+/** Maximum duration of a call. */
 export const CALL_MAX_MS = 20;
 
 export function slowStore(store: ListStore & TableScan, clock: SimClock, random: Random): ListStore & TableScan {
