@@ -3,7 +3,7 @@
  * still while the server works.
  */
 import { DATACENTER } from '../../libs/local-cluster/src/cassandra/node-settings.js';
-import { contractOverCells, CqlCells, createSchema, RowsApart } from '@app/cassandra-store/testing';
+import { contractOverCells, CqlCells, createSchema, PrefixedCells } from '@app/cassandra-store/testing';
 import { FILM_TABLES } from '@app/contracts';
 import { defer, firstValueFrom, of } from 'rxjs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -126,5 +126,5 @@ describe.skipIf(lacks('cassandra', NO_CASSANDRA))('over Apache Cassandra', () =>
   });
 
   let tests = 0;
-  contractOverCells('CassandraListStore', () => new RowsApart(cells, `test-${++tests}`));
+  contractOverCells('CassandraListStore', () => new PrefixedCells(cells, `test-${++tests}`));
 });

@@ -1,6 +1,5 @@
 /** The session over fake nodes: what the driver does with calls that are late, lost or refused. */
-import type { CqlOptions, CqlSession } from '@app/cassandra-store';
-import { faultOf } from '@app/cassandra-store/testing';
+import { type CqlOptions, type CqlSession, translateError } from '@app/cassandra-store';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { openCqlSession } from './driver.js';
 import { type FakeAnswer, type FakeCassandra, fakeCassandra } from './testing/fake-cassandra.js';
@@ -24,7 +23,7 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
   const failureOf = (kind: 'read' | 'write', options: Partial<CqlOptions> = {}) =>
     execute(kind, options).then(
       () => null,
-      (error: unknown) => faultOf(error, kind),
+      (error: unknown) => translateError(error, kind),
     );
   const executed = (query: string): number =>
     cassandra.nodes.flatMap((node) => node.executed).filter((text) => text === query).length;
@@ -162,7 +161,7 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     await session.close();
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));
     await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow(
-      'no node is in the data centre us, but in eu',
+      'the data centre us has no nodes; the cluster has nodes in eu',
     );
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0), { timeout: 5_000 });
   });

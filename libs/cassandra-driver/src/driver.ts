@@ -6,14 +6,14 @@ import { Client, errors, type Host, policies, types } from 'cassandra-driver';
 import type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions } from '@app/cassandra-store';
 import { closeLostConnections } from './close-lost-connections.js';
 import { NearestReplicas } from './nearest-replicas.js';
-import { HedgeWithinBudget, RetryInTime } from './repeat-policies.js';
+import { HedgeWithinBudget, RetryInTime } from './retry-policies.js';
 import { tlsOptionsOf } from './tls-options.js';
 
 /** A request without a response after this time is also sent to a second coordinator. */
 const HEDGE_AFTER_MS = 200;
 const CONNECT_TIMEOUT_MS = 2_000;
 /** Timeout of the driver's internal requests, such as connecting and preparing. Queries have their own timeouts. */
-const OWN_ASK_TIMEOUT_MS = 5_000;
+const INTERNAL_TIMEOUT_MS = 5_000;
 /** The driver closes a connection that has more than this number of timed-out requests outstanding. */
 const TIMEOUTS_MAX = 4;
 const RECONNECT_MIN_MS = 250;
@@ -52,7 +52,7 @@ export async function openCqlSession({
     },
     socketOptions: {
       connectTimeout: CONNECT_TIMEOUT_MS,
-      readTimeout: OWN_ASK_TIMEOUT_MS,
+      readTimeout: INTERNAL_TIMEOUT_MS,
       defunctReadTimeoutThreshold: TIMEOUTS_MAX,
     },
     // Otherwise the first use of each statement would wait for every node, including one that hangs.
@@ -65,7 +65,7 @@ export async function openCqlSession({
   const datacenters = new Set(client.hosts.values().map((host) => host.datacenter));
   if (!datacenters.has(datacenter)) {
     await client.shutdown();
-    throw new Error(`no node is in the data centre ${datacenter}, but in ${[...datacenters].sort().join(', ')}`);
+    throw new Error(`the data centre ${datacenter} has no nodes; the cluster has nodes in ${[...datacenters].sort().join(', ')}`);
   }
   const nodes = (): CqlNode[] =>
     client.hosts
@@ -78,7 +78,7 @@ export async function openCqlSession({
       if (error instanceof errors.OperationTimedOutError && error.host !== undefined) nearest.noteTimeout(error.host);
       throw error;
     });
-    nearest.noteAnswer(info);
+    nearest.noteResponse(info);
     const address = withoutPort(info.queriedHost);
     return {
       rows: (rows ?? []) as unknown as CqlRows['rows'],

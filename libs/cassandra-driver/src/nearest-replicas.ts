@@ -11,7 +11,7 @@ import { type Client, type ExecutionOptions, type Host, policies, types } from '
 const NODES_TRIED_MAX = 5;
 
 /** One request in this many ignores that a node is slow, to detect when the node has recovered. */
-const LATE_ASKED_EVERY = 50;
+const SLOW_PROBE_EVERY = 50;
 
 /** The driver expects null on success, although its types require an Error. */
 type NoError = Error;
@@ -44,7 +44,7 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
   }
 
   /** @param triedHosts the nodes in the order tried, each with its error, or with null if it has not responded */
-  noteAnswer({ queriedHost, triedHosts }: types.ResultSet['info']): void {
+  noteResponse({ queriedHost, triedHosts }: types.ResultSet['info']): void {
     this.#late.delete(queriedHost);
     for (const [address, error] of Object.entries(triedHosts)) {
       if (address === queriedHost) return;
@@ -86,7 +86,7 @@ export class NearestReplicas extends policies.loadBalancing.LoadBalancingPolicy 
     const call = this.#calls++;
     const first = call % Math.max(1, hosts.length);
     const turned = [...hosts.slice(first), ...hosts.slice(0, first)];
-    const isLate = ({ address }: Host): boolean => this.#late.has(address) && call % LATE_ASKED_EVERY !== 0;
+    const isLate = ({ address }: Host): boolean => this.#late.has(address) && call % SLOW_PROBE_EVERY !== 0;
     const rankOf = (host: Host): number =>
       (host.isUp() ? 0 : 8) + (isLate(host) ? 4 : 0) + (replicas.has(host) ? 0 : 2) + (host.rack === this.rack ? 0 : 1);
     return turned.sort((a, b) => rankOf(a) - rankOf(b)).slice(0, NODES_TRIED_MAX);

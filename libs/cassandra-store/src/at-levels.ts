@@ -3,8 +3,8 @@ import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { ListStoreRequest } from '@app/list-store';
 import type { Clock } from '@app/time';
 import { catchError, defer, map, type Observable } from 'rxjs';
-import type { Reach } from './cells.js';
-import { reachOf } from './levels.js';
+import type { CqlLevel } from './cells.js';
+import { cqlLevelOf } from './levels.js';
 import { within } from './within.js';
 
 /** A result, with the level at which it was obtained. */
@@ -22,8 +22,8 @@ export interface Levels {
 
 /** @throws TriptychError LEVEL_NOT_ALLOWED */
 export function levelsOf({ level = 'QUORUM', fallback }: Pick<ListStoreRequest, 'level' | 'fallback'>): Levels {
-  reachOf(level);
-  if (fallback !== undefined) reachOf(fallback);
+  cqlLevelOf(level);
+  if (fallback !== undefined) cqlLevelOf(fallback);
   return { level, fallback, isFallback: false };
 }
 
@@ -31,7 +31,7 @@ export function levelsOf({ level = 'QUORUM', fallback }: Pick<ListStoreRequest, 
 export const afterReading = ({ level, fallback }: Omit<AtLevel<unknown>, 'value'>, levels: Levels): Levels =>
   fallback ? { level, fallback: undefined, isFallback: true } : levels;
 
-export const readTimeout = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not answer in time');
+export const readTimeout = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not respond in time');
 
 /**
  * Both attempts share the deadline. If the first attempt has an unknown outcome, so does the result, even if the second is
@@ -41,12 +41,12 @@ export function atLevels<T>(
   clock: Clock,
   { level, fallback, isFallback }: Levels,
   deadlineMs: number,
-  ask: (reach: Reach, timeoutMs: number) => Observable<T>,
+  ask: (consistency: CqlLevel, timeoutMs: number) => Observable<T>,
   late: () => TriptychError = readTimeout,
 ): Observable<AtLevel<T>> {
   const leftMs = deadlineMs - clock.monotonicMs();
   const first = fallback === undefined ? leftMs : leftMs / 2;
-  const asked$ = defer(() => ask(reachOf(level), first)).pipe(
+  const asked$ = defer(() => ask(cqlLevelOf(level), first)).pipe(
     within(clock, first, late),
     map((value) => ({ value, level, fallback: isFallback })),
   );
@@ -55,7 +55,7 @@ export function atLevels<T>(
     catchError((error: unknown) => {
       if (!(error instanceof TriptychError) || error.about === 'request') throw error;
       const rest = deadlineMs - clock.monotonicMs();
-      return ask(reachOf(fallback), rest).pipe(
+      return ask(cqlLevelOf(fallback), rest).pipe(
         within(clock, rest, late),
         map((value) => ({ value, level: fallback, fallback: true })),
         catchError((refusal: unknown) => {

@@ -139,7 +139,7 @@ describe('a fallback', () => {
     const guard =
       <A extends unknown[], T>(call: (...words: A) => Observable<T>) =>
       (...words: A): Observable<T> =>
-        (words.at(-1) as CellCall).reach === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
+        (words.at(-1) as CellCall).consistency === 'LOCAL_ONE' ? call(...words) : throwError(() => none);
     return {
       readTable: (...w) => cells.readTable(...w),
       readItems: guard((...w) => cells.readItems(...w)),
@@ -167,7 +167,8 @@ describe('a fallback', () => {
     const cells = new LosingCells(new MemoryCells());
     const write = cells.write.bind(cells);
     const none = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');
-    cells.write = (key, mutation, call) => (call.reach === 'LOCAL_ONE' ? throwError(() => none) : write(key, mutation, call));
+    cells.write = (key, mutation, call) =>
+      call.consistency === 'LOCAL_ONE' ? throwError(() => none) : write(key, mutation, call);
     const gateway = new Gateway(cells, new SimClock());
     cells.lost.push(true);
     const { error } = gateway.write('film', ADD, { ...ROW, fallback: 'ONE' });
@@ -233,7 +234,9 @@ describe('the level ALL', () => {
     gateway.write('film', ADD);
     const { readItems } = gateway.cells;
     gateway.cells.readItems = (...call) =>
-      call[2].reach === 'ALL' ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few')) : readItems(...call);
+      call[2].consistency === 'ALL'
+        ? throwError(() => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few'))
+        : readItems(...call);
     expect(gateway.write('film', ADD, { ...ROW, level: 'ALL' }).error?.code).toBe('STORE_QUORUM_UNAVAILABLE');
   });
 });
@@ -253,8 +256,8 @@ describe('a session', () => {
     const gateway = new Gateway(all, new SimClock());
     gateway.write('missed', ADD);
     gateway.cells.write = (...call) => all.write(...call).pipe(concatMap(() => one.write(...call)));
-    gateway.cells.readRow = (key, limit, call) => (call.reach === 'LOCAL_ONE' ? one : all).readRow(key, limit);
-    gateway.cells.readItems = (key, items, call) => (call.reach === 'LOCAL_ONE' ? one : all).readItems(key, items);
+    gateway.cells.readRow = (key, limit, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readRow(key, limit);
+    gateway.cells.readItems = (key, items, call) => (call.consistency === 'LOCAL_ONE' ? one : all).readItems(key, items);
     const { seen } = gateway.write('last', ADD).value!;
     expect(gateway.list({ level: 'ONE' })).toEqual(['last']);
     const forgotten = stampedSessionMemory.recall(1)!;

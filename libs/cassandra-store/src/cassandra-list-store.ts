@@ -39,19 +39,19 @@ import {
 import type { Clock, Random } from '@app/time';
 import { catchError, concatMap, defer, map, type Observable, of, throwError } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
-import type { Answered, Cells, Mutation, RowCells } from './cells.js';
+import type { Coordinated, Cells, Mutation, RowCells } from './cells.js';
 import { itemsByName } from './items-by-name.js';
-import { reachOf } from './levels.js';
+import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
 import { requireDistinct, requireValidPage } from './page.js';
-import { needsPlaces, planAddAll, planWrite, type PlannedWrite, type WriteTerms } from './plan-write.js';
+import { needsPlaces, planAddAll, planWrite, type PlannedWrite, type WriteInputs } from './plan-write.js';
 import { writerMark } from './position.js';
 import { readCovering } from './read-covering.js';
 import { readPage } from './read-page.js';
 import { decodeSeen, encodeSeen, type Seen } from './seen.js';
 import { scanTable } from './scan-table.js';
 import { Stamps } from './stamps.js';
-import { Turns } from './turns.js';
+import { KeyedQueue } from './keyed-queue.js';
 import { type WatchPolicy, defaultWatchPolicy, RowWatches } from './watch-row.js';
 import { within } from './within.js';
 import { recordedStamp, recordOf, repeatedMutation } from './write-record.js';
@@ -81,7 +81,7 @@ export class CassandraListStore implements ListStore, TableScan {
   readonly #tables: ReadonlyMap<string, ListTable>;
   readonly #stamps: Stamps;
   readonly #watches: RowWatches;
-  readonly #turns: Turns;
+  readonly #countingAdds: KeyedQueue;
   readonly #mark: string;
   /** The number of writes that ended with an unknown outcome. */
   uncertainWrites = 0;
@@ -91,7 +91,7 @@ export class CassandraListStore implements ListStore, TableScan {
     this.#options = options;
     this.#tables = new Map(tables.map((table) => [table.name, table]));
     this.#stamps = new Stamps(clock);
-    this.#turns = new Turns(clock);
+    this.#countingAdds = new KeyedQueue(clock);
     this.#watches = new RowWatches(cells, clock, watchPolicy);
     this.#mark = writerMark(random);
   }
@@ -100,7 +100,7 @@ export class CassandraListStore implements ListStore, TableScan {
     return defer(() => {
       const table = this.#table(request);
       const { item, operation, pending } = request;
-      if (item === '') throw new TriptychError('REQUEST_INVALID', 'an item has a name');
+      if (item === '') throw new TriptychError('REQUEST_INVALID', 'the item name must not be empty');
       const seen = decodeSeen(request.seen);
       const levels = levelsOf(request);
       if (pending !== undefined) requireSameItem(request, pending);
@@ -114,9 +114,9 @@ export class CassandraListStore implements ListStore, TableScan {
           const newCount = operation.kind === 'add' ? 1 : 0;
           const isWhole = needsPlaces(table, read, newCount, operation);
           return this.#inTurn(isWhole && newCount > 0, request, context, () =>
-            this.#terms(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
-              concatMap((terms) => {
-                const planned = planWrite(item, operation, read, { ...terms, writtenAtMs: request.writtenAtMs });
+            this.#inputs(table, request, read, isWhole, overrides, seen, achieved.level, context).pipe(
+              concatMap((inputs) => {
+                const planned = planWrite(item, operation, read, { ...inputs, writtenAtMs: request.writtenAtMs });
                 if (planned.mutation === null)
                   return of(this.#writeReply(planned, read, achieved, { stamp: read.head.stamp, pending: seen.pending }));
                 return this.#commit(planned, request, afterReading(achieved, levels), seen, context);
@@ -139,9 +139,9 @@ export class CassandraListStore implements ListStore, TableScan {
         concatMap(({ value: read, ...achieved }) => {
           const isWhole = needsPlaces(table, read, items.length);
           return this.#inTurn(isWhole, request, context, () =>
-            this.#terms(table, request, read, isWhole, 0, decodeSeen(undefined), achieved.level, context, items.length).pipe(
-              concatMap((terms) => {
-                const mutation = planAddAll(items, read, terms);
+            this.#inputs(table, request, read, isWhole, 0, decodeSeen(undefined), achieved.level, context, items.length).pipe(
+              concatMap((inputs) => {
+                const mutation = planAddAll(items, read, inputs);
                 if (mutation === null) return of({ achieved: this.#achieved(read, achieved) });
                 return this.#mutate(request, mutation, levels, context).pipe(
                   map(({ value, ...at }) => ({ achieved: this.#achieved(value, at) })),
@@ -159,8 +159,8 @@ export class CassandraListStore implements ListStore, TableScan {
       requireValidPage(request, this.#table(request));
       const { cells, clock } = this.#options;
       const seen = decodeSeen(request.seen);
-      return atLevels(clock, levelsOf(request), context.deadlineMs, (reach, timeoutMs) =>
-        readCovering(request.seen, reach, (further) => readPage(cells, request, { reach: further, timeoutMs })),
+      return atLevels(clock, levelsOf(request), context.deadlineMs, (consistency, timeoutMs) =>
+        readCovering(request.seen, consistency, (further) => readPage(cells, request, { consistency: further, timeoutMs })),
       ).pipe(
         map(({ value: { answer, isAhead }, ...at }) => ({
           ...answer.page,
@@ -177,8 +177,10 @@ export class CassandraListStore implements ListStore, TableScan {
       requireDistinct(request.items);
       const { cells, clock } = this.#options;
       const seen = decodeSeen(request.seen);
-      return atLevels(clock, levelsOf(request), context.deadlineMs, (reach, timeoutMs) =>
-        readCovering(request.seen, reach, (further) => cells.readItems(request, request.items, { reach: further, timeoutMs })),
+      return atLevels(clock, levelsOf(request), context.deadlineMs, (consistency, timeoutMs) =>
+        readCovering(request.seen, consistency, (further) =>
+          cells.readItems(request, request.items, { consistency: further, timeoutMs }),
+        ),
       ).pipe(
         map(({ value: { answer, isAhead }, ...at }) => {
           const found = itemsByName(answer.items);
@@ -199,7 +201,7 @@ export class CassandraListStore implements ListStore, TableScan {
       if (this.#table(request).counted !== true)
         throw new TriptychError('REQUEST_INVALID', `items of ${request.table} are not counted`);
       const timeoutMs = this.#leftMs(context);
-      return this.#options.cells.count(request, { reach: 'LOCAL_ONE', timeoutMs }).pipe(
+      return this.#options.cells.count(request, { consistency: 'LOCAL_ONE', timeoutMs }).pipe(
         within(this.#options.clock, timeoutMs, readTimeout),
         map((count) => ({ count, coverage: 1, missing: [] })),
       );
@@ -218,7 +220,7 @@ export class CassandraListStore implements ListStore, TableScan {
       this.#table(request);
       const { cells, clock } = this.#options;
       const timeoutMs = this.#leftMs(context);
-      return scanTable(cells, request, { reach: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
+      return scanTable(cells, request, { consistency: 'LOCAL_QUORUM', timeoutMs }, clock.wallMs()).pipe(
         within(clock, timeoutMs, readTimeout),
       );
     });
@@ -227,16 +229,18 @@ export class CassandraListStore implements ListStore, TableScan {
   /** Reads items before a write, at the write's level: if nothing needs to change, the response depends on this read alone. */
   #read(key: RowKey, items: readonly string[], levels: Levels, context: CallContext): Observable<AtLevel<RowCells>> {
     const { cells, clock } = this.#options;
-    return atLevels(clock, levels, context.deadlineMs, (reach, timeoutMs) => cells.readItems(key, items, { reach, timeoutMs }));
+    return atLevels(clock, levels, context.deadlineMs, (consistency, timeoutMs) =>
+      cells.readItems(key, items, { consistency, timeoutMs }),
+    );
   }
 
   /** Serializes the adds that count a list's items, so that each one sees the adds before it. */
   #inTurn<T>(isCounting: boolean, { table, row }: RowKey, context: CallContext, work: () => Observable<T>): Observable<T> {
-    return isCounting ? this.#turns.take(`${table}/${row}`, this.#leftMs(context), readTimeout, work) : work();
+    return isCounting ? this.#countingAdds.take(`${table}/${row}`, this.#leftMs(context), readTimeout, work) : work();
   }
 
   /** Collects the inputs for planning a write. Reads the whole list only if `isWhole` is set. */
-  #terms(
+  #inputs(
     table: ListTable,
     key: RowKey,
     read: RowCells,
@@ -246,17 +250,17 @@ export class CassandraListStore implements ListStore, TableScan {
     level: ConsistencyLevel,
     context: CallContext,
     count = 1,
-  ): Observable<WriteTerms> {
+  ): Observable<WriteInputs> {
     const { cells, clock } = this.#options;
-    const termsOf = (headStamp: number): Omit<WriteTerms, 'places'> => {
+    const inputsOf = (headStamp: number): Omit<WriteInputs, 'places'> => {
       const first = this.#stamps.next(Math.max(headStamp, overrides, seen.stamp), count);
       return { table, overrides, stamp: first + count - 1, nowMs: clock.wallMs(), mark: this.#mark };
     };
-    if (!isWhole) return of({ ...termsOf(read.head.stamp), places: null });
+    if (!isWhole) return of({ ...inputsOf(read.head.stamp), places: null });
     const timeoutMs = this.#leftMs(context);
-    return cells.readPlaces(key, { reach: reachOf(level), timeoutMs }).pipe(
+    return cells.readPlaces(key, { consistency: cqlLevelOf(level), timeoutMs }).pipe(
       within(clock, timeoutMs, readTimeout),
-      map(({ head, places }) => ({ ...termsOf(Math.max(head.stamp, read.head.stamp)), places })),
+      map(({ head, places }) => ({ ...inputsOf(Math.max(head.stamp, read.head.stamp)), places })),
     );
   }
 
@@ -287,7 +291,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  #mutate(key: RowKey, mutation: Mutation, levels: Levels, context: CallContext): Observable<AtLevel<Answered>> {
+  #mutate(key: RowKey, mutation: Mutation, levels: Levels, context: CallContext): Observable<AtLevel<Coordinated>> {
     // Nothing has been sent yet, so the write is known not to have been applied.
     if (this.#leftMs(context) <= 0) return throwError(readTimeout);
     const late = () => new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before Cassandra acknowledged the write');
@@ -296,7 +300,7 @@ export class CassandraListStore implements ListStore, TableScan {
       clock,
       levels,
       context.deadlineMs,
-      (reach, timeoutMs) => cells.write(key, mutation, { reach, timeoutMs }),
+      (consistency, timeoutMs) => cells.write(key, mutation, { consistency, timeoutMs }),
       late,
     );
   }
@@ -311,13 +315,13 @@ export class CassandraListStore implements ListStore, TableScan {
     return deadlineMs - this.#options.clock.monotonicMs();
   }
 
-  #writeReply({ result }: PlannedWrite, answered: Answered, at: Omit<AtLevel<unknown>, 'value'>, seen: Seen): WriteReply {
+  #writeReply({ result }: PlannedWrite, answered: Coordinated, at: Omit<AtLevel<unknown>, 'value'>, seen: Seen): WriteReply {
     return { item: result, achieved: this.#achieved(answered, at), seen: encodeSeen(seen) };
   }
 
   /** Omits the list of replicas, because Cassandra does not report which ones responded. */
   #achieved(
-    { coordinator, isHedged }: Answered,
+    { coordinator, isHedged }: Coordinated,
     { level, fallback }: Omit<AtLevel<unknown>, 'value'>,
     isAhead = false,
   ): Achieved {
@@ -342,5 +346,5 @@ export class CassandraListStore implements ListStore, TableScan {
 /** @throws TriptychError REQUEST_INVALID */
 function requireSameItem({ table, row, item }: WriteRequest, pending: PendingWrite): void {
   if (pending.table === table && pending.row === row && pending.item === item) return;
-  throw new TriptychError('REQUEST_INVALID', 'the pending write is of another item');
+  throw new TriptychError('REQUEST_INVALID', 'the pending write is for another item');
 }

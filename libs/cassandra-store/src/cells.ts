@@ -14,10 +14,10 @@ import type { CountRequest, Item, NodeId, RowKey, ZoneId } from '@app/contracts'
 import type { Observable } from 'rxjs';
 
 /** The Cassandra consistency levels that the store uses. */
-export type Reach = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'ALL';
+export type CqlLevel = 'LOCAL_ONE' | 'TWO' | 'LOCAL_QUORUM' | 'ALL';
 
 export interface CellCall {
-  readonly reach: Reach;
+  readonly consistency: CqlLevel;
   /** How long the caller waits; greater than 0. */
   readonly timeoutMs: number;
 }
@@ -29,7 +29,7 @@ export interface RowHead {
   readonly itemCount: number;
 }
 
-export interface Answered {
+export interface Coordinated {
   /** The Cassandra node that coordinated the request, and its rack. */
   readonly coordinator?: { readonly node: NodeId; readonly zone: ZoneId };
   /** Whether the request was also sent to a second coordinator because the first was slow. */
@@ -41,13 +41,13 @@ export interface StoredItem extends Item {
   readonly stamp: number;
 }
 
-export interface RowCells extends Answered {
+export interface RowCells extends Coordinated {
   readonly head: RowHead;
   /** The requested items that exist, in any order. */
   readonly items: readonly StoredItem[];
 }
 
-export interface RowPlaces extends Answered {
+export interface RowPlaces extends Coordinated {
   readonly head: RowHead;
   /** The positions of all items, in any order. */
   readonly places: readonly Place[];
@@ -101,7 +101,7 @@ export interface Cells {
   /** Reads up to `limit` items in name order. `isWhole` is true if the row has no further items. */
   readRow(key: RowKey, limit: number, call: CellCall): Observable<RowCells & { readonly isWhole: boolean }>;
   readPlaces(key: RowKey, call: CellCall): Observable<RowPlaces>;
-  write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Answered>;
+  write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Coordinated>;
   /** Reads up to `limit` rows of a table in token order, from `after` (exclusive) to `to` (inclusive). */
   readTable(range: TokenRange, call: CellCall): Observable<readonly TableRow[]>;
   /** Counts the rows of a table that contain an item. */

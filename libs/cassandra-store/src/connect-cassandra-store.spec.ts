@@ -87,7 +87,7 @@ it('uses a keyspace with too few copies, and says how to add one', async () => {
     ]);
     connection.close();
   }
-  expect(warnings).toEqual([expect.stringContaining('has 2 of 3 copies')]);
+  expect(warnings).toEqual([expect.stringContaining('has 2 of 3 replicas')]);
   expect(warnings[0]).toContain(
     "ALTER KEYSPACE films WITH replication = {'class': 'NetworkTopologyStrategy', 'eu': '3', 'us': '3'} and then \"nodetool repair --full films\"",
   );
@@ -102,13 +102,13 @@ it.each<[string, Record<string, object | Error>, boolean, RegExp[]]>([
     'the default system_auth',
     { films: BY_RACK, system_auth: { class: SIMPLE, replication_factor: '1' } },
     true,
-    [/1 of 3 copies and uses SimpleStrategy.* \{'class': 'NetworkTopologyStrategy', 'eu': '3'\}.*repair --full system_auth/],
+    [/1 of 3 replicas and uses SimpleStrategy.* \{'class': 'NetworkTopologyStrategy', 'eu': '3'\}.*repair --full system_auth/],
   ],
   [
     'one copy of system_auth',
     { films: BY_RACK, system_auth: { ...BY_RACK, eu: '1', us: '2' } },
     true,
-    [/1 of 3 copies, .*'eu': '3', 'us': '2'/],
+    [/1 of 3 replicas, .*'eu': '3', 'us': '2'/],
   ],
   [
     'SimpleStrategy in both keyspaces',

@@ -8,7 +8,7 @@ import { type Cancel, type Clock, type Random, systemClock, systemRandom } from 
 import { CassandraListStore } from './cassandra-list-store.js';
 import { type CellCounts, CqlCells, NO_CALLS } from './cql-cells.js';
 import type { CqlSession, CqlSessionOptions, OpenCqlSession } from './cql-session.js';
-import { faultOf } from './faults.js';
+import { translateError } from './driver-errors.js';
 import type { ListTable } from './list-table.js';
 import { createSchema, readDurability, readRemovalsKeptMs, readReplication, readSchemaProblem } from './prepare-keyspace.js';
 import { copiesIn, copiesMissing, loginsAtRisk, racksIgnored } from './replication.js';
@@ -82,7 +82,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   } = options;
   let session: CqlSession | null = null;
   let cells: CqlCells | null = null;
-  let failure = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'Cassandra is being connected', { needed: 1, alive: 0 });
+  let failure = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'still connecting to Cassandra', { needed: 1, alive: 0 });
   let found: {
     readonly copies: number;
     readonly removalsKeptMs: number;
@@ -101,7 +101,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
         // Wait for the nodes to discover each other. A keyspace with fewer replicas would silently be unable to survive a zone
         // loss.
         if (nodeCount < replicationFactor && copiesIn(await readReplication(session, keyspace), options.datacenter) === 0) {
-          const hint = `The keyspace ${keyspace} is created once there are ${replicationFactor}. TRIPTYCH_REPLICATION_FACTOR sets how many copies it has`;
+          const hint = `The keyspace ${keyspace} will be created once ${replicationFactor} nodes are known (TRIPTYCH_REPLICATION_FACTOR)`;
           throw new TriptychError(
             'STORE_QUORUM_UNAVAILABLE',
             `Cassandra: ${nodeCount === 1 ? '1 node is' : `${nodeCount} nodes are`} known in the data centre ${options.datacenter}. ${hint}`,
@@ -117,7 +117,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       if (copies === 0)
         throw new TriptychError(
           'STORE_TABLE_UNKNOWN',
-          `Cassandra: the keyspace ${keyspace} has no copies in the data centre ${options.datacenter}`,
+          `Cassandra: the keyspace ${keyspace} has no replicas in the data centre ${options.datacenter}`,
         );
       // A role without permission to read this can still use its own keyspace.
       const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
@@ -136,7 +136,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       cells = new CqlCells(session, keyspace);
       for (const text of warnings) warn(text);
     } catch (error) {
-      failure = error instanceof TriptychError ? error : faultOf(error, 'read');
+      failure = error instanceof TriptychError ? error : translateError(error, 'read');
       if (!isClosed) cancelRetry = clock.after(RETRY_MS, () => void connect());
     }
   };
@@ -164,7 +164,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
   const obstacle = (): TriptychError | null => {
     if (cells === null) return failure;
     if (nodes().some(({ connection }) => connection === 'up')) return null;
-    return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no node of Cassandra can be reached', { needed: 1, alive: 0 });
+    return new TriptychError('STORE_QUORUM_UNAVAILABLE', 'no Cassandra node is reachable', { needed: 1, alive: 0 });
   };
   return {
     store,

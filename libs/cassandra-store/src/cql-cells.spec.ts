@@ -11,7 +11,7 @@ it('lists are counted in pages of thousands, not one by one', () => {
   );
   const counts: number[] = [];
   new CqlCells({ execute, batch: execute as never }, 'films')
-    .count({ table: 'favorites', item: 'heat' }, { reach: 'LOCAL_ONE', timeoutMs: 100 })
+    .count({ table: 'favorites', item: 'heat' }, { consistency: 'LOCAL_ONE', timeoutMs: 100 })
     .subscribe((count) => counts.push(count));
   expect([counts, asked]).toEqual([[7], [{ consistency: 'LOCAL_ONE', timeoutMs: 100, rowsMax: 5_000 }]]);
 });

@@ -2,7 +2,7 @@
 import { type CountRequest, ID_PATTERN, nodeId, type RowKey, zoneId } from '@app/contracts';
 import { catchError, defer, from, map, type Observable, type ObservableInput, tap, throwError } from 'rxjs';
 import type {
-  Answered,
+  Coordinated,
   CellCall,
   Cells,
   Change,
@@ -15,7 +15,7 @@ import type {
   TokenRange,
 } from './cells.js';
 import type { CqlOptions, CqlRows, CqlStatement } from './cql-session.js';
-import { faultOf } from './faults.js';
+import { translateError } from './driver-errors.js';
 import { HEAD, tableIn } from './schema.js';
 
 type Row = CqlRows['rows'][number];
@@ -79,13 +79,13 @@ export class CqlCells implements Cells {
     );
   }
 
-  write(key: RowKey, { stamp, head, changes }: Mutation, { reach, timeoutMs }: CellCall): Observable<Answered> {
+  write(key: RowKey, { stamp, head, changes }: Mutation, { consistency, timeoutMs }: CellCall): Observable<Coordinated> {
     const table = this.#table(key);
     const statements = [
       headStatement(head, table, key.row),
       ...changes.map((change) => statementOf(change, BigInt(stamp), table, key.row)),
     ];
-    return this.#ask('write', () => this.session.batch(statements, { consistency: reach, timeoutMs })).pipe(map(answered));
+    return this.#ask('write', () => this.session.batch(statements, { consistency, timeoutMs })).pipe(map(answered));
   }
 
   readTable({ table, after, to, limit }: TokenRange, call: CellCall): Observable<readonly TableRow[]> {
@@ -105,8 +105,8 @@ export class CqlCells implements Cells {
     );
   }
 
-  #read(statement: CqlStatement, { reach, timeoutMs }: CellCall, rowsMax: number): Observable<CqlRows> {
-    const options: CqlOptions = { consistency: reach, timeoutMs, rowsMax };
+  #read(statement: CqlStatement, { consistency, timeoutMs }: CellCall, rowsMax: number): Observable<CqlRows> {
+    const options: CqlOptions = { consistency, timeoutMs, rowsMax };
     return this.#ask('read', () => this.session.execute(statement, options));
   }
 
@@ -116,7 +116,7 @@ export class CqlCells implements Cells {
       return from(ask());
     }).pipe(
       tap(({ isHedged }) => void (this.#hedges += Number(isHedged))),
-      catchError((error: unknown) => throwError(() => faultOf(error, kind))),
+      catchError((error: unknown) => throwError(() => translateError(error, kind))),
     );
   }
 
@@ -189,7 +189,7 @@ function itemOf({ item, position, value, written_at: writtenAt, written }: Row):
 }
 
 /** Omits the coordinator if its address or rack is not a valid id, as with an IPv6 address. */
-function answered({ coordinator, isHedged }: CqlRows): Answered {
+function answered({ coordinator, isHedged }: CqlRows): Coordinated {
   const isNamed = coordinator !== null && ID_PATTERN.test(coordinator.address) && ID_PATTERN.test(coordinator.rack);
   return {
     ...(isNamed && { coordinator: { node: nodeId(coordinator.address), zone: zoneId(coordinator.rack) } }),

@@ -1,5 +1,5 @@
 /** The port to a Cassandra driver. libs/cassandra-driver implements it, and is loaded only by processes that use Cassandra. */
-import type { Reach } from './cells.js';
+import type { CqlLevel } from './cells.js';
 
 export interface CqlStatement {
   readonly query: string;
@@ -8,7 +8,7 @@ export interface CqlStatement {
 }
 
 export interface CqlOptions {
-  readonly consistency: Reach;
+  readonly consistency: CqlLevel;
   readonly timeoutMs: number;
   /** Maximum number of rows to return. */
   readonly rowsMax?: number;

@@ -3,9 +3,9 @@
  * because a single replica cannot tell whether it has every write that a session has seen.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
-import type { Reach } from './cells.js';
+import type { CqlLevel } from './cells.js';
 
-const REACH: Readonly<Partial<Record<ConsistencyLevel, Reach>>> = {
+const CQL_LEVELS: Readonly<Partial<Record<ConsistencyLevel, CqlLevel>>> = {
   ONE: 'LOCAL_ONE',
   TWO: 'TWO',
   SESSION: 'LOCAL_QUORUM',
@@ -14,16 +14,18 @@ const REACH: Readonly<Partial<Record<ConsistencyLevel, Reach>>> = {
 };
 
 /** @throws TriptychError LEVEL_NOT_ALLOWED */
-export function reachOf(level: ConsistencyLevel): Reach {
-  const reach = REACH[level];
+export function cqlLevelOf(level: ConsistencyLevel): CqlLevel {
+  const consistency = CQL_LEVELS[level];
   if (reach !== undefined) return reach;
-  throw new TriptychError('LEVEL_NOT_ALLOWED', `Cassandra does not offer ${level}; ask for ${Object.keys(REACH).join(', ')}`, {
-    level,
-  });
+  throw new TriptychError(
+    'LEVEL_NOT_ALLOWED',
+    `Cassandra does not offer ${level}; ask for ${Object.keys(CQL_LEVELS).join(', ')}`,
+    { level },
+  );
 }
 
 /** The level to try next when a response is older than what the session has seen. Null once all replicas have responded. */
-export const FURTHER: Readonly<Record<Reach, Reach | null>> = {
+export const NEXT_LEVEL: Readonly<Record<CqlLevel, CqlLevel | null>> = {
   LOCAL_ONE: 'LOCAL_QUORUM',
   TWO: 'ALL',
   LOCAL_QUORUM: 'ALL',

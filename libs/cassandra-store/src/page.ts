@@ -14,18 +14,18 @@ export type Page = Pick<ListReply, 'items' | 'more' | 'lookedTo' | 'fromEnd'>;
 /** @throws TriptychError REQUEST_INVALID */
 export function requireValidPage({ limit, after, where, fromEnd }: ListRequest, table: ListTable): void {
   if (!Number.isInteger(limit) || limit < 1 || limit > PAGE_MAX_ITEMS)
-    throw invalid(`limit must be 1 to ${PAGE_MAX_ITEMS}, is ${limit}`);
+    throw invalid(`limit must be 1 to ${PAGE_MAX_ITEMS}, but is ${limit}`);
   if (fromEnd === true && (after !== undefined || where !== undefined))
-    throw invalid('a page from the end is the only one, and has no filter');
+    throw invalid('fromEnd cannot be combined with after or where');
   if (where === undefined) return;
   if (table.attributes !== true) throw invalid(`items of ${table.name} have no attributes to filter by`);
-  if (Object.keys(where).length > CONDITIONS_MAX) throw invalid(`at most ${CONDITIONS_MAX} attributes can be asked for at once`);
+  if (Object.keys(where).length > CONDITIONS_MAX) throw invalid(`at most ${CONDITIONS_MAX} attributes are allowed in a filter`);
 }
 
 /** @throws TriptychError REQUEST_INVALID */
 export function requireDistinct(items: readonly string[]): void {
   if (items.length >= 1 && items.length <= ITEMS_AT_ONCE_MAX && new Set(items).size === items.length) return;
-  throw invalid(`1 to ${ITEMS_AT_ONCE_MAX} items are named at once, each once`);
+  throw invalid(`expected 1 to ${ITEMS_AT_ONCE_MAX} distinct items`);
 }
 
 /** Returns the candidates for a page, in page order. */

@@ -14,7 +14,7 @@ const EXACT_FROM = 0.9;
 const COUNTED_EVERY = 0.01;
 const AHEAD_MAX_MS = 60_000;
 
-export interface WriteTerms {
+export interface WriteInputs {
   readonly table: ListTable;
   readonly stamp: number;
   /**
@@ -52,9 +52,9 @@ export function needsPlaces(
 }
 
 /** @throws TriptychError ITEM_NOT_FOUND, NEIGHBOUR_NOT_FOUND, POSITION_EXHAUSTED, LIST_FULL, STORE_VALUE_TOO_LARGE */
-export function planWrite(item: string, operation: Operation, read: RowCells, terms: WriteTerms): PlannedWrite {
+export function planWrite(item: string, operation: Operation, read: RowCells, inputs: WriteInputs): PlannedWrite {
   const found = read.items.find((stored) => stored.item === item) ?? null;
-  const { stamp, places } = terms;
+  const { stamp, places } = inputs;
   const itemCount = places?.length ?? read.head.itemCount;
   if (operation.kind === 'remove') {
     // Write the tombstone even if the item is absent, because an add that missed its quorum may still arrive.
@@ -63,19 +63,19 @@ export function planWrite(item: string, operation: Operation, read: RowCells, te
   }
   if (operation.kind === 'add') {
     requireSize(item, operation.value);
-    if (found === null) return planNew(item, operation, itemCount, terms);
+    if (found === null) return planNew(item, operation, itemCount, inputs);
   }
   if (found === null) throw new TriptychError('ITEM_NOT_FOUND', `${item} is not in the list`);
-  const replaces = operation.kind === 'add' && terms.table.siblings === 'latest';
+  const replaces = operation.kind === 'add' && inputs.table.siblings === 'latest';
   const { placement } = operation;
   const result: Item = {
     item,
-    position: placement === undefined ? found.position : positionFor(item, placement, places ?? [], stamp, terms.mark),
+    position: placement === undefined ? found.position : positionFor(item, placement, places ?? [], stamp, inputs.mark),
     value: replaces ? operation.value : found.value,
-    writtenAtMs: replaces ? dateOf(terms.writtenAtMs, terms.nowMs) : found.writtenAtMs,
+    writtenAtMs: replaces ? dateOf(inputs.writtenAtMs, inputs.nowMs) : found.writtenAtMs,
   };
   // Rewrite the whole item if an earlier removal with an unknown outcome could still delete it.
-  const isWhole = replaces || found.stamp < terms.overrides;
+  const isWhole = replaces || found.stamp < inputs.overrides;
   if (!isWhole && placement === undefined) return { mutation: null, result };
   const change: Change = isWhole ? { kind: 'put', item: result } : { kind: 'place', place: { item, position: result.position } };
   return { mutation: mutationOf(stamp, itemCount, [change]), result };
@@ -85,10 +85,10 @@ function planNew(
   item: string,
   { value, placement = 'last' }: Operation & { kind: 'add' },
   itemCount: number,
-  terms: WriteTerms,
+  inputs: WriteInputs,
 ): PlannedWrite {
-  requireRoom(itemCount + 1, terms);
-  const { stamp, places, mark, nowMs, writtenAtMs } = terms;
+  requireRoom(itemCount + 1, inputs);
+  const { stamp, places, mark, nowMs, writtenAtMs } = inputs;
   const result: Item = {
     item,
     position: positionFor(item, placement, places ?? [], stamp, mark),
@@ -99,19 +99,19 @@ function planNew(
 }
 
 /**
- * Plans the addition of several items. Their positions come from consecutive stamps that end at `terms.stamp`.
+ * Plans the addition of several items. Their positions come from consecutive stamps that end at `inputs.stamp`.
  * @returns null if nothing needs to change
  * @throws TriptychError LIST_FULL, STORE_VALUE_TOO_LARGE
  */
-export function planAddAll(items: readonly NewItem[], read: RowCells, terms: WriteTerms): Mutation | null {
-  const { table, stamp, nowMs, mark, places } = terms;
+export function planAddAll(items: readonly NewItem[], read: RowCells, inputs: WriteInputs): Mutation | null {
+  const { table, stamp, nowMs, mark, places } = inputs;
   const present = new Map<string, StoredItem>(read.items.map((stored) => [stored.item, stored]));
   for (const { item, value } of items) requireSize(item, value);
   const written = items.filter(({ item }) => table.siblings === 'latest' || !present.has(item));
   if (written.length === 0) return null;
   const newCount = items.length - present.size;
   const itemCount = (places?.length ?? read.head.itemCount) + newCount;
-  if (newCount > 0) requireRoom(itemCount, terms);
+  if (newCount > 0) requireRoom(itemCount, inputs);
   const changes = written.map(({ item, value, writtenAtMs }, at): Change => {
     const position = present.get(item)?.position ?? lastPosition(stamp - written.length + 1 + at, mark);
     return { kind: 'put', item: { item, position, value, writtenAtMs: dateOf(writtenAtMs, nowMs) } };
@@ -133,12 +133,12 @@ function requireSize(item: string, value: Uint8Array): void {
   if (value.length <= VALUE_MAX_BYTES) return;
   throw new TriptychError(
     'STORE_VALUE_TOO_LARGE',
-    `the value of ${item} has ${value.length} bytes; at most ${VALUE_MAX_BYTES} fit`,
+    `the value of ${item} has ${value.length} bytes; the maximum is ${VALUE_MAX_BYTES}`,
     { bytes: value.length, maxBytes: VALUE_MAX_BYTES },
   );
 }
 
-function requireRoom(itemCount: number, { table: { maxItemsPerRow: maxItems }, places }: WriteTerms): void {
+function requireRoom(itemCount: number, { table: { maxItemsPerRow: maxItems }, places }: WriteInputs): void {
   if (places === null || itemCount <= maxItems) return;
   throw new TriptychError('LIST_FULL', `a list holds at most ${maxItems} items`, { maxItems });
 }

@@ -4,8 +4,8 @@
  */
 import { TriptychError } from '@app/contracts';
 import { catchError, concatMap, type Observable, of } from 'rxjs';
-import type { Reach, RowHead } from './cells.js';
-import { FURTHER } from './levels.js';
+import type { CqlLevel, RowHead } from './cells.js';
+import { NEXT_LEVEL } from './levels.js';
 import { decodeSeen } from './seen.js';
 
 export interface Covering<T> {
@@ -20,24 +20,24 @@ export interface Covering<T> {
  */
 export function readCovering<T extends { readonly head: RowHead }>(
   seen: Uint8Array | undefined,
-  reach: Reach,
-  read: (reach: Reach) => Observable<T>,
+  consistency: CqlLevel,
+  read: (consistency: CqlLevel) => Observable<T>,
 ): Observable<Covering<T>> {
   const { stamp } = decodeSeen(seen);
-  const ask = (further: Reach): Observable<Covering<T>> =>
+  const ask = (further: CqlLevel): Observable<Covering<T>> =>
     readCovering(seen, further, read).pipe(
       catchError((error: unknown) => {
         const details = error instanceof TriptychError ? error.details : {};
-        throw new TriptychError('STORE_SESSION_AHEAD', 'the session has seen more than the replicas in reach have', details, {
+        throw new TriptychError('STORE_SESSION_AHEAD', 'the reachable replicas lack writes that the session has seen', details, {
           cause: error,
         });
       }),
     );
   // One replica's head proves nothing, because the replica may have the session's last write but lack an earlier one.
-  if (seen !== undefined && reach === 'LOCAL_ONE') return ask('LOCAL_QUORUM');
-  return read(reach).pipe(
+  if (seen !== undefined && consistency === 'LOCAL_ONE') return ask('LOCAL_QUORUM');
+  return read(consistency).pipe(
     concatMap((answer) => {
-      const further = FURTHER[reach];
+      const further = NEXT_LEVEL[consistency];
       return answer.head.stamp >= stamp || further === null ? of({ answer, isAhead: answer.head.stamp < stamp }) : ask(further);
     }),
   );

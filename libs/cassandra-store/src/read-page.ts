@@ -4,7 +4,7 @@
  */
 import type { Item, ListRequest } from '@app/contracts';
 import { concatMap, map, type Observable, of } from 'rxjs';
-import type { Answered, CellCall, Cells, Place, RowHead, StoredItem } from './cells.js';
+import type { Coordinated, CellCall, Cells, Place, RowHead, StoredItem } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { matches, type Page, placesFor } from './page.js';
 
@@ -14,7 +14,7 @@ const WHOLE_MAX_ITEMS = 200;
 const EXAMINED_MAX = 2_000;
 const EXAMINED_AT_ONCE = 500;
 
-export interface PageRead extends Answered {
+export interface PageRead extends Coordinated {
   readonly head: RowHead;
   readonly page: Page;
 }

@@ -20,9 +20,9 @@ export function copiesMissing(keyspace: string, replication: Replication, datace
   if (copies >= wanted) return null;
   const changed = { ...replication, [datacenter in replication ? datacenter : EVERYWHERE]: String(copies + 1) };
   return (
-    `Cassandra: the keyspace ${keyspace} has ${copies} of ${wanted} copies of each list, so lists fail when a zone is lost. Add one copy at a time, with ` +
+    `Cassandra: the keyspace ${keyspace} has ${copies} of ${wanted} replicas, so requests will fail if a zone is lost. Add one replica at a time, with ` +
     `${change(keyspace, changed)}, and restart the gateways. ` +
-    `If it is meant to have ${copies}, set TRIPTYCH_REPLICATION_FACTOR=${copies}`
+    `If this is intentional, set TRIPTYCH_REPLICATION_FACTOR=${copies}`
   );
 }
 
@@ -31,9 +31,9 @@ export function racksIgnored(keyspace: string, replication: Replication, datacen
   if (!isSimple(replication)) return null;
   return (
     `Cassandra: the keyspace ${keyspace} uses SimpleStrategy, which ignores racks, ` +
-    'so one zone can hold several copies of a list. ' +
+    'so one zone can hold several replicas of a list. ' +
     `Change it with ${change(keyspace, byRack(replication, datacenter, copiesIn(replication, datacenter)))}. ` +
-    'This can move copies to other nodes, so stop the gateways until the repair has ended'
+    'This can move replicas to other nodes, so stop the gateways until the repair has finished'
   );
 }
 
@@ -42,12 +42,12 @@ export function loginsAtRisk(replication: Replication, datacenter: string, wante
   if (Object.keys(replication).length === 0) return null;
   const copies = copiesIn(replication, datacenter);
   const faults = [
-    ...(copies < wanted ? [`has ${copies} of ${wanted} copies`] : []),
+    ...(copies < wanted ? [`has ${copies} of ${wanted} replicas`] : []),
     ...(isSimple(replication) ? ['uses SimpleStrategy'] : []),
   ];
   if (faults.length === 0) return null;
   return (
-    `Cassandra: the keyspace system_auth ${faults.join(' and ')}, so all calls can fail when a node or zone is lost. ` +
+    `Cassandra: the keyspace system_auth ${faults.join(' and ')}, so all requests can fail when a node or zone is lost. ` +
     `Change it with ${change('system_auth', byRack(replication, datacenter, Math.max(copies, wanted)))}`
   );
 }

@@ -8,6 +8,7 @@ import { type Item, type ItemChange, type RowKey, TriptychError } from '@app/con
 import type { RowEvent } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
 import { concatMap, map, Observable, of, type Subscription } from 'rxjs';
+import { readTimeout } from './at-levels.js';
 import type { CellCall, Cells } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { comparePlaces } from './position.js';
@@ -83,7 +84,7 @@ export class RowWatches {
             subscriber.error(
               new TriptychError(
                 'STORE_QUORUM_UNAVAILABLE',
-                'no replica of the list has answered for some seconds',
+                'no replica of the list has responded for several seconds',
                 {},
                 { cause: error },
               ),
@@ -113,8 +114,7 @@ export class RowWatches {
 
   /** Emits null if the row's head has not changed. */
   #look(key: RowKey, shown: Shown | null, isDue: boolean): Observable<Shown | null> {
-    const call: CellCall = { reach: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
-    const late = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not answer in time');
+    const call: CellCall = { consistency: 'LOCAL_QUORUM', timeoutMs: this.policy.callTimeoutMs };
     const whole$ = this.cells
       .readRow(key, WHOLE_ROW, call)
       .pipe(map(({ head, items }) => ({ stamp: head.stamp, items: itemsByName(items) })));
@@ -122,7 +122,7 @@ export class RowWatches {
     const look$ = isAsked
       ? whole$
       : this.cells.readItems(key, [], call).pipe(concatMap(({ head }) => (head.stamp === shown.stamp ? of(null) : whole$)));
-    return look$.pipe(within(this.clock, call.timeoutMs, late));
+    return look$.pipe(within(this.clock, call.timeoutMs, readTimeout));
   }
 }
 

@@ -35,7 +35,7 @@ export function repeatedMutation({ item, delta, result }: PendingWrite, headStam
   if (kind === 'put' && stamp < oldest)
     throw new TriptychError(
       'RETRY_TOKEN_INVALID',
-      'the write is too old to be repeated: read the list to see whether it took effect',
+      'the write is too old to be retried: read the list to see whether it took effect',
     );
   if ((result === null) !== (kind === 'remove')) throw foreign();
   const change: Change =

@@ -2,7 +2,7 @@
 import type { ListStore } from '@app/list-store';
 import { type MigratingStorePorts, MigratingStore, otherSide } from '@app/migration';
 import type { ListEngine } from './list-engine.js';
-import { servingMemory } from './two-memories.js';
+import { servingMemory } from './serving-memory.js';
 
 export interface MigratingEngine extends Omit<ListEngine, 'engine' | 'made' | 'madePosition' | 'store'> {
   readonly store: ListStore;

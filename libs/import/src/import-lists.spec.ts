@@ -172,7 +172,7 @@ describe('lists that devices go on using', () => {
     expect(await films(1)).toEqual(['alien', 'heat']);
   });
 
-  it('are kept if they disappear while they are read', async () => {
+  it('are kept if they disappeared while they were being read', async () => {
     begin(true);
     await pass(10_000);
     for (const member of MEMBERS) add(member, 'heat');

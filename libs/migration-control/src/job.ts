@@ -28,11 +28,14 @@ export const callContext = (clock: Clock, timeoutMs: number = 10_000): CallConte
   serviceContext('migrate', clock.monotonicMs() + timeoutMs);
 
 /** Returns the ports that limit the rate and the concurrency of a copy or a check. */
-export const pacedPorts = ({ clock, pace }: JobPorts): Pick<CopyPorts, 'context' | 'turn' | 'atOnce'> & { clock: Clock } => ({
+export const pacedPorts = ({
+  clock,
+  pace,
+}: JobPorts): Pick<CopyPorts, 'context' | 'turn' | 'concurrency'> & { clock: Clock } => ({
   clock,
   context: () => callContext(clock),
   turn: turnsOf(pace, clock),
-  atOnce: pace.workers,
+  concurrency: pace.workers,
 });
 
 /** Hides the rows that describe one store, which must be neither copied nor compared. */

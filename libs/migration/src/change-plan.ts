@@ -22,11 +22,11 @@ export class GatewaysBehind extends Error {
   override readonly name = 'GatewaysBehind';
 
   constructor(readonly gateways: readonly string[]) {
-    super(`${gateways.join(', ')} ${gateways.length === 1 ? 'does' : 'do'} not follow the change`);
+    super(`${gateways.join(', ')} did not apply the change in time`);
   }
 }
 
-const LOOK_EVERY_MS = 30;
+const POLL_INTERVAL_MS = 30;
 /** The timeout of a step while writes are held. It must be well below the 2 seconds for which devices wait. */
 const HELD_STEP_MS = 500;
 
@@ -35,7 +35,7 @@ export class PlanChanges {
    * When each report last changed. Reports are tracked per store, because a stopped gateway may have left a different one in
    * each.
    */
-  readonly #heard = new Map<string, { readonly beat: number; readonly sinceMs: number }>();
+  readonly #heartbeats = new Map<string, { readonly beat: number; readonly sinceMs: number }>();
 
   constructor(private readonly ports: PlanPorts) {}
 
@@ -45,7 +45,7 @@ export class PlanChanges {
    */
   apply(change: Partial<MigrationPlan>, withinMs = 2 * SILENT_MS): Observable<never> {
     return defer(() => this.ports.change(change)).pipe(
-      concatMap((version) => this.#followed(version, this.ports.clock.monotonicMs() + withinMs)),
+      concatMap((version) => this.#untilApplied(version, this.ports.clock.monotonicMs() + withinMs)),
     );
   }
 
@@ -58,9 +58,9 @@ export class PlanChanges {
           const unsure = all.filter((report) => {
             const place = placeOf(report);
             if (!first.has(place)) first.set(place, report.beat);
-            return this.#isHeard(report) && first.get(place) === report.beat;
+            return this.#isAlive(report) && first.get(place) === report.beat;
           });
-          return unsure.length === 0 ? EMPTY : pause(this.ports.clock, 10 * LOOK_EVERY_MS).pipe(concatMap(look));
+          return unsure.length === 0 ? EMPTY : pause(this.ports.clock, 10 * POLL_INTERVAL_MS).pipe(concatMap(look));
         }),
       );
     return look();
@@ -89,29 +89,29 @@ export class PlanChanges {
     );
   }
 
-  #followed(version: number, untilMs: number): Observable<never> {
+  #untilApplied(version: number, untilMs: number): Observable<never> {
     const { clock, reports } = this.ports;
     return defer(reports).pipe(
       concatMap((all) => {
-        const heard = all.filter((report) => this.#isHeard(report));
+        const heard = all.filter((report) => this.#isAlive(report));
         const following = new Set(
           heard.filter((report) => report.isSettled && (report.version ?? -1) >= version).map(({ gateway }) => gateway),
         );
         const behind = [...new Set(heard.map(({ gateway }) => gateway))].filter((gateway) => !following.has(gateway));
         if (behind.length === 0) return of(null);
         if (clock.monotonicMs() >= untilMs) return throwError(() => new GatewaysBehind(behind));
-        return pause(clock, LOOK_EVERY_MS).pipe(concatMap(() => this.#followed(version, untilMs)));
+        return pause(clock, POLL_INTERVAL_MS).pipe(concatMap(() => this.#untilApplied(version, untilMs)));
       }),
       ignoreElements(),
     );
   }
 
-  #isHeard(report: GatewayReport): boolean {
+  #isAlive(report: GatewayReport): boolean {
     const nowMs = this.ports.clock.monotonicMs();
     const place = placeOf(report);
-    const known = this.#heard.get(place);
-    if (known?.beat !== report.beat) this.#heard.set(place, { beat: report.beat, sinceMs: nowMs });
-    return nowMs - this.#heard.get(place)!.sinceMs < SILENT_MS;
+    const known = this.#heartbeats.get(place);
+    if (known?.beat !== report.beat) this.#heartbeats.set(place, { beat: report.beat, sinceMs: nowMs });
+    return nowMs - this.#heartbeats.get(place)!.sinceMs < SILENT_MS;
   }
 }
 

@@ -11,7 +11,7 @@ import { type CopyPorts, scanPart, type TablePart } from './copy-part.js';
 import type { ListDifference } from './list-difference.js';
 import { compareLists } from './repair-list.js';
 
-export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'keepsExtra' | 'turn' | 'atOnce'> {
+export interface CheckPorts extends Pick<CopyPorts, 'source' | 'context' | 'keepsExtra' | 'turn' | 'concurrency'> {
   readonly target: CopyPorts['source'];
   readonly clock: Clock;
 }
@@ -24,7 +24,7 @@ export interface ComparedList {
 
 /** Longer than it takes a user's change to reach both stores. */
 const SETTLED_MS = 2_000;
-const LOOKS_MAX = 5;
+const ATTEMPTS_MAX = 5;
 
 /**
  * Prevents a list from being compared twice. The two stores partition a table differently, so a list can appear in one part of
@@ -56,7 +56,7 @@ export function checkPart(
     scanPart(scan, part, ports.context).pipe(
       concatMap(({ rows }) => rows.map(({ row }) => row)),
       toArray(),
-      retry({ count: LOOKS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }),
+      retry({ count: ATTEMPTS_MAX, delay: () => pause(ports.clock, SETTLED_MS) }),
     );
   return forkJoin([namesIn(ports.source), ports.keepsExtra ? of([]) : namesIn(ports.target)]).pipe(
     concatMap(([ours, theirs]) => {
@@ -79,9 +79,9 @@ export function checkPart(
 function stillDifferentIn(
   ports: CheckPorts,
   seen: readonly ComparedList[],
-  looksLeft = LOOKS_MAX,
+  attemptsLeft = ATTEMPTS_MAX,
 ): Observable<readonly ComparedList[]> {
-  if (seen.length === 0 || looksLeft === 0) return of(seen);
+  if (seen.length === 0 || attemptsLeft === 0) return of(seen);
   return pause(ports.clock, SETTLED_MS).pipe(
     concatMap(() =>
       differentIn(
@@ -94,7 +94,7 @@ function stillDifferentIn(
         again.filter(({ difference }) => difference !== null),
         again.filter(({ difference }) => difference === null),
       ];
-      return stillDifferentIn(ports, failed, looksLeft - 1).pipe(map((later) => [...compared, ...later]));
+      return stillDifferentIn(ports, failed, attemptsLeft - 1).pipe(map((later) => [...compared, ...later]));
     }),
   );
 }
@@ -108,7 +108,7 @@ function differentIn(ports: CheckPorts, keys: readonly RowKey[]): Observable<rea
       catchError(() => of({ key, difference: null })),
     );
   return from(keys).pipe(
-    mergeMap((key) => ports.turn().pipe(concatMap(() => compare(key))), ports.atOnce),
+    mergeMap((key) => ports.turn().pipe(concatMap(() => compare(key))), ports.concurrency),
     toArray(),
   );
 }

@@ -27,7 +27,7 @@ export interface CopyPorts extends ListCopyPorts {
   /** Emits and completes when the next list may be read. */
   readonly turn: () => Observable<unknown>;
   /** The number of lists to copy concurrently. */
-  readonly atOnce: number;
+  readonly concurrency: number;
 }
 
 export interface CopyCounts {
@@ -64,7 +64,7 @@ export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCoun
     return scanPart(ports.source, part, ports.context).pipe(
       concatMap(({ rows }) =>
         from(rows.filter((row) => !known.has(row))).pipe(
-          mergeMap((row) => ports.turn().pipe(concatMap(() => copyList(ports, part.table, row, known))), ports.atOnce),
+          mergeMap((row) => ports.turn().pipe(concatMap(() => copyList(ports, part.table, row, known))), ports.concurrency),
           reduce(addCounts, { ...NO_COPIES, lists: rows.length }),
         ),
       ),

@@ -39,7 +39,7 @@ beforeEach(async () => {
       }) satisfies CallContext,
     checkpoints: { load: (part) => saved.get(nameOf(part)) ?? null, save: (part, bytes) => void saved.set(nameOf(part), bytes) },
     turn: () => defer(() => of(++turns)),
-    atOnce: 3,
+    concurrency: 3,
   };
   for (const row of USERS) await add(source, 'favorites', row, 'alien', 'brazil');
   await add(source, 'bookmarks', 'user-1', 'alien');

@@ -5,8 +5,7 @@
  * A step does not wait for a gateway that has been silent for a long time. Such a gateway has either stopped, or has noticed that
  * its lease expired and is holding its writes (migrating-store.ts).
  */
-import type { CallContext, RowKey } from '@app/contracts';
-import { parseJson } from '@app/contracts';
+import { type CallContext, parseJson, type RowKey, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
 import { defer, map, type Observable, type Subscription } from 'rxjs';
@@ -105,12 +104,7 @@ export class GatewayReporter {
   }
 }
 
-const callBy = (name: string, clock: Clock): CallContext => ({
-  deadlineMs: clock.monotonicMs() + REPORT_TIMEOUT_MS,
-  traceId: 'migration',
-  priority: 'background',
-  principal: { kind: 'service', name },
-});
+const callBy = (name: string, clock: Clock): CallContext => serviceContext(name, clock.monotonicMs() + REPORT_TIMEOUT_MS);
 
 /** Reads the latest report of each gateway from one store. */
 export function readReports(

@@ -150,7 +150,7 @@ export class MigratingStore {
 
   #release(): void {
     const { clock, gateway } = this.ports;
-    const reason = 'the command that held the writes has not released them';
+    const reason = 'the command that held writes did not release them';
     const again = (): void => void (this.#cancelRelease = clock.after(1_000, () => this.#release()));
     this.changePlan({ holdsWrites: false }, { by: gateway, reason, copies: 2 }).subscribe({ error: again });
   }

@@ -7,16 +7,16 @@ import { readList } from './repair-list.js';
 import { MigratingStore } from './migrating-store.js';
 import { type MigrationSide, otherSide, type Side } from './migration-plan.js';
 import { Devices, KEY } from './testing/devices.js';
-import { context, Migration } from './testing/migration.js';
+import { context, SimulatedMigration } from './testing/simulated-migration.js';
 
-const filmsIn = (migration: Migration, { store }: Pick<MigrationSide, 'store'>): string[] =>
+const filmsIn = (migration: SimulatedMigration, { store }: Pick<MigrationSide, 'store'>): string[] =>
   migration.run(readList(store, KEY, context))!.map(({ item }) => item);
 
 describe('a migration', () => {
   it.each([1, 2, 3, 4, 5, 6])(
     'goes there and back under load, without a failed request, a lost add or a removed film that returns (seed %d)',
     (seed) => {
-      const migration = new Migration(seed);
+      const migration = new SimulatedMigration(seed);
       const { gateways, clock } = migration;
       const devices = new Devices(
         clock,
@@ -53,7 +53,7 @@ describe('a migration', () => {
   );
 
   it('goes on if the command dies while writes are held', () => {
-    const migration = new Migration(7);
+    const migration = new SimulatedMigration(7);
     const { gateways, clock } = migration;
     migration.steps().apply({ holdsWrites: true }).subscribe();
     clock.advance(500);
@@ -65,11 +65,11 @@ describe('a migration', () => {
   it.each<Side>(['old', 'new'])(
     'lets devices write again once the double writes end, if the store beside the %s one has failed',
     (serving) => {
-      const migration = new Migration(10);
+      const migration = new SimulatedMigration(10);
       const { gateways, clock } = migration;
       migration.run(migration.steps().apply({ writesBoth: true }));
       if (serving === 'new') migration.serve('new');
-      migration.reach[otherSide(serving)].cut();
+      migration.link[otherSide(serving)].cut();
       clock.advance(20_000);
       migration.run(migration.steps().apply({ writesBoth: false }));
       clock.advance(5_000);
@@ -86,7 +86,7 @@ describe('a migration', () => {
   );
 
   it('goes back although a gateway was killed and replaced', () => {
-    const migration = new Migration(8);
+    const migration = new SimulatedMigration(8);
     migration.serve('new');
     migration.run(migration.steps().apply({ writesBoth: false }));
     migration.gateways[1]!.kill();
@@ -97,7 +97,7 @@ describe('a migration', () => {
   });
 
   it('that is over leaves the next one, in the other direction, at the store that has the lists', () => {
-    const migration = new Migration(9);
+    const migration = new SimulatedMigration(9);
     migration.serve('new');
     migration.run(migration.steps().apply({ writesBoth: false }));
     migration.gateways.forEach(({ kill }) => kill());
@@ -120,10 +120,10 @@ describe('a gateway that was cut off', () => {
     seed: number,
     awayMs: number,
   ): { readonly acknowledged: readonly string[]; readonly present: ReadonlySet<string> } {
-    const migration = new Migration(seed);
+    const migration = new SimulatedMigration(seed);
     const { clock } = migration;
-    const { migrating, reach } = migration.gateways[1]!;
-    reach.cut();
+    const { migrating, link } = migration.gateways[1]!;
+    link.cut();
     clock.advance(1_000);
     migration.run(migration.steps().apply({ writesBoth: true }));
     while (!isComplete(migration.copy('old')));
@@ -139,7 +139,7 @@ describe('a gateway that was cut off', () => {
       clock.after(50, next);
     };
     next();
-    clock.after(awayMs, () => reach.heal());
+    clock.after(awayMs, () => link.heal());
     const steps = migration.steps();
     migration.run(steps.ready());
     migration.run(steps.serveFrom('new'));
@@ -160,7 +160,7 @@ describe('a gateway that was cut off', () => {
 });
 
 it('a command that starts follows the latest step, although the store that served at first never heard of it', () => {
-  const migration = new Migration(1);
+  const migration = new SimulatedMigration(1);
   const { clock, random, sides } = migration;
   migration.serve('new');
   migration.run(migration.steps().apply({ writesBoth: false }));

@@ -60,7 +60,7 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
         // two steps.
         const isEqual = difference.steps.length === (number > DATES_PASSES ? 2 * difference.redated.length : 0);
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
-        return carryOut(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));
+        return applySteps(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));
       }),
     );
   return defer(() => pass(1));
@@ -107,9 +107,9 @@ export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: (
  * Applies the steps and emits once. It also emits if a concurrent write invalidates a step, because the next pass finds what
  * remains.
  */
-function carryOut(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<null> {
+function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<null> {
   const appended = lastAdds(steps);
-  const writes = steps.slice(0, steps.length - appended.length).map((step) => () => carryOutStep(ports, key, step));
+  const writes = steps.slice(0, steps.length - appended.length).map((step) => () => applyStep(ports, key, step));
   for (let at = 0; at < appended.length; at += ITEMS_AT_ONCE_MAX) {
     const items = appended
       .slice(at, at + ITEMS_AT_ONCE_MAX)
@@ -139,7 +139,7 @@ function lastAdds(steps: readonly ListStep[]): Item[] {
   return items.reverse();
 }
 
-function carryOutStep({ target, context }: ListCopyPorts, key: RowKey, step: ListStep): Observable<unknown> {
+function applyStep({ target, context }: ListCopyPorts, key: RowKey, step: ListStep): Observable<unknown> {
   const write = (item: string, operation: Operation, writtenAtMs?: number): Observable<unknown> =>
     writeUntilCertain(
       target,

@@ -8,7 +8,7 @@ import { type ListCopyPorts, repairList } from './repair-list.js';
 export interface RepairPorts extends ListCopyPorts {
   readonly clock: Clock;
   /** The number of lists to repair concurrently. */
-  readonly atOnce: number;
+  readonly concurrency: number;
 }
 
 const ROUNDS_MAX = 5;
@@ -25,7 +25,7 @@ export function repairLists(ports: RepairPorts, keys: readonly RowKey[], roundsL
       map(() => key),
     );
   return from(keys).pipe(
-    mergeMap(leftOver, ports.atOnce),
+    mergeMap(leftOver, ports.concurrency),
     toArray(),
     concatMap((left) =>
       left.length === 0 || roundsLeft === 1

@@ -3,7 +3,7 @@
  * already has its response, so failures are only counted. Calls beyond a limit are skipped, so that a slow store cannot exhaust
  * memory. The next copy round supplies any writes that were missed.
  */
-import type { AddAllRequest, CallContext, Item, ListRequest, RowKey } from '@app/contracts';
+import { type AddAllRequest, type CallContext, type Item, type ListRequest, type RowKey, serviceContext } from '@app/contracts';
 import type { ListReply, ListStore, ListStoreRequest, WriteRequest } from '@app/list-store';
 import { type Clock, LatencyHistogram } from '@app/time';
 import { forkJoin, type Observable } from 'rxjs';
@@ -33,7 +33,7 @@ export interface ShadowCounts {
 
 type Counts = { -readonly [Name in keyof ShadowCounts]: ShadowCounts[Name] };
 
-const UNDER_WAY_MAX = 256;
+const IN_FLIGHT_MAX = 256;
 const TIMEOUT_MS = 5_000;
 /** The time allowed for a shadow write to arrive. */
 const SETTLED_MS = 2_000;
@@ -44,7 +44,7 @@ export class ShadowCalls {
   /** Writes that are queued behind an earlier write to the same row, because their order matters. */
   readonly #waiting = new Map<string, (() => void)[]>();
   readonly #writesByPlan: CallsByPlan;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(private readonly ports: ShadowCallsPorts) {
     this.#writesByPlan = new CallsByPlan(ports.plan);
@@ -99,7 +99,7 @@ export class ShadowCalls {
     if (!this.ports.isIn(plan.shadowWrites, row)) return;
     const id = `${table}/${row}`;
     const waiting = this.#waiting.get(id);
-    if (waiting !== undefined && waiting.length >= UNDER_WAY_MAX) {
+    if (waiting !== undefined && waiting.length >= IN_FLIGHT_MAX) {
       this.writes.skipped++;
       return;
     }
@@ -121,18 +121,18 @@ export class ShadowCalls {
   }
 
   #run<T>(counts: Counts, call$: Observable<T>, use: (value: T) => void, ended: () => void = () => {}): void {
-    if (this.#underWay >= UNDER_WAY_MAX) {
+    if (this.#inFlight >= IN_FLIGHT_MAX) {
       counts.skipped++;
       return ended();
     }
     const { clock } = this.ports;
     const startMs = clock.monotonicMs();
     const end = (): void => {
-      this.#underWay--;
+      this.#inFlight--;
       counts.latencies.record(clock.monotonicMs() - startMs);
       ended();
     };
-    this.#underWay++;
+    this.#inFlight++;
     call$.subscribe({
       next: use,
       error: () => {
@@ -147,12 +147,7 @@ export class ShadowCalls {
   }
 
   #context(): CallContext {
-    return {
-      deadlineMs: this.ports.clock.monotonicMs() + TIMEOUT_MS,
-      traceId: 'migration',
-      priority: 'background',
-      principal: { kind: 'service', name: 'migration' },
-    };
+    return serviceContext('migration', this.ports.clock.monotonicMs() + TIMEOUT_MS);
   }
 }
 

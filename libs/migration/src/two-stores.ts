@@ -27,9 +27,9 @@ import type { Clock } from '@app/time';
 import { concatMap, defer, distinctUntilChanged, filter, finalize, map, merge, Observable, of, switchMap, take, tap } from 'rxjs';
 import { CallsByPlan } from './calls-by-plan.js';
 import { type MigrationPlan, type MigrationPorts, type MigrationSide, otherSide } from './migration-plan.js';
-import { ownTerms } from './own-terms.js';
+import { withoutForeignSession } from './foreign-data.js';
 import type { ShadowCalls } from './shadow-calls.js';
-import { writeBoth } from './write-both.js';
+import { dualWrite } from './dual-write.js';
 import { writeOne } from './write-one.js';
 
 export interface TwoStoresPorts extends MigrationPorts {
@@ -75,7 +75,7 @@ export class TwoStores implements ListStore {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       const side = this.#serving;
-      const asked = ownTerms(side, request);
+      const asked = withoutForeignSession(side, request);
       const { after } = asked;
       const from$ =
         after === undefined || side.madePosition(after.position) ? of(asked) : this.#translated(side, asked, after.item, context);
@@ -87,7 +87,7 @@ export class TwoStores implements ListStore {
   }
 
   get(request: GetRequest & ListStoreRequest, context: CallContext): Observable<GetReply> {
-    return defer(() => this.#serving.store.get(ownTerms(this.#serving, request), context));
+    return defer(() => this.#serving.store.get(withoutForeignSession(this.#serving, request), context));
   }
 
   count(request: CountRequest, context: CallContext): Observable<ItemCount> {
@@ -118,7 +118,7 @@ export class TwoStores implements ListStore {
 
   #writeUnder(plan: MigrationPlan, request: WriteRequest, context: CallContext): Observable<WriteReply> {
     const { sides } = this.ports;
-    if (plan.writesBoth) return writeBoth(sides, plan, request, context);
+    if (plan.writesBoth) return dualWrite(sides, plan, request, context);
     const side = sides[plan.serving];
     return writeOne(side, request, context).pipe(tap((reply) => this.shadow.write(request, reply.item)));
   }
@@ -136,9 +136,7 @@ export class TwoStores implements ListStore {
     const { plan, clock } = this.ports;
     const late$ = new Observable<never>((subscriber) =>
       clock.after(Math.max(0, deadlineMs - clock.monotonicMs()), () =>
-        subscriber.error(
-          new TriptychError('STORE_QUORUM_UNAVAILABLE', 'writes wait while the lists change stores', { needed: 1, alive: 0 }),
-        ),
+        subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', 'writes are held for a cutover', { needed: 1, alive: 0 })),
       ),
     );
     return merge(plan.pipe(filter(({ holdsWrites }) => !holdsWrites)), late$).pipe(take(1));

@@ -3,7 +3,7 @@ import type { CallContext } from '@app/contracts';
 import type { ListStoreRequest, PendingWrite, WriteReply, WriteRequest } from '@app/list-store';
 import { defer, map, type Observable } from 'rxjs';
 import type { MigrationSide } from './migration-plan.js';
-import { ownTerms, ownWrite } from './own-terms.js';
+import { withoutForeignSession, localWrite } from './foreign-data.js';
 
 /** The `delta` that marks a dual write which this engine has applied, but the other engine may not have. */
 export const HALF_DONE: Readonly<Record<MigrationSide['engine'], Uint8Array>> = {
@@ -20,7 +20,7 @@ export function writeOne(side: MigrationSide, request: WriteRequest, context: Ca
     const { pending } = request;
     return pending !== undefined && isHalfDoneAt(side, pending)
       ? readReply(side, request, context)
-      : side.store.write(ownWrite(side, request), context);
+      : side.store.write(localWrite(side, request), context);
   });
 }
 
@@ -29,6 +29,6 @@ export function readReply(side: MigrationSide, request: WriteRequest, context: C
   const { table, row, item, level, fallback, seen } = request;
   const terms: ListStoreRequest = { table, row, ...(level && { level }), ...(fallback && { fallback }), ...(seen && { seen }) };
   return side.store
-    .get({ ...ownTerms(side, terms), items: [item] }, context)
+    .get({ ...withoutForeignSession(side, terms), items: [item] }, context)
     .pipe(map(({ items, ...reply }) => ({ ...reply, item: items[0] ?? null })));
 }

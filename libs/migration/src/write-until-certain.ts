@@ -3,7 +3,7 @@ import type { ListStore, PendingWrite, WriteFailure, WriteReply, WriteRequest } 
 import { catchError, type Observable, throwError } from 'rxjs';
 
 /** Maximum number of attempts for a write with an unknown outcome. */
-const REPEATS_MAX = 10;
+const ATTEMPTS_MAX = 10;
 
 /** Retries a write until its outcome is known. Otherwise the write could surface later and undo a user's change. */
 export function writeUntilCertain(
@@ -15,7 +15,7 @@ export function writeUntilCertain(
     store.write({ ...request, ...(pending && { pending }) }, context()).pipe(
       catchError((error: unknown) => {
         const left = (error as Partial<WriteFailure>).pending;
-        return left === undefined || number === REPEATS_MAX ? throwError(() => error) : attempt(number + 1, left);
+        return left === undefined || number === ATTEMPTS_MAX ? throwError(() => error) : attempt(number + 1, left);
       }),
     );
   return attempt(1);

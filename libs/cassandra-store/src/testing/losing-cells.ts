@@ -1,6 +1,6 @@
 import { type RowKey, TriptychError } from '@app/contracts';
 import { concatMap, type Observable, throwError } from 'rxjs';
-import type { Answered, CellCall, Cells, Mutation } from '../cells.js';
+import type { Coordinated, CellCall, Cells, Mutation } from '../cells.js';
 
 /** Makes one write time out for each entry of `lost`. The write is applied first if the entry is true. */
 export class LosingCells implements Cells {
@@ -14,7 +14,7 @@ export class LosingCells implements Cells {
   readonly readTable: Cells['readTable'] = (...call) => this.cells.readTable(...call);
   readonly count: Cells['count'] = (...call) => this.cells.count(...call);
 
-  write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Answered> {
+  write(key: RowKey, mutation: Mutation, call: CellCall): Observable<Coordinated> {
     const isApplied = this.lost.shift();
     if (isApplied === undefined) return this.cells.write(key, mutation, call);
     const timeout$ = throwError(() => new TriptychError('STORE_WRITE_TIMEOUT', 'the reply was lost'));

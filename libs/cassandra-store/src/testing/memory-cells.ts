@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import type { CountRequest, RowKey } from '@app/contracts';
 import { defer, type Observable, of } from 'rxjs';
 import type {
-  Answered,
+  Coordinated,
   CellCall,
   Cells,
   Mutation,
@@ -52,7 +52,7 @@ export class MemoryCells implements Cells {
     return defer(() => of({ head: this.#head(key), places: this.#items(key).map(({ item, position }) => ({ item, position })) }));
   }
 
-  write(key: RowKey, { stamp, head, changes }: Mutation, _call?: CellCall): Observable<Answered> {
+  write(key: RowKey, { stamp, head, changes }: Mutation, _call?: CellCall): Observable<Coordinated> {
     return defer(() => {
       const partition = this.#partition(key);
       if (head.stamp > partition.head.stamp)

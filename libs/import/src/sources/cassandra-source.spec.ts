@@ -105,13 +105,13 @@ describe('a table of one’s own in Cassandra', () => {
       },
       /^there are no lists in the table "favorites"$/,
     ],
-    ['without a table in the URL', () => open({}, 'cassandra://db/shop'), /^this is not the URL of a table: expected cassandra:/],
+    ['without a table in the URL', () => open({}, 'cassandra://db/shop'), /^invalid Cassandra URL: expected cassandra:/],
     [
       'with a bare % in the password',
       () => open({}, 'cassandra://ann:100%@db/shop/favorites'),
-      /^this is not the URL of a table: .* % as %25/,
+      /^invalid Cassandra URL: .* % as %25/,
     ],
-    ['with a port that is none', () => open({}, 'cassandra://ann:secret@db:x/shop/favorites'), /^this is not the URL of a table/],
+    ['with a port that is none', () => open({}, 'cassandra://ann:secret@db:x/shop/favorites'), /^invalid Cassandra URL/],
     [
       'with columns of unknown names',
       () => {
@@ -140,7 +140,7 @@ describe('a table of one’s own in Cassandra', () => {
         ];
         return open();
       },
-      /of type blob, which cannot be the id of a user/,
+      /of type blob, which cannot hold a user id/,
     ],
   ])('is refused %s', async (_, opening, message) => {
     await expect(opening()).rejects.toThrow(message);

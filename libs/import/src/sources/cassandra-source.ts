@@ -28,8 +28,8 @@ const CQL_PORT = 9042;
 const AT_ONCE = 8;
 const FORM: UrlForm = {
   expected:
-    'this is not the URL of a table: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, ' +
-    'with ?datacenter=NAME if that is not datacenter1',
+    'invalid Cassandra URL: expected cassandra://USER:PASSWORD@HOST:PORT/KEYSPACE/TABLE, ' +
+    'with ?datacenter=NAME unless the data centre is datacenter1',
   parameters: ['datacenter', 'tls'],
   tlsSwitch: 'tls=on',
 };
@@ -44,13 +44,13 @@ export async function cassandraSource(url: string, options: CassandraOptions, op
   try {
     session = await open(connection);
   } catch (error) {
-    throw new SourceError(`Cassandra cannot be reached: ${(error as Error).message}`);
+    throw new SourceError(`cannot reach Cassandra: ${(error as Error).message}`);
   }
   try {
     const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
     if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
     if (options.order !== undefined && content.columns.order !== undefined) throw orderWithoutEffect();
-    return await liveSource(new KeptInCassandra(session, content, table, options));
+    return await liveSource(new CassandraLists(session, content, table, options));
   } catch (error) {
     await session.close();
     throw error;
@@ -78,7 +78,7 @@ function placeOf(text: string): { readonly keyspace: string; readonly table: str
   return { keyspace, table, connection };
 }
 
-class KeptInCassandra implements LiveLists {
+class CassandraLists implements LiveLists {
   readonly reading: readonly string[];
   readonly place: string;
   readonly #timeZone: TimeZone | undefined;

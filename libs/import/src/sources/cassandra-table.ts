@@ -47,7 +47,7 @@ export class CassandraTable {
     const places = columnsOf(names, named);
     if (places === null) {
       const options = Object.keys({ user: 0, film: 0, ...named }).map((field) => `--column ${field}=NAME`);
-      throw new SourceError(`the table has the columns ${names.join(', ')}: say which to use with ${options.join(' ')}`);
+      throw new SourceError(`the table has the columns ${names.join(', ')}: choose among them with ${options.join(' ')}`);
     }
     const columns = Object.fromEntries(
       FIELDS.flatMap((field) => (places[field] === undefined ? [] : [[field, names[places[field]]!]])),
@@ -56,11 +56,11 @@ export class CassandraTable {
     const [user] = keys;
     if (keys.length !== 1 || user!.name !== columns['user']) {
       throw new SourceError(
-        `the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected the user alone, ${quoted(columns['user']!)}. Copy the table to a file (COPY ... TO in cqlsh), and migrate from that`,
+        `the partition key of the table is ${keys.map(({ name }) => name).join(', ')}: expected only the user column, ${quoted(columns['user']!)}. Export the table (COPY ... TO in cqlsh), and import the file`,
       );
     }
     if (!TEXTS.has(user!.type) && !(user!.type in WHOLE_NUMBERS))
-      throw new SourceError(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot be the id of a user`);
+      throw new SourceError(`the column ${quoted(user!.name)} is of type ${user!.type}, which cannot hold a user id`);
     const opaque = known.find(({ name, type }) => isOpaque(type) && Object.values(columns).includes(name));
     if (opaque !== undefined) {
       throw new SourceError(`the column ${quoted(opaque.name)} is of type ${opaque.type}: expected text, a number or a date`);

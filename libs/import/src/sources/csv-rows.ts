@@ -79,7 +79,7 @@ function headerNames(cells: readonly string[]): (text?: string) => boolean {
  */
 function clean(field: Field, text: string, exactIds: boolean): [value: string, note?: string] {
   const content = bare(text);
-  if (field === 'device' && isPlaceholder(content)) return ['', 'placeholders mean no device'];
+  if (field === 'device' && isPlaceholder(content)) return ['', 'placeholders in the device column are ignored'];
   if (content === '' || (field !== 'user' && field !== 'film')) return [content];
   return [
     exactIds ? content : content.replace(/^="(.*)"$/, '$1').replace(/^'/, ''),

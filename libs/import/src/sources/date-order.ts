@@ -37,7 +37,7 @@ export const ordersOf = (text: string, nowMs: number): DayOrder[] =>
  */
 export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: OrderOptions, nowMs: number): WrittenDate {
   const rejected = (cause: string): SourceError => new SourceError(`the date ${quoted(text)} ${cause}`);
-  const unknown = (): SourceError => rejected('is unknown: expected one like 2024-12-31T23:59:59Z');
+  const unknown = (): SourceError => rejected('is not recognized: expected a date such as 2024-12-31T23:59:59Z');
   if (dates !== undefined || !dependsOnOrder(text)) {
     const date = dateOf(text, dates ?? 'day-first');
     if (date !== null) return date;

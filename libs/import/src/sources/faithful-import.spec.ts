@@ -42,7 +42,7 @@ describe('an id', () => {
     const { lists, reading } = await importedFile("user,film,device\n'007,a,None\n", UNDATED);
     expect(lists).toEqual({ '007': ['a 2020-01-01'] });
     expect(reading).toContain('spaces and spreadsheet marks around ids are removed (line 2: "\'007")');
-    expect(reading).toContain('placeholders mean no device (line 2: "None")');
+    expect(reading).toContain('placeholders in the device column are ignored (line 2: "None")');
   });
 
   it('keeps the digits that it has in JSON', async () => {
@@ -76,12 +76,12 @@ describe('a date', () => {
     [['07.02.2023', '07.13.2023'], '', /--dates month-first/],
     [['07/02/2023'], '--dates year-first', /does not have the year first/],
     [['31.01.2023'], '--dates month-first', /does not have the month first/],
-    [['2023-02-07 10:00 (EST)'], '', /is unknown/],
-    [['2023-02-07T10:00+45:00'], '', /is unknown/],
-    [['7 Feb 2023 1:04 PM PT'], '', /is unknown/],
+    [['2023-02-07 10:00 (EST)'], '', /is not recognized/],
+    [['2023-02-07T10:00+45:00'], '', /is not recognized/],
+    [['7 Feb 2023 1:04 PM PT'], '', /is not recognized/],
     [['23-Feb-07'], '', /choose with --dates day-first or --dates year-first$/],
-    [['202302071000'], '', /is unknown/],
-    [['638113608000000000'], '', /is unknown/],
+    [['202302071000'], '', /is not recognized/],
+    [['638113608000000000'], '', /is not recognized/],
   ])('%j with "%s" is rejected', async (dates, options, message) => expect(datesOf(dates, options)).rejects.toThrow(message));
 
   it('is found under a JSON key that is named loosely, and under no other key', async () => {
@@ -117,7 +117,9 @@ describe('a date', () => {
     'user,film,since\nu,a,2/17/2023',
     'user,film,since\nu,a,7. März 2023',
   ])('under an unknown name is asked about: %s', async (content) => {
-    await expect(listsOf(content)).rejects.toThrow(/"since" has dates, but its name is unknown: use it with --column date=NAME/);
+    await expect(listsOf(content)).rejects.toThrow(
+      /"since" has dates, but its name is not recognized: use it with --column date=NAME/,
+    );
     expect(Object.keys(await listsOf(content, `${UNDATED} --order rows`))).toEqual(['u']);
   });
 });
@@ -159,8 +161,8 @@ describe('a file is rejected with the cause:', () => {
     ['a JSON key that no record has', JSON_LINE, /no record of FILE has the key "nope" of --column date/, '--column date=nope'],
     ['a date inside another JSON value', '{"user":"u","film":"a","meta":{"since":"2023-02-07"}}', /"meta.since" has dates/],
     ['a JSON key twice', '{"user":"u","film":"a","user":"v"}', /line 1: .* has a duplicate key/],
-    ['a padded id in JSON', '{"user":"u ","film":"a"}', /the user "u " cannot be an id/],
-    ['a reference of MongoDB', '{"user":{"$ref":"users","$id":"u"},"film":"a"}', /"user" is .*: expected a text or a number/],
+    ['a padded id in JSON', '{"user":"u ","film":"a"}', /the user "u " is not a valid id/],
+    ['a reference of MongoDB', '{"user":{"$ref":"users","$id":"u"},"film":"a"}', /"user" is .*: expected a string or a number/],
     ['a JSON array without its end', `[${JSON_LINE}`, /FILE is truncated/],
     ['a JSON line without its end', `{"user":"u",\n${JSON_LINE.repeat(60_000)}`, /line 1: .* is not a JSON object/],
     [
@@ -171,11 +173,11 @@ describe('a file is rejected with the cause:', () => {
     ['backslashes with two meanings', 'user,film,device\nu,a,HOME\\tv\n', /line 2: .* --escapes backslash or --escapes none$/],
     ['a header besides --header', 'user_id,movie_id\nu,a\n', /line 1: .* is a header/, '--header user,film'],
     ['rows above the header', 'v,b\nuser,film\nu,a\n', /line 1: .* above the header/],
-    ['a marked id with --exact-ids', "user,film\n'u,a\n", /cannot be an id/, '--exact-ids'],
-    ['--header for JSON', JSON_LINE, /--header is for CSV/, '--header user,film'],
+    ['a marked id with --exact-ids', "user,film\n'u,a\n", /is not a valid id/, '--exact-ids'],
+    ['--header for JSON', JSON_LINE, /--header applies only to CSV/, '--header user,film'],
     ['--encoding against the mark', `\uFEFF${CSV}`, /marked as utf-8, not as windows-1252/, '--encoding windows-1252'],
     ['--order beside positions', 'user,film,rank\nu,a,1\n', /--order has no effect/, '--order dates'],
-    ['--order for ratings', 'user,film,stars\nu,a,1\n', /--order is for favorites/, '--order rows --table ratings'],
+    ['--order for ratings', 'user,film,stars\nu,a,1\n', /--order applies only to favorites/, '--order rows --table ratings'],
     [
       'a column of another table',
       'user,film,n\nu,a,1\n',
@@ -202,8 +204,8 @@ describe('a record past a limit is rejected quickly:', () => {
     ['1 GB of spaces in JSON', () => huge('{"user":"u","film":"a"}\n', ' '), /^FILE, line 2: the record is larger than 1 MiB$/],
     ['deep JSON', () => nested(33), /^FILE, line 1: the record is nested more than 32 levels deep$/],
     ['very deep JSON', () => nested(5_000_000), /^FILE, line 1: the record is nested more than 32 levels deep$/],
-    ['spaces inside an id', () => `user,film\nu, a${' '.repeat(1_000_000)}b\n`, /cannot be an id/],
-    ['brackets as a date', () => dated('('.repeat(1_000_000)), /is unknown/],
+    ['spaces inside an id', () => `user,film\nu, a${' '.repeat(1_000_000)}b\n`, /is not a valid id/],
+    ['brackets as a date', () => dated('('.repeat(1_000_000)), /is not recognized/],
   ])('%s', { timeout: 10_000 }, async (_, content, message) => expect(listsOf(content())).rejects.toThrow(message));
 
   it('but not one at the limit, nor a long JSON array on one line', async () => {

@@ -40,8 +40,8 @@ export const asksForDate = ({ isUndated }: Pick<TableOptions, 'isUndated'>): boo
 
 export const unknownDates = (what: 'column' | 'key', name: string): SourceError =>
   new SourceError(
-    `the ${what} ${quoted(name)} has dates, but its name is unknown: use it with --column date=NAME, ` +
-      'or say which date all films get: --undated 2024-12-31',
+    `the ${what} ${quoted(name)} has dates, but its name is not recognized: use it with --column date=NAME, ` +
+      'or give all films the same date with --undated 2024-12-31',
   );
 
 /** Calls `read`, and adds the file name and line number to any SourceError. */

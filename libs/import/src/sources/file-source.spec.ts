@@ -160,7 +160,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'dates under an unknown name',
       'user,film,note,Seit\nann,a,4.5,\nann,b,,05.01.2022\n',
-      /^FILE, line 3: the column "Seit" has dates, but its name is unknown: use it with --column date=NAME, or .* --undated 2024-12-31$/,
+      /^FILE, line 3: the column "Seit" has dates, but its name is not recognized: use it with --column date=NAME, or .* --undated 2024-12-31$/,
     ],
     ['a date in the future', 'user,film,date\nann,a,2031-01-02\n', /line 2: the date "2031-01-02" is in the future/],
     [
@@ -182,7 +182,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'several errors',
       'user,film,date\nann,The Thing,2022-01-01\n,b,2022-01-01\nann,c,soon\nann,1.5,\n',
-      /^FILE, line 2: the film "The Thing" cannot be an id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/,
+      /^FILE, line 2: the film "The Thing" is not a valid id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/,
     ],
     ['many errors', `user,film\n${'ann,x y\n'.repeat(9)}`, /^(FILE, line \d: .*\n){5}The rest was not checked\.$/],
     ['a rounded id', 'user,film\n1.23457E+12,a\n', /line 2: the user "1.23457E\+12" is a number that a spreadsheet has rounded/],
@@ -205,7 +205,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'an order that dates contradict',
       'user,film,date\nann,a,2022-01-02\nann,b,2022-01-01\n',
-      /the films of "ann" are not in the order of their dates \(FILE, line 2 and FILE, line 3\).*--order dates/,
+      /the films of "ann" are not in date order \(FILE, line 2 and FILE, line 3\).*--order dates/,
     ],
     ['a position that is missing', 'user,film,rank\nann,a,1\nann,b,\n', /line 3 has no position, but other films of "ann" do/],
     [
@@ -217,7 +217,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'bookmarks without known seconds',
       'user,film,position\nann,a,75\n',
-      /line 2: no seconds: say which column has them with --column seconds=NAME$/,
+      /line 2: no seconds: name their column with --column seconds=NAME$/,
       { table: 'bookmarks' },
     ],
     ['a rating without stars', 'user,film,stars\nann,a,\n', /line 2: no stars$/, { table: 'ratings' }],
@@ -230,7 +230,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'a list that is too long',
       `user,film\n${Array.from({ length: 10_001 }, (_, at) => `ann,f${at}\n`).join('')}`,
-      /the list of "ann" has 10001 films, and the most is 10000/,
+      /the list of "ann" has 10001 films, but the maximum is 10000/,
     ],
     ['an empty file', '', /^FILE is empty$/],
     ['a header alone', 'user,film\n', /^FILE has no films$/],
@@ -315,7 +315,7 @@ describe('the user decides', () => {
       'columns: user = "Member", film = "Film", date = "Date"',
       '1/2/2024 means 2 January (line 3: "3/13/2022")',
       'dates without a time zone: UTC',
-      'date of 1 film without one: 2020-09-13T12:26:40.000Z',
+      'default date for 1 film: 2020-09-13T12:26:40.000Z',
     ]);
   });
 });

@@ -36,7 +36,7 @@ export function filmsOf(
   const films = inOrder(eachOnce(records, options, place), options, place);
   const max = maxFilmsOf(options.table);
   if (films.length > max)
-    throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, and the most is ${max}`);
+    throw new SourceError(`the list of ${quoted(films[0]!.user)} has ${films.length} films, but the maximum is ${max}`);
   return films;
 }
 
@@ -62,7 +62,7 @@ export function datedItemsOf(
   const undated = records.find(({ atMs }) => atMs === null);
   if (undated !== undefined && given.undatedMs === undefined) {
     throw new SourceError(
-      `the film ${quoted(undated.film)} has no date: choose the one that devices show for such films, for instance --undated 2024-12-31`,
+      `the film ${quoted(undated.film)} has no date: set a date for such films, for example --undated 2024-12-31`,
     );
   }
   const options: ListOptions = { ...given, undatedMs: given.undatedMs ?? 0 };
@@ -85,7 +85,7 @@ function eachOnce(
       films.set(record.film, record);
     } else if (record.atMs !== other.atMs || record.order !== other.order || record.value !== other.value) {
       throw new SourceError(
-        `${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one, or take the later with --duplicates latest`,
+        `${place(other)} and ${place(record)} have the film ${quoted(record.film)} of ${quoted(record.user)} with different data: correct one of them, or keep the later one with --duplicates latest`,
       );
     }
   }
@@ -108,12 +108,12 @@ function inOrder(
   const at = dated.findIndex(({ atMs }, index) => index > 0 && atMs! < dated[index - 1]!.atMs!);
   if (at === -1) return films;
   throw new SourceError(
-    `the films of ${quoted(dated[at]!.user)} are not in the order of their dates (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the order of the lists with --order dates (oldest first) or --order rows (as they stand)`,
+    `the films of ${quoted(dated[at]!.user)} are not in date order (${place(dated[at - 1]!)} and ${place(dated[at]!)}): choose the list order with --order dates (oldest first) or --order rows (as in the source)`,
   );
 }
 
 export const orderWithoutEffect = (): SourceError =>
-  new SourceError('--order has no effect, because the films have positions: remove the option, or the column of the positions');
+  new SourceError('--order has no effect, because the films have positions: remove the option, or the position column');
 
 /** Returns a hash of the list's content. */
 export function versionOf(items: readonly Item[]): string {

@@ -76,7 +76,7 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
   return {
     user: idOf('user', texts.user, options),
     film: idOf('film', texts.film, options),
-    atMs: momentOf(given(texts.date), options),
+    atMs: dateMsOf(given(texts.date), options),
     order: placeOf(given(texts.order), options),
     value: valueOf(texts, options),
     line,
@@ -90,26 +90,26 @@ function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: Recor
     const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
     const cause = isRounded
       ? 'is a number that a spreadsheet has rounded: export it again as text'
-      : 'cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
+      : 'is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -';
     throw new SourceError(`the ${what} ${quoted(id)} ${cause}`);
   }
   if (!exactIds && /^\d+(?:\.\d+)+$/.test(id))
     throw new SourceError(
-      `the ${what} ${quoted(id)} looks like a number that a program has written anew: correct it, or keep it with --exact-ids`,
+      `the ${what} ${quoted(id)} looks like a number that a program has reformatted: correct it, or keep it with --exact-ids`,
     );
   return id;
 }
 
-function momentOf(text: string | undefined, options: RecordOptions): number | null {
+function dateMsOf(text: string | undefined, options: RecordOptions): number | null {
   if (text === undefined) return null;
   const { timeZone, nowMs } = options;
   const wallMs = typeof nowMs === 'number' ? nowMs : nowMs();
   const date = readDate(text, options, wallMs);
-  const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.momentOf(date.ms);
+  const ms = date.hasZone || timeZone === undefined ? date.ms : timeZone.toUtc(date.ms);
   if (ms < 0) throw new SourceError(`the date ${quoted(text)} is before 1970`);
   if (ms > wallMs + AHEAD_MAX_MS)
     throw new SourceError(
-      `the date ${quoted(text)} is in the future: the clock of this machine shows ${new Date(wallMs).toISOString()}`,
+      `the date ${quoted(text)} is in the future: this machine's clock shows ${new Date(wallMs).toISOString()}`,
     );
   return ms;
 }
@@ -123,7 +123,7 @@ function numberIn(what: string, text: string, decimal: DecimalSign | undefined):
   const number = numberOf(text.replace(/^#(?=\d)|(?<=\d)\.$/g, ''), decimal);
   if (number === 'ambiguous')
     throw new SourceError(
-      `the ${what} ${quoted(text)} can be read in two ways: say what its sign is with --decimal comma or --decimal point`,
+      `the ${what} ${quoted(text)} is ambiguous: choose the decimal separator with --decimal comma or --decimal point`,
     );
   if (number === null) throw new SourceError(`the ${what} ${quoted(text)} is not a number`);
   return number;
@@ -136,9 +136,7 @@ function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string |
   const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
   const text = given(texts[what]);
   if (text === undefined)
-    throw new SourceError(
-      `no ${what}${texts[what] === undefined ? `: say which column has them with --column ${what}=NAME` : ''}`,
-    );
+    throw new SourceError(`no ${what}${texts[what] === undefined ? `: name their column with --column ${what}=NAME` : ''}`);
   const clock = what === 'seconds' ? CLOCK.exec(text) : null;
   const number =
     clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);

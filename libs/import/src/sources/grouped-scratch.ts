@@ -72,7 +72,7 @@ export class GroupedScratch {
         written += writeSync(this.#file, block, written, block.length - written, this.#sizeBytes + written);
     } catch (error) {
       throw new SourceError(
-        `${tmpdir()} cannot hold the lists while they are put in order: ${(error as Error).message}. Choose another directory with TMPDIR`,
+        `${tmpdir()} cannot hold the temporary file for sorting: ${(error as Error).message}. Choose another directory with TMPDIR`,
       );
     }
     group.blocks.push({ at: this.#sizeBytes, bytes: block.length });

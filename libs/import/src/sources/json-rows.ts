@@ -11,7 +11,7 @@ import type { TextFile } from './text-file.js';
 /** @throws SourceError if a CSV-only option is given */
 export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   const misplaced = (['header', 'escapes'] as const).find((name) => options[name] !== undefined);
-  if (misplaced !== undefined) throw new SourceError(`--${misplaced} is for CSV only, and ${file.name} is JSON`);
+  if (misplaced !== undefined) throw new SourceError(`--${misplaced} applies only to CSV, but ${file.name} is JSON`);
   const shapes = new ObjectShapes(options.columns, asksForDate(options));
   return {
     names: options.columns,
@@ -79,7 +79,7 @@ export class ObjectShapes {
     const columns = columnsOf(keys, this.named, ['user', 'film']);
     if (columns === null)
       throw new SourceError(
-        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: say what they are called, such as --column user=customer`,
+        `no user and film among ${keys.slice(0, 10).map(quoted).join(', ')}: name the keys, for example --column user=customer`,
       );
     for (const [field, name] of Object.entries(this.named)) if (field in columns) this.matched.add(name);
     if (this.#known.size === SHAPES_CACHED) this.#known.clear();
@@ -132,5 +132,5 @@ function textIn(value: unknown, key: string, field: Field): string {
     const inner = Object.entries(value).find(([name]) => name === field || WRAPPER.test(name));
     if (inner !== undefined) return textIn(inner[1], key, field);
   }
-  throw new SourceError(`${quoted(key)} is ${quoted(JSON.stringify(value))}: expected a text or a number`);
+  throw new SourceError(`${quoted(key)} is ${quoted(JSON.stringify(value))}: expected a string or a number`);
 }

@@ -72,7 +72,7 @@ class ReadInRounds implements LiveSource {
   /** All users seen so far. */
   readonly #seen = new Set<string>();
   /** The highest number of lists that have existed at the same time. */
-  #most: number;
+  #peak: number;
   /** A sample of the users who had a list when the round began. */
   #sample: readonly string[] = [];
   #round: Round | null = null;
@@ -81,7 +81,7 @@ class ReadInRounds implements LiveSource {
     private readonly lists: LiveLists,
     atFirst: number,
   ) {
-    this.#most = atFirst;
+    this.#peak = atFirst;
   }
 
   get reading(): readonly string[] {
@@ -123,8 +123,8 @@ class ReadInRounds implements LiveSource {
   async #findUsers(parts: number): Promise<string[][]> {
     const found = new Set<string>();
     for await (const users of this.lists.users()) for (const user of users) found.add(user);
-    if (2 * found.size < this.#most) throw new ListsGone(found.size, this.#most, this.lists.place);
-    this.#most = Math.max(this.#most, found.size);
+    if (2 * found.size < this.#peak) throw new ListsGone(found.size, this.#peak, this.lists.place);
+    this.#peak = Math.max(this.#peak, found.size);
     this.#sample = [...found].slice(0, SAMPLE);
     for (const user of found) this.#seen.add(user);
     const byPart = Array.from({ length: parts }, (): string[] => []);
@@ -135,12 +135,12 @@ class ReadInRounds implements LiveSource {
 
   async #read(users: readonly string[]): Promise<readonly (readonly Item[])[]> {
     const lists = await this.lists.read(users);
-    if (lists.some((items) => items.length === 0) && !(await this.#isMostThere()))
-      throw new SourceError(`the lists in ${this.lists.place} disappear while they are read`);
+    if (lists.some((items) => items.length === 0) && !(await this.#sampleSurvives()))
+      throw new SourceError(`the lists in ${this.lists.place} disappeared while they were being read`);
     return lists;
   }
 
-  async #isMostThere(): Promise<boolean> {
+  async #sampleSurvives(): Promise<boolean> {
     const present = await Promise.all(this.#sample.map((user) => this.lists.has(user)));
     return 2 * present.filter(Boolean).length >= present.length;
   }

@@ -44,7 +44,7 @@ describe('a source on the command line', () => {
         'columns: user = "Kunde", film = "Nr", date = "Date"',
         '1/2/2024 means 2 January',
         'dates without a time zone: Europe/Berlin',
-        'date of 1 film without one: 2024-01-01T00:00:00.000Z',
+        'default date for 1 film: 2024-01-01T00:00:00.000Z',
       ],
     });
     const { items } = await firstValueFrom(source.list({ table: 'favorites', row: 'ann', limit: 5 }, context));

@@ -113,13 +113,13 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     await redis.multi().rpush('f:u', 'a').set('f:u:count', 1).exec();
     const said: string[] = [];
     await imported(`redis://${at}`, `${UNDATED} --skip-other-keys`, { print: (line) => void said.push(line) });
-    expect(said).toEqual(['skipped 1 key whose user cannot be an id, such as "f:u:count"']);
+    expect(said).toEqual(['skipped 1 key whose user is not a valid id, such as "f:u:count"']);
   });
 
   it.each<[string, (string | Buffer)[], RegExp, string?]>([
     ['a date with two meanings', ['{"film":"a","date":"1/2/2023"}'], /--dates day-first or --dates month-first/],
     ['ratings without --table', ['{"film":"a","stars":1}'], /choose with --table ratings or --table favorites/],
-    ['a padded id', ['a '], /the film "a " cannot be an id/],
+    ['a padded id', ['a '], /the film "a " is not a valid id/],
     ['a key that no entry has', ['{"film":"a"}'], /no entry .* has the key "nope" of --column date/, '--column date=nope'],
     ['a column for the user', ['a'], /--column user does not apply to Redis/, '--column user=x'],
     ['text that is not UTF-8', [Buffer.from('{"film":"a","device":"Büro"}', 'latin1')], /is not UTF-8/],

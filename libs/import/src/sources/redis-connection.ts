@@ -6,7 +6,7 @@ import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
 
 const EXPECTED = 'expected redis://user:password@host:port/database, or rediss:// for TLS';
 const FORM: UrlForm = {
-  expected: `this is not the URL of a Redis server: ${EXPECTED}`,
+  expected: `invalid Redis URL: ${EXPECTED}`,
   parameters: ['db', 'username', 'password', 'family'],
   tlsSwitch: 'rediss://',
 };
@@ -51,7 +51,7 @@ export async function connectRedis(text: string, print?: (line: string) => void)
     const cluster = await redis.info('cluster');
     if (cluster.includes('cluster_enabled:1'))
       throw new SourceError(
-        `${server} is a node of a Redis Cluster, which has only some of the keys. Copy from a server with all of them`,
+        `${server} is a node of a Redis Cluster, so it has only some of the keys. Import from a server that has all of them`,
       );
     isConnected = true;
     return redis;

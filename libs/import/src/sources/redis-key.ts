@@ -11,7 +11,7 @@ export class KeyPattern {
   constructor(pattern: string) {
     const [before, after, ...more] = pattern.split(USER);
     if (before === undefined || after === undefined || more.length > 0)
-      throw new SourceError('--key-pattern needs {user} once, in the place of the user, such as --key-pattern favorites:{user}');
+      throw new SourceError('--key-pattern must contain {user} exactly once, for example --key-pattern favorites:{user}');
     [this.#before, this.#after] = [before, after];
   }
 

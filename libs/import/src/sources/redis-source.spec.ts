@@ -141,12 +141,12 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     ],
     ['a key that is no list', (to) => to.set('favorites:ann', 'a'), /^the key "favorites:ann": it is a string: expected a list/],
     [
-      'a film that cannot be an id',
+      'a film that is not a valid id',
       (to) => to.rpush('favorites:ann', 'The Thing'),
-      /^the key "favorites:ann": the film "The Thing" cannot be an id/,
+      /^the key "favorites:ann": the film "The Thing" is not a valid id/,
     ],
     [
-      'a user that cannot be an id',
+      'a user that is not a valid id',
       (to) => to.rpush('favorites:ann:old', 'a'),
       /^the key "favorites:ann:old" has "ann:old" in the place of the user.* --skip-other-keys$/,
     ],
@@ -193,9 +193,9 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     const failures: [string, RegExp][] = [
       [url.replace('%23', 'wrong'), /^Redis at 127\.0\.0\.1:\d+ cannot be used: WRONGPASS/],
       [`redis://127.0.0.1:${server.port}`, /cannot be used: NOAUTH/],
-      [`redis://:${PASSWORD}@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server: .* write \/ as %2F/],
-      [`redis://:secret#1@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server/],
-      [`http://:secret@127.0.0.1:${server.port}`, /^this is not the URL of a Redis server/],
+      [`redis://:${PASSWORD}@127.0.0.1:${server.port}`, /^invalid Redis URL: .* write \/ as %2F/],
+      [`redis://:secret#1@127.0.0.1:${server.port}`, /^invalid Redis URL/],
+      [`http://:secret@127.0.0.1:${server.port}`, /^invalid Redis URL/],
       [url.replace(/3$/, 'favorites'), /^the Redis database must be a number/],
     ];
     for (const [wrong, message] of failures) {

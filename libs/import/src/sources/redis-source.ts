@@ -11,7 +11,7 @@ import { LIST_MAX_ENTRIES } from './record-limits.js';
 import { KeyPattern } from './redis-key.js';
 import { connectRedis } from './redis-connection.js';
 import { type RedisListOptions, RedisLists, type RedisType } from './redis-list.js';
-import { Refusals } from './refusals.js';
+import { ErrorCollector } from './error-collector.js';
 import { quoted, SourceError } from './source-error.js';
 import { TimeZone } from './time-zone.js';
 
@@ -40,14 +40,14 @@ export async function redisSource(url: string, options: RedisOptions): Promise<L
   const pattern = new KeyPattern(options.keyPattern);
   const redis = await connectRedis(url, options.print);
   try {
-    return await liveSource(new KeptInRedis(redis, pattern, lists, options));
+    return await liveSource(new RedisKeys(redis, pattern, lists, options));
   } catch (error) {
     redis.disconnect();
     throw error;
   }
 }
 
-class KeptInRedis implements LiveLists {
+class RedisKeys implements LiveLists {
   readonly reading: readonly string[] = [];
   /** The number of skipped keys that was last reported. */
   #skippedCount = 0;
@@ -80,7 +80,7 @@ class KeptInRedis implements LiveLists {
       const other = users.find((user) => !ID_PATTERN.test(user));
       if (other !== undefined && this.options.skipOtherKeys !== true) {
         throw new SourceError(
-          `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} in the place of the user, which cannot be an id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If it is no list, pass over such keys with --skip-other-keys`,
+          `the key ${quoted(this.pattern.keyOf(other))} has ${quoted(other)} as its user, which is not a valid id: expected 1 to 128 characters of A-Z a-z 0-9 . _ ~ -. If such keys are not lists, skip them with --skip-other-keys`,
         );
       }
       for (const user of users) if (!ID_PATTERN.test(user)) skipped.add(user);
@@ -90,7 +90,7 @@ class KeptInRedis implements LiveLists {
     const [example] = skipped;
     if (example !== undefined && skipped.size !== this.#skippedCount) {
       this.options.print?.(
-        `skipped ${counted(skipped.size, 'key')} whose user cannot be an id, such as ${quoted(this.pattern.keyOf(example))}`,
+        `skipped ${counted(skipped.size, 'key')} whose user is not a valid id, such as ${quoted(this.pattern.keyOf(example))}`,
       );
     }
     this.#skippedCount = skipped.size;
@@ -110,15 +110,15 @@ class KeptInRedis implements LiveLists {
     const keys = users.map((user) => this.pattern.keyOf(user));
     const types = (await this.#all(keys.map((key) => ['type', key]))) as string[];
     const contents = (await this.#all(keys.map((key, at) => commandFor(types[at]!, key)))).map(inTurn);
-    const refusals = new Refusals();
+    const errors = new ErrorCollector();
     const lists = users.map((user, at): Item[] => {
       let items: Item[] = [];
-      refusals.collect(() => {
+      errors.collect(() => {
         items = types[at] === 'none' ? [] : this.#itemsOf(user, keys[at]!, types[at]!, contents[at]!);
       });
       return items;
     });
-    refusals.raise();
+    errors.raise();
     return lists;
   }
 

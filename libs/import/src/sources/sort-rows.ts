@@ -6,7 +6,7 @@ import type { FileOptions } from './file-options.js';
 import { groupOf } from './film-list.js';
 import { bare, type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
 import { encodeRecord, type GroupedScratch } from './grouped-scratch.js';
-import { Refusals } from './refusals.js';
+import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
 import { TimeZone } from './time-zone.js';
@@ -27,23 +27,23 @@ type Named = { readonly name: string };
 
 /** @throws SourceError that lists the first few errors */
 export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScratch, options: FileOptions): Promise<SortedRows> {
-  const refusals = new Refusals();
+  const errors = new ErrorCollector();
   const sorter = new RowSorter(file, rows, options);
   try {
     for await (const row of rows.rows()) {
       await sorter.learnDates(row);
-      const record = refusals.collect(() => sorter.recordOf(row));
+      const record = errors.collect(() => sorter.recordOf(row));
       if (record !== undefined) {
         within(file, row.line, () => scratch.add(groupOf(record.user, scratch.groupCount), encodeRecord(record)));
       }
     }
   } catch (error) {
     // A syntax error ends the reading, and is reported together with the earlier errors.
-    refusals.collect(() => {
+    errors.collect(() => {
       throw error;
     });
   }
-  refusals.raise();
+  errors.raise();
   return sorter;
 }
 

@@ -8,7 +8,7 @@ import type { FileSource } from './file-options.js';
 import { filmsOf, groupOf, isInPart, itemsOf, type ListOptions, orderWithoutEffect, pageOf, versionOf } from './film-list.js';
 import type { FilmRecord, ListTable } from './film-record.js';
 import { decodeRecord, type GroupedScratch } from './grouped-scratch.js';
-import { Refusals } from './refusals.js';
+import { ErrorCollector } from './error-collector.js';
 import { SourceError } from './source-error.js';
 
 /** One group for each worker, at the default number of workers. */
@@ -35,14 +35,14 @@ export class SortedLists implements FileSource {
    * @throws SourceError that lists the first few errors, or the abort reason of the signal
    */
   async checked(signal?: AbortSignal): Promise<this> {
-    const refusals = new Refusals();
+    const errors = new ErrorCollector();
     let [undated, unplaced] = [0, 0];
     for (let group = 0; group < this.scratch.groupCount; group++) {
       // Yield to the event loop so that signals are handled. A large file takes minutes.
       await setImmediate();
       signal?.throwIfAborted();
       for (const records of this.#recordsIn(group).values()) {
-        refusals.collect(() => {
+        errors.collect(() => {
           const list = this.#filmsOf(records);
           this.lists++;
           this.films += list.length;
@@ -51,11 +51,11 @@ export class SortedLists implements FileSource {
         });
       }
     }
-    refusals.raise();
+    errors.raise();
     if (this.films === 0) throw new SourceError(`${this.name} has no films`);
     if (this.options.order !== undefined && unplaced === 0) throw orderWithoutEffect();
     const undatedAt = new Date(this.options.undatedMs).toISOString();
-    if (undated > 0) this.reading = [...this.reading, `date of ${counted(undated, 'film')} without one: ${undatedAt}`];
+    if (undated > 0) this.reading = [...this.reading, `default date for ${counted(undated, 'film')}: ${undatedAt}`];
     return this;
   }
 

@@ -22,7 +22,7 @@ export function chosenTable(given: ListTable | undefined, columns: NamedColumns,
     throw new SourceError(`--column ${unused} does not apply to ${table}, which have ${FIELDS_OF[table].join(', ')}`);
   }
   if (hasOrder && table !== 'favorites') {
-    throw new SourceError(`--order is for favorites only: ${table} are in the order of their dates`);
+    throw new SourceError(`--order applies only to favorites: ${table} are ordered by date`);
   }
   return table;
 }

@@ -29,9 +29,9 @@ const FOREIGN: readonly (readonly [start: string, help: string])[] = [
   ['d0cf11e0', 'is a spreadsheet: save it as CSV'],
   ['53514c69', 'is a database: export its table as CSV'],
   ['50415231', 'is a Parquet file: export it as CSV'],
-  ['28b52ffd', 'is packed: unpack it with zstd -d'],
-  ['fd377a58', 'is packed: unpack it with xz -d'],
-  ['425a68', 'is packed: unpack it with bzip2 -d'],
+  ['28b52ffd', 'is compressed: decompress it with zstd -d'],
+  ['fd377a58', 'is compressed: decompress it with xz -d'],
+  ['425a68', 'is compressed: decompress it with bzip2 -d'],
 ];
 const SAMPLE_BYTES = 4_096;
 
@@ -111,7 +111,7 @@ const unreadable = (file: string, error: unknown): Error => {
   if (error instanceof SourceError) return error;
   const { code, message } = error as NodeJS.ErrnoException;
   return new SourceError(
-    code === 'Z_BUF_ERROR' ? `${file} is cut off: its gzip data has no end` : `${file} cannot be read: ${message}`,
+    code === 'Z_BUF_ERROR' ? `${file} is truncated: its gzip data is incomplete` : `${file} cannot be read: ${message}`,
   );
 };
 
@@ -126,7 +126,7 @@ function encodingOf(file: string, sample: Buffer, asked: string | undefined): { 
   const label = asked === undefined ? undefined : labelOf(asked);
   if (label === null) {
     throw new SourceError(
-      `--encoding ${quoted(asked!)} is unknown: expected one like utf-8, utf-16le, windows-1252 or shift_jis`,
+      `--encoding ${quoted(asked!)} is unknown: expected a name such as utf-8, utf-16le, windows-1252 or shift_jis`,
     );
   }
   const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
@@ -173,7 +173,7 @@ function decoding(name: string, markBytes: number, file: string): Transform {
     try {
       done(null, Buffer.from(chunk === undefined ? decoder.decode() : decoder.decode(chunk, { stream: true })));
     } catch {
-      done(new SourceError(`${file} has bytes that are not ${name}: choose its code page with --encoding`));
+      done(new SourceError(`${file} has bytes that are not ${name}: specify its encoding with --encoding`));
     }
   };
   return new Transform({ transform: (chunk: Buffer, _, done) => decode(chunk, done), flush: (done) => decode(undefined, done) });
@@ -193,7 +193,7 @@ export function textOf(bytes: string): string {
   } catch {
     const guess = windows1252.decode(Buffer.from(bytes, 'latin1'));
     throw new SourceError(
-      `${quoted(guess)} is not UTF-8: if it reads right here, add --encoding windows-1252, and otherwise the code page that the file was saved in`,
+      `${quoted(guess)} is not UTF-8: if it looks correct here, add --encoding windows-1252; otherwise specify the file's encoding with --encoding`,
     );
   }
 }

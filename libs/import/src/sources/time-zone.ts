@@ -17,7 +17,7 @@ export class TimeZone {
    * Returns the time in ms since 1970. For a local time that occurs twice, returns the first occurrence.
    * @param localMs the local time, read as if it were UTC
    */
-  momentOf(localMs: number): number {
+  toUtc(localMs: number): number {
     const early = localMs - this.#offsetAt(localMs - 24 * HOUR_MS);
     const late = localMs - this.#offsetAt(localMs + 24 * HOUR_MS);
     return early + this.#offsetAt(early) === localMs ? early : late + this.#offsetAt(late) === localMs ? late : early;
@@ -50,6 +50,6 @@ function formatIn(timeZone: string): Intl.DateTimeFormat {
       second: 'numeric',
     });
   } catch {
-    throw new SourceError(`--time-zone ${quoted(timeZone)} is unknown: expected one like Europe/Berlin`);
+    throw new SourceError(`--time-zone ${quoted(timeZone)} is unknown: expected a name such as Europe/Berlin`);
   }
 }

@@ -48,7 +48,7 @@ export async function copied(
     keepsExtra,
     checkpoints: { load: () => null, save: () => {} },
     turn: () => of(null),
-    atOnce: 2,
+    concurrency: 2,
   };
   const round = await inVirtualTime(clock, copyRound(ports, partsOf([table], PARTS), 2));
   expect(round.failedParts).toEqual([]);

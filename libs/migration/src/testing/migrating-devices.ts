@@ -46,13 +46,13 @@ export class MigratingDevices {
 
   /** Copies the list while the devices continue. */
   copy(from: Side = 'old'): RepairedList {
-    let mended: RepairedList | undefined;
+    let repaired: RepairedList | undefined;
     const target = this.#sides[from === 'old' ? 'new' : 'old'].store;
     const context = () =>
       ({ deadlineMs: Infinity, traceId: 't', priority: 'background', principal: { kind: 'service', name: 'copy' } }) as const;
-    repairList({ source: this.#sides[from].store, target, context }, KEY).subscribe((result) => (mended = result));
-    while (mended === undefined) this.clock.advance(CALL_MAX_MS);
-    return mended;
+    repairList({ source: this.#sides[from].store, target, context }, KEY).subscribe((result) => (repaired = result));
+    while (repaired === undefined) this.clock.advance(CALL_MAX_MS);
+    return repaired;
   }
 
   /** Lets the devices finish their requests. */

@@ -22,7 +22,7 @@ type ItemKey = RowKey & { readonly item: string };
  * Fails with the errors of a write. If only the second store fails, the error is STORE_WRITE_UNCERTAIN, and a retry completes the
  * write there.
  */
-export function writeBoth(
+export function dualWrite(
   sides: Sides,
   plan: MigrationPlan,
   request: WriteRequest,
@@ -38,7 +38,7 @@ export function writeBoth(
         const isUndone = operation.kind === 'remove' ? now !== null : now === null;
         if (isUndone) return readReply(first, request, context);
         const { pending: _, ...anew } = request;
-        return writeBoth(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs }) }, context);
+        return dualWrite(sides, plan, { ...anew, ...(now !== null && { writtenAtMs: now.writtenAtMs }) }, context);
       }),
     );
   }
@@ -55,16 +55,21 @@ export function writeBoth(
           ? second.store.write(copy, context)
           : readItem(first, key, context).pipe(concatMap((now) => replace(second, key, now, false, context)));
       return copied$.pipe(
-        catchError(ignoreRefusal),
+        catchError(ignoreRejection),
         concatMap(() => makeEqual(first, second, key, context)),
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
           return throwError(
             () =>
-              new UncertainWrite('STORE_WRITE_UNCERTAIN', 'one of two stores has the write', {}, left, reply.seen, {
-                cause: error,
-              }),
+              new UncertainWrite(
+                'STORE_WRITE_UNCERTAIN',
+                'the write may have reached only one of the two stores',
+                {},
+                left,
+                reply.seen,
+                { cause: error },
+              ),
           );
         }),
       );
@@ -73,7 +78,7 @@ export function writeBoth(
 }
 
 /** Ignores a rejection by the second store, such as a missing neighbour. The comparison that follows resolves the difference. */
-function ignoreRefusal(error: unknown): Observable<null> {
+function ignoreRejection(error: unknown): Observable<null> {
   const { applied } = error as { readonly applied?: string };
   return applied === 'no' ? of(null) : throwError(() => error);
 }

@@ -1,6 +1,6 @@
 import { errors, types } from 'cassandra-driver';
 import { describe, expect, it } from 'vitest';
-import { HedgeWithinBudget, RetryInTime } from './repeat-policies.js';
+import { HedgeWithinBudget, RetryInTime } from './retry-policies.js';
 
 describe('the driver', () => {
   it('hedges one late call in twenty, after a quiet time ten at once', () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { faultOf } from './faults.js';
+import { translateError } from './driver-errors.js';
 
 const noHost = (...why: (string | object)[]) => ({
   name: 'NoHostAvailableError',
@@ -34,13 +34,13 @@ describe('a failure of the driver', () => {
     ['a client that waited too long', { name: 'OperationTimedOutError' }, 'STORE_READ_TIMEOUT', 'STORE_WRITE_TIMEOUT'],
     ['anything else', new Error('line 1:0 no viable alternative'), 'STORE_FAILED', 'STORE_FAILED'],
   ])('after %s is known by what the caller may assume', (_, error, read, write) => {
-    expect([faultOf(error, 'read').code, faultOf(error, 'write').code]).toEqual([read, write]);
+    expect([translateError(error, 'read').code, translateError(error, 'write').code]).toEqual([read, write]);
   });
 
   it('keeps the numbers of replicas', () => {
-    expect(faultOf(noHost(DOWN, REFUSED), 'read').details).toEqual({ needed: 2, alive: 1 });
-    expect(faultOf({ code: 0x1000, required: 2, alive: 1 }, 'write').details).toEqual({ needed: 2, alive: 1 });
-    expect(faultOf({ code: 0x1100, blockFor: 2, received: 1 }, 'write')).toMatchObject({
+    expect(translateError(noHost(DOWN, REFUSED), 'read').details).toEqual({ needed: 2, alive: 1 });
+    expect(translateError({ code: 0x1000, required: 2, alive: 1 }, 'write').details).toEqual({ needed: 2, alive: 1 });
+    expect(translateError({ code: 0x1100, blockFor: 2, received: 1 }, 'write')).toMatchObject({
       code: 'STORE_WRITE_TIMEOUT',
       applied: 'unknown',
       details: { required: 2, acknowledged: 1 },

@@ -11,7 +11,7 @@ import type { MigrationSide } from '../migration-plan.js';
 const STREAM_MS = 2_000;
 const unreachable = (): TriptychError => new TriptychError('STORE_QUORUM_UNAVAILABLE', 'cut off', { needed: 2, alive: 0 });
 
-export class Reach {
+export class Link {
   #isCut = false;
   readonly #cuts = new Subject<void>();
 

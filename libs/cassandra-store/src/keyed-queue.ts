@@ -3,7 +3,7 @@ import type { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
 import { Observable } from 'rxjs';
 
-export class Turns {
+export class KeyedQueue {
   /** The first task of each queue is running, and the others are waiting. */
   readonly #queues = new Map<string, (() => void)[]>();
 

@@ -37,7 +37,7 @@ const NOT_DONE = new Set<unknown>([
 ]);
 
 /** @param kind the kind of request, because a write without a response may have been applied */
-export function faultOf(cause: unknown, kind: 'read' | 'write'): TriptychError {
+export function translateError(cause: unknown, kind: 'read' | 'write'): TriptychError {
   const error = (cause ?? {}) as DriverError;
   const message = `Cassandra: ${error.message ?? String(cause)}`;
   const fail = (code: ConstructorParameters<typeof TriptychError>[0], details = {}): TriptychError =>

@@ -2,11 +2,11 @@ import { TriptychError } from '@app/contracts';
 import { SimClock } from '@app/time';
 import { Subject } from 'rxjs';
 import { expect, it } from 'vitest';
-import { Turns } from './turns.js';
+import { KeyedQueue } from './keyed-queue.js';
 
 it('work of one name takes turns, and whoever leaves or waits too long passes its turn on', () => {
   const clock = new SimClock();
-  const turns = new Turns(clock);
+  const turns = new KeyedQueue(clock);
   const heard: string[] = [];
   const begin = (name: string, label: string, timeoutMs: number) => {
     const work$ = new Subject<never>();

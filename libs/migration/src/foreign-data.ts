@@ -4,7 +4,7 @@ import type { ListStoreRequest, WriteRequest } from '@app/list-store';
 import type { MigrationSide } from './migration-plan.js';
 
 /** Drops the request's session state if the other store produced it. */
-export function ownTerms<R extends ListStoreRequest>(side: MigrationSide, request: R): R {
+export function withoutForeignSession<R extends ListStoreRequest>(side: MigrationSide, request: R): R {
   if (request.seen === undefined || side.made(request.seen)) return request;
   const { seen: _, ...rest } = request;
   return rest as R;
@@ -15,12 +15,12 @@ export function ownTerms<R extends ListStoreRequest>(side: MigrationSide, reques
  * @throws TriptychError RETRY_TOKEN_INVALID if it retries a write to the other store; that write may have been applied and since
  *   undone, which this store cannot detect
  */
-export function ownWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
+export function localWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
   if (request.pending !== undefined && !side.made(request.pending.delta)) {
     throw new TriptychError(
       'RETRY_TOKEN_INVALID',
       'this write was started in another store: read the list to see whether it took effect',
     );
   }
-  return ownTerms(side, request);
+  return withoutForeignSession(side, request);
 }

@@ -2,7 +2,7 @@ import type { RowKey } from '@app/contracts';
 import type { Cells } from '../cells.js';
 
 /** Prefixes row names, so that tests that share a keyspace each start with empty rows. */
-export class RowsApart implements Cells {
+export class PrefixedCells implements Cells {
   constructor(
     private readonly cells: Cells,
     private readonly prefix: string,

@@ -10,9 +10,9 @@ import { copyRound, type CopyRound, isComplete, partsOf } from '../copy-table.js
 import { readReports } from '../gateway-reports.js';
 import { MigratingStore } from '../migrating-store.js';
 import type { MigrationSide, Side } from '../migration-plan.js';
-import { isCopied } from '../own-rows.js';
+import { isCopied } from '../local-rows.js';
 import { markedStore } from './marked-store.js';
-import { Reach } from './reach.js';
+import { Link } from './link.js';
 import { slowStore } from './slow-store.js';
 
 type Sides = Readonly<Record<Side, MigrationSide & { readonly store: ListStore & TableScan }>>;
@@ -22,17 +22,18 @@ export const context = () =>
 
 export interface RunningGateway {
   readonly migrating: MigratingStore;
-  readonly reach: Reach;
+  readonly settings: LiveSettings;
+  readonly link: Link;
   /** Stops the gateway without withdrawing its report. */
   readonly kill: () => void;
 }
 
-export class Migration {
+export class SimulatedMigration {
   readonly clock = new SimClock();
   readonly random: SeededRandom;
   readonly sides: Sides;
   /** Controls whether each store is reachable at all. */
-  readonly reach: Readonly<Record<Side, Reach>>;
+  readonly link: Readonly<Record<Side, Link>>;
   readonly gateways: readonly RunningGateway[];
   readonly #command: MigratingStore;
   readonly #saved = new Map<string, Uint8Array>();
@@ -40,9 +41,9 @@ export class Migration {
   constructor(seed: number) {
     const { clock } = this;
     this.random = new SeededRandom(seed);
-    this.reach = { old: new Reach(clock), new: new Reach(clock) };
+    this.link = { old: new Link(clock), new: new Link(clock) };
     const side = (name: Side) =>
-      this.reach[name].through(markedStore(slowStore(new MemoryListStore(clock), clock, this.random), name[0]!));
+      this.link[name].through(markedStore(slowStore(new MemoryListStore(clock), clock, this.random), name[0]!));
     this.sides = { old: side('old'), new: side('new') };
     this.gateways = ['gateway-a', 'gateway-b'].map((name) => this.open(name));
     this.#command = this.open('migrate', { isReporting: false }).migrating;
@@ -55,11 +56,11 @@ export class Migration {
     { isReporting = true, sides = this.sides }: { readonly isReporting?: boolean; readonly sides?: Sides } = {},
   ): RunningGateway {
     const { clock, random } = this;
-    const reach = new Reach(clock);
+    const link = new Link(clock);
     const settings = new LiveSettings(undefined, () => migrating.settingsChanged());
     const migrating: MigratingStore = new MigratingStore({
       gateway,
-      sides: { old: reach.through(sides.old), new: reach.through(sides.new) },
+      sides: { old: link.through(sides.old), new: link.through(sides.new) },
       settings,
       clock,
       random,
@@ -70,7 +71,7 @@ export class Migration {
       following.unsubscribe();
       migrating.stop();
     };
-    return { migrating, reach, kill };
+    return { migrating, settings, link, kill };
   }
 
   /** Returns a fresh PlanChanges, as each run of the command has. */
@@ -127,7 +128,7 @@ export class Migration {
       clock,
       checkpoints,
       turn: () => of(null),
-      atOnce: 4,
+      concurrency: 4,
     };
     return this.run(copyRound(ports, partsOf(['favorites', 'catalog'], 4), 2))!;
   }

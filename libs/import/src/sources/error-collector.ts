@@ -4,7 +4,7 @@ import { SourceError } from './source-error.js';
 /** Validation stops after this many errors. */
 const SHOWN = 5;
 
-export class Refusals {
+export class ErrorCollector {
   readonly #messages: string[] = [];
   #all: SourceError | null = null;
 

@@ -117,7 +117,7 @@ it('a repeated write that is late delays the step to double writes, and cannot b
   };
   const copied = lastValueFrom(
     copyRound(
-      { source: stores.old, target: stores.new, context, clock, checkpoints, turn: () => of(null), atOnce: 4 },
+      { source: stores.old, target: stores.new, context, clock, checkpoints, turn: () => of(null), concurrency: 4 },
       partsOf(['favorites'], 1),
       1,
     ),
