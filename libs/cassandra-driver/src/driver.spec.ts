@@ -1,6 +1,6 @@
 /** The session over fake nodes: what the driver does with calls that are late, lost or refused. */
 import { type CqlOptions, type CqlSession, translateError } from '@app/cassandra-store';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, type TestContext, vi } from 'vitest';
 import { openCqlSession } from './driver.js';
 import { type FakeAnswer, type FakeCassandra, fakeCassandra } from './testing/fake-cassandra.js';
 
@@ -37,22 +37,6 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     change.resolve('done');
     await created;
     expect([executed('CREATE'), executed('SELECT')]).toEqual([1, 2]);
-  });
-
-  it('leaves a node that hangs, before calls fail, and returns to it', async () => {
-    const [nearest] = cassandra.nodes;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    await execute('SELECT');
-    nearest.awake = promise;
-    const answers = [];
-    for (let round = 0; round < 30; round++)
-      answers.push(...(await Promise.all(Array.from({ length: 10 }, () => execute('SELECT', { timeoutMs: 2_000 })))));
-    expect(answers.filter(({ isHedged }) => isHedged).length).toBeLessThanOrEqual(20);
-    resolve();
-    await vi.waitUntil(async () => (await execute('SELECT')).coordinator?.rack === nearest.rack, {
-      timeout: 20_000,
-      interval: 1,
-    });
   });
 
   it('sends a statement for the first time although a node hangs', async () => {
@@ -99,15 +83,34 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     expect(await failureOf('read')).toMatchObject(refusal);
   });
 
-  describe('after an outage of all nodes', { timeout: 60_000 }, () => {
-    const SOON = { timeout: 15_000 };
+  it('is refused in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
+    await session.close();
+    await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));
+    await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow(
+      'the data centre us has no nodes; the cluster has nodes in eu',
+    );
+    await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0), { timeout: 5_000 });
+  });
+});
+
+// These tests mostly wait for the driver's timers, so they run concurrently, each with its own nodes.
+describe.skipIf(process.platform === 'darwin').concurrent('a session with failing nodes', { timeout: 60_000 }, () => {
+  const SOON = { timeout: 15_000 };
+  async function start(onTestFinished: TestContext['onTestFinished']) {
+    const cassandra = await fakeCassandra();
+    onTestFinished(() => cassandra.close());
+    const session = await openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'eu', rack: 'zone-a' });
+    onTestFinished(() => session.close());
+    const execute = (query: string, options: Partial<CqlOptions> = {}) =>
+      session.execute({ query, parameters: [] }, { ...CALL, ...options });
     const sum = (counts: readonly number[]): number => counts.reduce((all, count) => all + count, 0);
     const connections = (): number[] => cassandra.nodes.map(({ connectionCount }) => connectionCount);
     const registrations = (): number => sum(cassandra.nodes.map(({ registrationCount }) => registrationCount));
     const upCount = (): number => session.nodes().filter(({ isUp }) => isUp).length;
     /**
      * The nodes come back, but answer only once the driver's control connection has connected besides the three pools. It could otherwise
-     * borrow the connection of a pool. @returns a function that lets them answer, and settles when the control connection is in use
+     * borrow the connection of a pool.
+     * @returns a function that lets the nodes respond, and resolves when the control connection is in use
      */
     const outage = async (): Promise<() => Promise<void>> => {
       // The node of the control connection ends last, so that there is no other to move to.
@@ -126,43 +129,62 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
       };
     };
 
-    it('has one connection to each node, and leaves none when it is closed', async () => {
-      for (let round = 0; round < 3; round++) {
-        const answer = await outage();
-        await answer();
-        await vi.waitUntil(() => upCount() === 3, SOON);
-        await execute('SELECT');
-        await expect.poll(connections, SOON).toEqual([1, 1, 1]);
-        // The driver registers twice when it reconnects. More would mean that reconnections multiply.
-        expect(registrations()).toBeLessThanOrEqual(2);
-      }
-      await session.close();
-      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
-    });
+    return { cassandra, session, execute, connections, registrations, upCount, outage };
+  }
 
-    it('leaves no connection to a node that refused to describe the cluster', async () => {
-      const answer = await outage();
-      let refusalsLeft = 1;
-      for (const node of cassandra.nodes) node.describesCluster = () => refusalsLeft-- <= 0;
-      await answer();
-      await session.close();
-      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
-    });
-
-    it('leaves no connection when it is closed while it reconnects', async () => {
-      const answer = await outage();
-      await session.close();
-      await answer();
-      await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+  it('leaves a node that hangs, before calls fail, and returns to it', async ({ expect, onTestFinished }) => {
+    const { cassandra, execute } = await start(onTestFinished);
+    const [nearest] = cassandra.nodes;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    await execute('SELECT');
+    nearest.awake = promise;
+    const answers = [];
+    for (let round = 0; round < 30; round++)
+      answers.push(...(await Promise.all(Array.from({ length: 10 }, () => execute('SELECT', { timeoutMs: 2_000 })))));
+    expect(answers.filter(({ isHedged }) => isHedged).length).toBeLessThanOrEqual(20);
+    resolve();
+    await vi.waitUntil(async () => (await execute('SELECT')).coordinator?.rack === nearest.rack, {
+      timeout: 20_000,
+      interval: 1,
     });
   });
 
-  it('is refused in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
+  it('after an outage, has one connection to each node, and leaves none when it is closed', async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { session, outage, connections, execute, upCount, registrations } = await start(onTestFinished);
+    for (let round = 0; round < 3; round++) {
+      const answer = await outage();
+      await answer();
+      await vi.waitUntil(() => upCount() === 3, SOON);
+      await execute('SELECT');
+      await expect.poll(connections, SOON).toEqual([1, 1, 1]);
+      // The driver registers twice when it reconnects. More would mean that reconnections multiply.
+      expect(registrations()).toBeLessThanOrEqual(2);
+    }
     await session.close();
-    await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));
-    await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow(
-      'the data centre us has no nodes; the cluster has nodes in eu',
-    );
-    await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0), { timeout: 5_000 });
+    await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+  });
+
+  it('after an outage, leaves no connection to a node that refused to describe the cluster', async ({
+    expect,
+    onTestFinished,
+  }) => {
+    const { session, outage, connections, cassandra } = await start(onTestFinished);
+    const answer = await outage();
+    let refusalsLeft = 1;
+    for (const node of cassandra.nodes) node.describesCluster = () => refusalsLeft-- <= 0;
+    await answer();
+    await session.close();
+    await expect.poll(connections, SOON).toEqual([0, 0, 0]);
+  });
+
+  it('after an outage, leaves no connection when it is closed while it reconnects', async ({ expect, onTestFinished }) => {
+    const { session, outage, connections } = await start(onTestFinished);
+    const answer = await outage();
+    await session.close();
+    await answer();
+    await expect.poll(connections, SOON).toEqual([0, 0, 0]);
   });
 });

@@ -26,24 +26,15 @@ const CONSISTENCIES = {
   ALL: types.consistencies.all,
 } as const;
 
-export async function openCqlSession({
-  contactPoints,
-  datacenter,
-  rack,
-  credentials,
-  tls,
-}: CqlSessionOptions): Promise<CqlSession> {
+export async function openCqlSession(options: CqlSessionOptions): Promise<CqlSession> {
+  const { contactPoints, datacenter, rack, credentials, tls } = options;
+  const hosts = contactPoints.map(({ host }) => host);
   const nearest = new NearestReplicas(datacenter, rack);
   const client = new Client({
     contactPoints: contactPoints.map(({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`)),
     protocolOptions: { port: contactPoints[0]!.port },
     ...(credentials && { credentials: { username: credentials.user, password: credentials.password } }),
-    ...(tls && {
-      sslOptions: tlsOptionsOf(
-        tls,
-        contactPoints.map(({ host }) => host),
-      ),
-    }),
+    ...(tls && { sslOptions: tlsOptionsOf(tls, hosts) }),
     policies: {
       loadBalancing: nearest,
       speculativeExecution: new HedgeWithinBudget(HEDGE_AFTER_MS),
@@ -102,13 +93,12 @@ export async function openCqlSession({
     ...(rowsMax !== undefined && { fetchSize: rowsMax }),
   });
   return {
-    execute: async ({ query, parameters }, options) =>
-      answerOf(client.execute(query, parameters.map(asBuffer), optionsOf(options))),
-    batch: async (statements, options) =>
+    execute: async ({ query, parameters }, call) => answerOf(client.execute(query, parameters.map(asBuffer), optionsOf(call))),
+    batch: async (statements, call) =>
       answerOf(
         client.batch(
           statements.map(({ query, parameters }) => ({ query, params: parameters.map(asBuffer) })),
-          { ...optionsOf(options), logged: false },
+          { ...optionsOf(call), logged: false },
         ),
       ),
     nodes,

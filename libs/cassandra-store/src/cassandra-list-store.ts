@@ -39,7 +39,7 @@ import {
 import type { Clock, Random } from '@app/time';
 import { catchError, concatMap, defer, map, type Observable, of, throwError } from 'rxjs';
 import { afterReading, type AtLevel, atLevels, type Levels, levelsOf, readTimeout } from './at-levels.js';
-import type { Coordinated, Cells, Mutation, RowCells } from './cells.js';
+import type { CellCall, Coordinated, Cells, Mutation, RowCells } from './cells.js';
 import { itemsByName } from './items-by-name.js';
 import { cqlLevelOf } from './levels.js';
 import type { ListTable } from './list-table.js';
@@ -157,17 +157,8 @@ export class CassandraListStore implements ListStore, TableScan {
   list(request: ListRequest & ListStoreRequest, context: CallContext): Observable<ListReply> {
     return defer(() => {
       requireValidPage(request, this.#table(request));
-      const { cells, clock } = this.#options;
-      const seen = decodeSeen(request.seen);
-      return atLevels(clock, levelsOf(request), context.deadlineMs, (consistency, timeoutMs) =>
-        readCovering(request.seen, consistency, (further) => readPage(cells, request, { consistency: further, timeoutMs })),
-      ).pipe(
-        map(({ value: { answer, isAhead }, ...at }) => ({
-          ...answer.page,
-          achieved: this.#achieved(answer, at, isAhead),
-          seen: encodeSeen({ stamp: answer.head.stamp, pending: seen.pending }),
-        })),
-      );
+      const read$ = this.#readForSession(request, context, (call) => readPage(this.#options.cells, request, call));
+      return read$.pipe(map(({ answer, ...reply }) => ({ ...answer.page, ...reply })));
     });
   }
 
@@ -175,24 +166,30 @@ export class CassandraListStore implements ListStore, TableScan {
     return defer(() => {
       this.#table(request);
       requireDistinct(request.items);
-      const { cells, clock } = this.#options;
-      const seen = decodeSeen(request.seen);
-      return atLevels(clock, levelsOf(request), context.deadlineMs, (consistency, timeoutMs) =>
-        readCovering(request.seen, consistency, (further) =>
-          cells.readItems(request, request.items, { consistency: further, timeoutMs }),
-        ),
-      ).pipe(
-        map(({ value: { answer, isAhead }, ...at }) => {
+      return this.#readForSession(request, context, (call) => this.#options.cells.readItems(request, request.items, call)).pipe(
+        map(({ answer, ...reply }) => {
           const found = itemsByName(answer.items);
-          const items = request.items.map((item) => found.get(item) ?? null);
-          return {
-            items,
-            achieved: this.#achieved(answer, at, isAhead),
-            seen: encodeSeen({ stamp: answer.head.stamp, pending: seen.pending }),
-          };
+          return { items: request.items.map((item) => found.get(item) ?? null), ...reply };
         }),
       );
     });
+  }
+
+  #readForSession<T extends Omit<RowCells, 'items'>>(
+    request: ListStoreRequest,
+    context: CallContext,
+    read: (call: CellCall) => Observable<T>,
+  ): Observable<Pick<GetReply, 'achieved' | 'seen'> & { readonly answer: T }> {
+    const { pending } = decodeSeen(request.seen);
+    return atLevels(this.#options.clock, levelsOf(request), context.deadlineMs, (first, timeoutMs) =>
+      readCovering(request.seen, first, (consistency) => read({ consistency, timeoutMs })),
+    ).pipe(
+      map(({ value: { answer, isAhead }, ...at }) => ({
+        answer,
+        achieved: this.#achieved(answer, at, isAhead),
+        seen: encodeSeen({ stamp: answer.head.stamp, pending }),
+      })),
+    );
   }
 
   /** Returns an exact count. The time that it takes grows with the number of lists that contain the item. */

@@ -131,37 +131,21 @@ export class CqlCells implements Cells {
 
 function headStatement({ stamp, itemCount }: Mutation['head'], table: string, list: string): CqlStatement {
   const time = BigInt(stamp);
-  if (itemCount === null)
-    return {
-      query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ? WHERE list = ? AND item = ?`,
-      parameters: [time, time, list, HEAD],
-    };
-  return {
-    query: `UPDATE ${table} USING TIMESTAMP ? SET stamp = ?, item_count = ? WHERE list = ? AND item = ?`,
-    parameters: [time, time, itemCount, list, HEAD],
-  };
+  return update(table, time, list, HEAD, { stamp: time, ...(itemCount !== null && { item_count: itemCount }) });
 }
 
 function statementOf(change: Change, time: bigint, table: string, list: string): CqlStatement {
-  switch (change.kind) {
-    case 'remove':
-      return {
-        query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`,
-        parameters: [time, list, change.item],
-      };
-    case 'place':
-      return {
-        query: `UPDATE ${table} USING TIMESTAMP ? SET position = ? WHERE list = ? AND item = ?`,
-        parameters: [time, change.place.position, list, change.place.item],
-      };
-    case 'put': {
-      const { item, position, value, writtenAtMs } = change.item;
-      return {
-        query: `UPDATE ${table} USING TIMESTAMP ? SET position = ?, value = ?, written_at = ? WHERE list = ? AND item = ?`,
-        parameters: [time, position, Buffer.from(value), new Date(writtenAtMs), list, item],
-      };
-    }
-  }
+  if (change.kind === 'place') return update(table, time, list, change.place.item, { position: change.place.position });
+  if (change.kind === 'remove')
+    return { query: `DELETE FROM ${table} USING TIMESTAMP ? WHERE list = ? AND item = ?`, parameters: [time, list, change.item] };
+  const { item, position, value, writtenAtMs } = change.item;
+  return update(table, time, list, item, { position, value: Buffer.from(value), written_at: new Date(writtenAtMs) });
+}
+
+function update(table: string, time: bigint, list: string, item: string, columns: object): CqlStatement {
+  const assignments = Object.keys(columns).map((name) => `${name} = ?`);
+  const query = `UPDATE ${table} USING TIMESTAMP ? SET ${assignments.join(', ')} WHERE list = ? AND item = ?`;
+  return { query, parameters: [time, ...Object.values(columns), list, item] };
 }
 
 /** A move that races with a removal can leave a position without a value. Such a row is not an item. */

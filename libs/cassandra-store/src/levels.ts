@@ -16,7 +16,7 @@ const CQL_LEVELS: Readonly<Partial<Record<ConsistencyLevel, CqlLevel>>> = {
 /** @throws TriptychError LEVEL_NOT_ALLOWED */
 export function cqlLevelOf(level: ConsistencyLevel): CqlLevel {
   const consistency = CQL_LEVELS[level];
-  if (reach !== undefined) return reach;
+  if (consistency !== undefined) return consistency;
   throw new TriptychError(
     'LEVEL_NOT_ALLOWED',
     `Cassandra does not offer ${level}; ask for ${Object.keys(CQL_LEVELS).join(', ')}`,

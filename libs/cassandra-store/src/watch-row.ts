@@ -79,16 +79,10 @@ export class RowWatches {
             shown = now;
             if (event !== null) subscriber.next(event);
           },
-          error: (error: unknown) => {
+          error: (cause: unknown) => {
             if (clock.monotonicMs() - answeredAtMs < policy.patienceMs) return lookLater();
-            subscriber.error(
-              new TriptychError(
-                'STORE_QUORUM_UNAVAILABLE',
-                'no replica of the list has responded for several seconds',
-                {},
-                { cause: error },
-              ),
-            );
+            const message = 'no replica of the list has responded for several seconds';
+            subscriber.error(new TriptychError('STORE_QUORUM_UNAVAILABLE', message, {}, { cause }));
           },
           complete: () => lookLater(),
         });

@@ -208,11 +208,16 @@ describe('a copy', () => {
   });
 
   it('fails instead of writing to a store that has begun to serve', async () => {
+    await turnOnDualWrites();
     const { migration, lines } = command();
     const copying = migration.copy({ once: false }).catch(String);
     await until(() => lines.length > 0);
-    // The simulated cutover ignores the copy's lease, as it would after the lease had lapsed.
-    cluster.serve('new');
+    // Switch without regard to the copy's lease, as another command would after the lease had lapsed.
+    cluster
+      .steps()
+      .apply({ serving: 'new' })
+      .subscribe({ error: () => {} });
+    cluster.clock.advance(500);
     add('old', 'stale');
     expect(await finish(copying)).toContain('devices are now served by the other store');
     expect(filmsIn('new')).toEqual([]);

@@ -5,7 +5,7 @@
  */
 import { pause } from '@app/circuit';
 import type { Clock } from '@app/time';
-import { catchError, concat, concatMap, defer, EMPTY, ignoreElements, type Observable, of, throwError } from 'rxjs';
+import { catchError, concat, concatMap, concatWith, defer, EMPTY, ignoreElements, type Observable, of, throwError } from 'rxjs';
 import { type GatewayReport, SILENT_MS } from './gateway-reports.js';
 import type { MigrationPlan, Side } from './migration-plan.js';
 
@@ -78,15 +78,9 @@ export class PlanChanges {
       const error = objection();
       return error === null ? EMPTY : throwError(() => error);
     });
-    return concat(this.apply({ holdsWrites: true }, HELD_STEP_MS), checked$, this.apply({ serving }, HELD_STEP_MS)).pipe(
-      catchError((error: unknown) =>
-        concat(
-          release$,
-          throwError(() => error),
-        ),
-      ),
-      (held$) => concat(held$, release$),
-    );
+    const switch$ = concat(this.apply({ holdsWrites: true }, HELD_STEP_MS), checked$, this.apply({ serving }, HELD_STEP_MS));
+    const releaseAndFail = (error: unknown): Observable<never> => release$.pipe(concatWith(throwError(() => error)));
+    return switch$.pipe(catchError(releaseAndFail), concatWith(release$));
   }
 
   #untilApplied(version: number, untilMs: number): Observable<never> {

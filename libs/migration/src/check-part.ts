@@ -82,18 +82,12 @@ function stillDifferentIn(
   attemptsLeft = ATTEMPTS_MAX,
 ): Observable<readonly ComparedList[]> {
   if (seen.length === 0 || attemptsLeft === 0) return of(seen);
+  const keys = seen.map(({ key }) => key);
   return pause(ports.clock, SETTLED_MS).pipe(
-    concatMap(() =>
-      differentIn(
-        ports,
-        seen.map(({ key }) => key),
-      ),
-    ),
+    concatMap(() => differentIn(ports, keys)),
     concatMap((again) => {
-      const [compared, failed] = [
-        again.filter(({ difference }) => difference !== null),
-        again.filter(({ difference }) => difference === null),
-      ];
+      const compared = again.filter(({ difference }) => difference !== null);
+      const failed = again.filter(({ difference }) => difference === null);
       return stillDifferentIn(ports, failed, attemptsLeft - 1).pipe(map((later) => [...compared, ...later]));
     }),
   );

@@ -24,36 +24,23 @@ export function copyRound(
   parts: readonly TablePart[],
   workers: number,
 ): Observable<CopyRound> {
-  return defer(() => {
-    const none: CopyRound = {
-      ...NO_COPIES,
-      partsDone: 0,
-      parts: parts.length,
-      failedParts: [],
-      beganMs: ports.clock.monotonicMs(),
-      beganWallMs: ports.clock.wallMs(),
-    };
-    return from(parts).pipe(
-      mergeMap(
-        (part) =>
-          copyPart(ports, part).pipe(
-            map((counts) => ({ counts, failedParts: [] as CopyRound['failedParts'] })),
-            catchError((error: unknown) => of({ counts: NO_COPIES, failedParts: [{ part, error }] })),
-          ),
-        workers,
-      ),
-      scan(
-        (round, { counts, failedParts }) => ({
-          ...round,
-          ...addCounts(round, counts),
-          partsDone: round.partsDone + 1,
-          failedParts: [...round.failedParts, ...failedParts],
-        }),
-        none,
-      ),
-      startWith(none),
+  const copy = (part: TablePart): Observable<PartResult> =>
+    copyPart(ports, part).pipe(
+      map((counts) => ({ counts, failedParts: [] })),
+      catchError((error: unknown) => of({ counts: NO_COPIES, failedParts: [{ part, error }] })),
     );
+  return defer(() => {
+    const began = { beganMs: ports.clock.monotonicMs(), beganWallMs: ports.clock.wallMs() };
+    const none: CopyRound = { ...NO_COPIES, ...began, partsDone: 0, parts: parts.length, failedParts: [] };
+    return from(parts).pipe(mergeMap(copy, workers), scan(addPart, none), startWith(none));
   });
+}
+
+type PartResult = Pick<CopyRound, 'failedParts'> & { readonly counts: CopyCounts };
+
+function addPart(round: CopyRound, { counts, failedParts }: PartResult): CopyRound {
+  const progress = { partsDone: round.partsDone + 1, failedParts: [...round.failedParts, ...failedParts] };
+  return { ...round, ...addCounts(round, counts), ...progress };
 }
 
 /** Returns whether the target has every write that was acknowledged before the round began. */

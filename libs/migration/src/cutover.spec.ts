@@ -52,14 +52,14 @@ describe('a migration, while devices add, remove and read through two gateways t
   it.each<Step>(['both stores have each write', 'writes are held while the gateways change stores'])(
     'would be caught if it did not wait until %s',
     (without) => {
-      const found = Array.from({ length: 20 }, (_, seed) => {
+      const isCaught = [...Array(20).keys()].some((seed) => {
         const devices = new MigratingDevices(seed);
         migrate(devices, without);
         for (const side of ['old', 'new', 'old', 'new', 'old'] as const) changeStore(devices, side, without);
         devices.end();
-        return checkHistory(devices.history).length;
+        return checkHistory(devices.history).length > 0;
       });
-      expect(found.filter((count) => count > 0).length).toBeGreaterThan(0);
+      expect(isCaught).toBe(true);
     },
   );
 });

@@ -44,12 +44,8 @@ export function dualWrite(
   }
   return writeOne(first, request, context).pipe(
     concatMap((reply) => {
-      const copy = {
-        ...key,
-        operation,
-        level: 'QUORUM',
-        ...(reply.item !== null && { writtenAtMs: reply.item.writtenAtMs }),
-      } as const;
+      const date = reply.item !== null && { writtenAtMs: reply.item.writtenAtMs };
+      const copy = { ...key, operation, level: 'QUORUM', ...date } as const;
       const copied$ =
         pending === undefined
           ? second.store.write(copy, context)
@@ -60,17 +56,8 @@ export function dualWrite(
         map(() => reply),
         catchError((error: unknown) => {
           const left: PendingWrite = { ...key, operation, delta: HALF_DONE[first.engine], result: reply.item };
-          return throwError(
-            () =>
-              new UncertainWrite(
-                'STORE_WRITE_UNCERTAIN',
-                'the write may have reached only one of the two stores',
-                {},
-                left,
-                reply.seen,
-                { cause: error },
-              ),
-          );
+          const message = 'the write may have reached only one of the two stores';
+          throw new UncertainWrite('STORE_WRITE_UNCERTAIN', message, {}, left, reply.seen, { cause: error });
         }),
       );
     }),

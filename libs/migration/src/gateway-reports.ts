@@ -5,7 +5,7 @@
  * A step does not wait for a gateway that has been silent for a long time. Such a gateway has either stopped, or has noticed that
  * its lease expired and is holding its writes (migrating-store.ts).
  */
-import { type CallContext, parseJson, type RowKey, serviceContext } from '@app/contracts';
+import { type CallContext, type Item, parseJson, type RowKey, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
 import type { Cancel, Clock } from '@app/time';
 import { defer, map, type Observable, type Subscription } from 'rxjs';
@@ -111,15 +111,9 @@ export function readReports(
   { engine, store }: Pick<MigrationSide, 'engine' | 'store'>,
   context: CallContext,
 ): Observable<GatewayReport[]> {
-  return store
-    .list({ ...REPORTS, limit: REPORTS_MAX, level: 'QUORUM' }, context)
-    .pipe(
-      map(({ items }) =>
-        items.map(({ item, value }) => ({
-          gateway: item,
-          at: engine,
-          ...(parseJson(value, 'the report of a gateway') as Pick<GatewayReport, 'version' | 'isSettled' | 'beat'>),
-        })),
-      ),
-    );
+  const reportOf = ({ item, value }: Item): GatewayReport => {
+    const state = parseJson(value, 'the report of a gateway') as Omit<GatewayReport, 'gateway' | 'at'>;
+    return { gateway: item, at: engine, ...state };
+  };
+  return store.list({ ...REPORTS, limit: REPORTS_MAX, level: 'QUORUM' }, context).pipe(map(({ items }) => items.map(reportOf)));
 }

@@ -8,21 +8,7 @@
  */
 import { type CallContext, type Item, ITEMS_AT_ONCE_MAX, type Operation, type RowKey, TriptychError } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
-import {
-  catchError,
-  concatMap,
-  defer,
-  EMPTY,
-  expand,
-  from,
-  ignoreElements,
-  last,
-  map,
-  type Observable,
-  of,
-  reduce,
-  throwError,
-} from 'rxjs';
+import { catchError, concatMap, defer, EMPTY, expand, from, map, type Observable, of, throwError, toArray } from 'rxjs';
 import { type ListDifference, listDifference, type ListStep } from './list-difference.js';
 import { writeUntilCertain } from './write-until-certain.js';
 
@@ -96,10 +82,8 @@ export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: (
     );
   return defer(() => page()).pipe(
     expand(({ items, more }) => (more && items.length > 0 ? page(items.at(-1)) : EMPTY)),
-    reduce<{ readonly items: readonly Item[] }, Item[]>((all, { items }) => {
-      all.push(...items);
-      return all;
-    }, []),
+    concatMap(({ items }) => items),
+    toArray(),
   );
 }
 
@@ -107,7 +91,7 @@ export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: (
  * Applies the steps and emits once. It also emits if a concurrent write invalidates a step, because the next pass finds what
  * remains.
  */
-function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<null> {
+function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<unknown> {
   const appended = lastAdds(steps);
   const writes = steps.slice(0, steps.length - appended.length).map((step) => () => applyStep(ports, key, step));
   for (let at = 0; at < appended.length; at += ITEMS_AT_ONCE_MAX) {
@@ -119,8 +103,7 @@ function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference
   return from(writes).pipe(
     concatMap((write) => write()),
     catchError((error: unknown) => (isOvertaken(error) ? EMPTY : throwError(() => error))),
-    ignoreElements(),
-    last(null, null),
+    toArray(),
   );
 }
 

@@ -57,14 +57,7 @@ export class ShadowCalls {
 
   /** @param left the item in the serving store after the write */
   write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
-    const request = {
-      table,
-      row,
-      item,
-      operation,
-      level: 'QUORUM',
-      ...(left !== null && { writtenAtMs: left.writtenAtMs }),
-    } as const;
+    const request = { table, row, item, operation, level: 'QUORUM', ...(left && { writtenAtMs: left.writtenAtMs }) } as const;
     this.#repeatWrite(request, (store) => writeUntilCertain(store, request, () => this.#context()));
   }
 

@@ -121,7 +121,7 @@ describe('a table of one’s own in Cassandra', () => {
         ];
         return open();
       },
-      /the table has the columns k, v: say which/,
+      /the table has the columns k, v: choose among them with --column user=NAME --column film=NAME/,
     ],
     [
       'with another partition key',
@@ -129,7 +129,7 @@ describe('a table of one’s own in Cassandra', () => {
         table.columns = [...COLUMNS, ['day', 'partition_key', 'date']];
         return open();
       },
-      /the partition key of the table is Member, day: expected the user alone/,
+      /the partition key of the table is Member, day: expected only the user column/,
     ],
     [
       'with a user that is no id',

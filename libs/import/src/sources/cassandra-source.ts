@@ -5,24 +5,20 @@
 import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';
 import { CassandraTable } from './cassandra-table.js';
-import type { NamedColumns } from './columns.js';
+import type { FileOptions } from './file-options.js';
 import { datedItemsOf, type ListOptions, orderWithoutEffect } from './film-list.js';
-import { type ListTable, recordOf, type RecordOptions } from './film-record.js';
+import { type FilmRecord, type ListTable, recordOf, type RecordOptions } from './film-record.js';
 import { type LiveLists, liveSource, type LiveSource } from './live-source.js';
-import { quoted, SourceError } from './source-error.js';
+import { located, quoted, SourceError } from './source-error.js';
 import { malformedUrl, readUrl, tlsOf, type UrlForm } from './source-url.js';
 import { rejectUnclearTable } from './table-choice.js';
-import { TimeZone } from './time-zone.js';
+import { type TimeZone, timeZoneOf } from './time-zone.js';
 
-export interface CassandraOptions extends Omit<ListOptions, 'undatedMs' | 'table'>, Omit<RecordOptions, 'timeZone' | 'table'> {
-  /** Default: favorites, provided that the table has no column for seconds or stars. */
-  readonly table?: ListTable | undefined;
-  readonly columns?: NamedColumns | undefined;
-  /** The time zone of text dates that have none. Default: UTC. */
-  readonly timeZone?: string | undefined;
-  /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
-  readonly undatedMs?: number | undefined;
-}
+export type CassandraOptions = Omit<ListOptions & RecordOptions, 'undatedMs' | 'timeZone' | 'table'> &
+  Pick<FileOptions, 'table' | 'columns' | 'timeZone'> & {
+    /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
+    readonly undatedMs?: number | undefined;
+  };
 
 const CQL_PORT = 9042;
 const AT_ONCE = 8;
@@ -40,12 +36,9 @@ const FORM: UrlForm = {
  */
 export async function cassandraSource(url: string, options: CassandraOptions, open: OpenCqlSession): Promise<LiveSource> {
   const { keyspace, table, connection } = placeOf(url);
-  let session: CqlSession;
-  try {
-    session = await open(connection);
-  } catch (error) {
-    throw new SourceError(`cannot reach Cassandra: ${(error as Error).message}`);
-  }
+  const session = await open(connection).catch((error: Error) => {
+    throw new SourceError(`cannot reach Cassandra: ${error.message}`);
+  });
   try {
     const content = await CassandraTable.open(session, keyspace, table, options.columns ?? {});
     if (options.table === undefined) rejectUnclearTable(`the table ${quoted(table)}`, content.columns);
@@ -91,7 +84,7 @@ class CassandraLists implements LiveLists {
   ) {
     this.reading = [content.reading];
     this.place = `the table ${quoted(name)}`;
-    this.#timeZone = options.timeZone === undefined ? undefined : new TimeZone(options.timeZone);
+    this.#timeZone = timeZoneOf(options.timeZone);
   }
 
   get table(): ListTable {
@@ -125,13 +118,9 @@ class CassandraLists implements LiveLists {
 
   async #read(user: string): Promise<Item[]> {
     const texts = await this.content.filmsOf(user);
-    const options = { ...this.options, table: this.table };
-    try {
-      const records = texts.map((each, at) => recordOf(each, at + 1, { ...options, timeZone: this.#timeZone }));
-      return datedItemsOf(records, { ...options, order: options.order ?? 'dates' }, ({ line }) => `row ${line}`);
-    } catch (error) {
-      if (!(error instanceof SourceError)) throw error;
-      throw new SourceError(`the list of ${quoted(user)}: ${error.message}`);
-    }
+    const options = { ...this.options, table: this.table, timeZone: this.#timeZone, order: this.options.order ?? 'dates' };
+    const records = (): FilmRecord[] => texts.map((each, at) => recordOf(each, at + 1, options));
+    const location = (): string => `the list of ${quoted(user)}`;
+    return located(location, () => datedItemsOf(records(), options, ({ line }) => `row ${line}`));
   }
 }

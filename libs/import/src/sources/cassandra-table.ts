@@ -107,15 +107,8 @@ const fieldText = (field: Field, value: unknown): string =>
 
 const identifier = (name: string): string => `"${name.replaceAll('"', '""')}"`;
 
-async function ask(session: CqlSession, statement: CqlStatement, rowsMax = 1_000): Promise<CqlRows> {
-  try {
-    return await session.execute(statement, { consistency: 'LOCAL_QUORUM', timeoutMs: TIMEOUT_MS, rowsMax });
-  } catch (error) {
-    throw new TriptychError(
-      'STORE_QUORUM_UNAVAILABLE',
-      `Cassandra: ${(error as Error).message}`,
-      { needed: 1, alive: 0 },
-      { cause: error },
-    );
-  }
+function ask(session: CqlSession, statement: CqlStatement, rowsMax = 1_000): Promise<CqlRows> {
+  return session.execute(statement, { consistency: 'LOCAL_QUORUM', timeoutMs: TIMEOUT_MS, rowsMax }).catch((cause: Error) => {
+    throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `Cassandra: ${cause.message}`, { needed: 1, alive: 0 }, { cause });
+  });
 }

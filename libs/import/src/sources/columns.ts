@@ -41,22 +41,16 @@ export function columnsOf(names: readonly string[], named: NamedColumns, needed?
     if (name !== undefined) found.set(field, placesOf(name, names, plain));
   }
   const taken = new Set([...found.values()].flat());
-  for (const field of FIELDS) {
-    if (!found.has(field))
-      found.set(
-        field,
-        plain.flatMap((name, at) => (FIELD_OF.get(name) === field && !taken.has(at) ? [at] : [])),
-      );
+  for (const field of FIELDS.filter((one) => !found.has(one))) {
+    const places = [...plain.keys()].filter((at) => FIELD_OF.get(plain[at]!) === field && !taken.has(at));
+    found.set(field, places);
   }
   const wanted = needed ?? FIELDS.filter((field) => named[field] !== undefined || field === 'user' || field === 'film');
   if (wanted.some((field) => found.get(field)!.length === 0)) return null;
   const columns: Columns = {};
   for (const [field, places] of found) {
-    if (places.length > 1)
-      throw unclear(
-        field,
-        places.map((at) => names[at]!),
-      );
+    const candidates = places.map((at) => names[at]!);
+    if (places.length > 1) throw unclear(field, candidates);
     if (places.length === 1) columns[field] = places[0]!;
   }
   return columns;

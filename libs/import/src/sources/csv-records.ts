@@ -51,7 +51,7 @@ export async function* csvRecords(
   }
 }
 
-const [TAB, LF, CR, SPACE, QUOTE, BACKSLASH] = [9, 10, 13, 32, 34, 92];
+const [LF, CR, QUOTE, BACKSLASH] = [10, 13, 34, 92];
 /** `\N` is MySQL's null. It is kept here, and recognized later as a placeholder. */
 const ESCAPED: Readonly<Record<string, string>> = { '"': '"', '\\': '\\', n: '\n', r: '\r', t: '\t', N: '\\N' };
 
@@ -63,6 +63,8 @@ class RecordScanner {
   #start = 0;
   #at = 0;
   readonly #separatorCode: number;
+  readonly #padding: RegExp;
+  readonly #unquotedText: RegExp;
 
   constructor(
     private readonly text: string,
@@ -71,6 +73,8 @@ class RecordScanner {
     private readonly hasEscapes: boolean,
   ) {
     this.#separatorCode = separator.charCodeAt(0);
+    this.#padding = new RegExp(`[${' \t'.replace(separator, '')}]*`, 'y');
+    this.#unquotedText = new RegExp(`[^\\x${this.#separatorCode.toString(16).padStart(2, '0')}\r\n]*`, 'y');
   }
 
   /** The unparsed text, which is the start of an incomplete record. */
@@ -111,7 +115,7 @@ class RecordScanner {
    */
   #cell(): string | null {
     const from = this.#at;
-    const open = this.#afterPadding(from);
+    const open = this.#skip(this.#padding, from);
     if (this.text.charCodeAt(open) !== QUOTE) return this.#unquoted(from);
     const close = this.#closingQuote(open + 1);
     if (close === -1) {
@@ -123,7 +127,7 @@ class RecordScanner {
     }
     const content = this.text.slice(open + 1, close);
     const lineEnds = lineEndsIn(content);
-    this.#at = this.#afterPadding(close + 1);
+    this.#at = this.#skip(this.#padding, close + 1);
     if (this.#endsCell(this.#at)) {
       this.innerLineEnds += lineEnds;
       return this.hasEscapes ? unescaped(content) : content.replaceAll('""', '"');
@@ -136,8 +140,7 @@ class RecordScanner {
   }
 
   #unquoted(from: number): string {
-    let at = from;
-    while (!this.#endsCell(at)) at++;
+    const at = this.#skip(this.#unquotedText, from);
     this.#at = at;
     const cell = this.text.slice(from, at);
     // The end of a chunk may split an escape. In that case the record is scanned again with the next chunk.
@@ -154,11 +157,9 @@ class RecordScanner {
     return -1;
   }
 
-  #afterPadding(from: number): number {
-    for (let at = from; ; at++) {
-      const code = this.text.charCodeAt(at);
-      if ((code !== SPACE && code !== TAB) || code === this.#separatorCode) return at;
-    }
+  #skip(pattern: RegExp, from: number): number {
+    pattern.lastIndex = from;
+    return pattern.test(this.text) ? pattern.lastIndex : from;
   }
 
   #endsCell(at: number): boolean {

@@ -59,7 +59,7 @@ describe('a date', () => {
 
 it('a time zone has its summer and winter time', () => {
   const berlin = new TimeZone('Europe/Berlin');
-  const moment = (local: string): string => new Date(berlin.momentOf(Date.parse(`${local}Z`))).toISOString().slice(0, 16);
+  const moment = (local: string): string => new Date(berlin.toUtc(Date.parse(`${local}Z`))).toISOString().slice(0, 16);
   expect(
     ['2024-01-05T12:00', '2024-07-05T12:00', '2024-03-31T01:59', '2024-03-31T03:00', '2024-10-27T02:30', '2024-10-27T03:00'].map(
       moment,

@@ -22,6 +22,8 @@ const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;
 const MINUTE_MS = 60_000;
 
+const withoutAccents = (text: string): string => text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
+
 /**
  * Returns null if the text is not a valid date in this order.
  * @param order decides what 1/2/2024, 1.2.24 and 24-01-02 mean
@@ -40,7 +42,7 @@ export function dateOf(text: string, order: DayOrder): WrittenDate | null {
     return at(dayOf(Number(year), Number(month), Number(day)), timeOf(Number(hour), minute, second, ''), utc !== undefined);
   }
   if (/^\d+(?:[.,]\d+)?(?:e\+?\d+)?$/i.test(text)) return ofNumber(text);
-  const lower = text.normalize('NFKD').replaceAll(/\p{M}/gu, '').toLowerCase();
+  const lower = withoutAccents(text);
   // A time zone name in parentheses is safe to ignore only if it follows an offset.
   const plain = lower
     .replace(/(?<=[+-]\d\d:?\d\d ?|utc ?|gmt ?)\([^)]*\)$/, '')
@@ -95,12 +97,7 @@ const ANY_ORDER = /^(\d{1,2})([-/.])(\d{1,2})\2(\d{4}|\d{1,2})$/;
 function dayIn(text: string, order: DayOrder): number | null {
   const words = text.split(/[\s,]+/).filter((word) => word !== '' && !IGNORED.has(word.replace(/\.$/, '')));
   const [only = ''] = words;
-  if (words.length > 1 || /[a-z]/.test(only)) {
-    return dayInWords(
-      words.flatMap((word) => word.split(/[-/.]/)).filter((word) => word !== ''),
-      order,
-    );
-  }
+  if (words.length > 1 || /[a-z]/.test(only)) return dayInWords(words.join('-').split(/[-/.]/).filter(Boolean), order);
   const yearFirst = YEAR_FIRST.exec(only);
   if (yearFirst !== null) return dayOf(Number(yearFirst[1]), Number(yearFirst[3]), Number(yearFirst[4]));
   const numbers = ANY_ORDER.exec(only);
@@ -164,13 +161,7 @@ function namesOf(part: 'month' | 'weekday'): [name: string, number: number][] {
       return Array.from({ length: 12 }, (_, at): [string, number] => {
         const date = part === 'month' ? Date.UTC(2024, at, 5) : Date.UTC(2024, 0, at + 1);
         const name = format.formatToParts(date).find(({ type }) => type === part)!.value;
-        return [
-          name
-            .normalize('NFKD')
-            .replaceAll(/[\p{M}.]/gu, '')
-            .toLowerCase(),
-          at + 1,
-        ];
+        return [withoutAccents(name).replaceAll('.', ''), at + 1];
       });
     }),
   ).filter(([name]) => /^\p{L}+$/u.test(name));
@@ -181,12 +172,5 @@ const IGNORED: ReadonlySet<string> = new Set([
   ...namesOf('weekday')
     .map(([name]) => name)
     .filter((name) => !MONTHS.has(name)),
-  'at',
-  'of',
-  'de',
-  'um',
-  'uhr',
-  'le',
-  'om',
-  'kl',
+  ...'at of de um uhr le om kl'.split(' '),
 ]);

@@ -1,7 +1,7 @@
 /** The interface that the CSV and JSON readers share. */
 import type { Field, NamedColumns } from './columns.js';
 import type { FieldTexts } from './film-record.js';
-import { quoted, SourceError } from './source-error.js';
+import { located, quoted, SourceError } from './source-error.js';
 
 export interface FieldRow {
   readonly texts: FieldTexts;
@@ -45,11 +45,5 @@ export const unknownDates = (what: 'column' | 'key', name: string): SourceError 
   );
 
 /** Calls `read`, and adds the file name and line number to any SourceError. */
-export function within<T>(file: { readonly name: string }, line: number, read: () => T): T {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof SourceError)) throw error;
-    throw new SourceError(`${file.name}, line ${line}: ${error.message}`);
-  }
-}
+export const within = <T>(file: { readonly name: string }, line: number, read: () => T): T =>
+  located(() => `${file.name}, line ${line}`, read);

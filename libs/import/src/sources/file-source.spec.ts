@@ -182,14 +182,14 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'several errors',
       'user,film,date\nann,The Thing,2022-01-01\n,b,2022-01-01\nann,c,soon\nann,1.5,\n',
-      /^FILE, line 2: the film "The Thing" is not a valid id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is unknown: .*\nFILE, line 5: the film "1.5" looks like a number/,
+      /^FILE, line 2: the film "The Thing" is not a valid id: .*\nFILE, line 3: no user\nFILE, line 4: the date "soon" is not recognized: .*\nFILE, line 5: the film "1.5" looks like a number/,
     ],
     ['many errors', `user,film\n${'ann,x y\n'.repeat(9)}`, /^(FILE, line \d: .*\n){5}The rest was not checked\.$/],
     ['a rounded id', 'user,film\n1.23457E+12,a\n', /line 2: the user "1.23457E\+12" is a number that a spreadsheet has rounded/],
     [
       'a code page',
       Buffer.from(CSV, 'latin1'),
-      /line 2: "Küche" is not UTF-8: if it reads right here, add --encoding windows-1252/,
+      /line 2: "Küche" is not UTF-8: if it looks correct here, add --encoding windows-1252/,
     ],
     [
       'values without quotes',
@@ -211,7 +211,7 @@ describe('a file is refused, with the place and what helps:', () => {
     [
       'a number with two meanings',
       'user,film,seconds\nann,a,1.234\n',
-      /line 2: the seconds "1.234" can be read in two ways: .* --decimal comma or --decimal point/,
+      /line 2: the seconds "1.234" is ambiguous: .* --decimal comma or --decimal point/,
       { table: 'bookmarks' },
     ],
     [
@@ -235,7 +235,7 @@ describe('a file is refused, with the place and what helps:', () => {
     ['an empty file', '', /^FILE is empty$/],
     ['a header alone', 'user,film\n', /^FILE has no films$/],
     ['a spreadsheet', Buffer.from('504b030414', 'hex'), /^FILE is a spreadsheet or a zip archive: save it as CSV, or unpack it$/],
-    ['half a gzip file', gzipSync(CSV.repeat(9)).subarray(0, 90), /^FILE is cut off/],
+    ['half a gzip file', gzipSync(CSV.repeat(9)).subarray(0, 90), /^FILE is truncated/],
     ['other JSON', `${ann1}\n"x"\n`, /line 2: "\\"x\\"" is not a JSON object/],
     ['JSON that ends early', `${ann1}\n${bob1.slice(0, 30)}`, /line 2: .* is not a JSON object/],
     ['an unknown encoding', CSV, /--encoding "klingon" is unknown/, { encoding: 'klingon' }],

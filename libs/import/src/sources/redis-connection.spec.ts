@@ -68,7 +68,7 @@ describe.skipIf(lacks('redis', NO_REDIS))('an import from Redis', () => {
     ['?db=two', /the Redis database must be a number/],
     ['/2?family=5', /family: expected 0, 4 or 6/],
     ['/2?servername=x', /servername needs TLS/],
-    ['/2#3', /not the URL of a Redis server/],
+    ['/2#3', /invalid Redis URL/],
   ])('rejects a URL that ends in %s', async (end, message) => expect(listsOf(`redis://${at}${end}`)).rejects.toThrow(message));
 
   it.skipIf(!HAS_OPENSSL)('sends the name of the server and a client certificate', async () => {

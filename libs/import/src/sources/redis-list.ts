@@ -28,6 +28,7 @@ export type RedisType = 'list' | 'set' | 'zset' | 'hash';
 
 /** The lowest score that is read as a date, in seconds since 1970: March 1973. */
 const FIRST_DATE_SCORE = 1e8;
+const VALUE_FIELD = { favorites: 'date', bookmarks: 'seconds', ratings: 'stars' } as const;
 const [USER, FILM] = ['\u0001user', '\u0001film'];
 
 export class RedisLists {
@@ -87,18 +88,11 @@ export class RedisLists {
   #scoreTexts(score: string): FieldTexts {
     const size = Math.abs(Number(score));
     if (this.options.scores === 'order') return {};
-    return size >= FIRST_DATE_SCORE
-      ? { date: String(size) }
-      : this.options.table === 'favorites'
-        ? {}
-        : this.#valueTexts(unambiguous(score));
+    if (size >= FIRST_DATE_SCORE) return { date: String(size) };
+    return this.options.table === 'favorites' ? {} : this.#valueTexts(unambiguous(score));
   }
 
   #valueTexts(value: string): FieldTexts {
-    return this.options.table === 'favorites'
-      ? { date: value }
-      : this.options.table === 'bookmarks'
-        ? { seconds: value }
-        : { stars: value };
+    return { [VALUE_FIELD[this.options.table]]: value };
   }
 }

@@ -148,9 +148,9 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
     [
       'a user that is not a valid id',
       (to) => to.rpush('favorites:ann:old', 'a'),
-      /^the key "favorites:ann:old" has "ann:old" in the place of the user.* --skip-other-keys$/,
+      /^the key "favorites:ann:old" has "ann:old" as its user.* --skip-other-keys$/,
     ],
-    ['a key without a user', async () => {}, /--key-pattern needs \{user\} once/, { keyPattern: 'favorites' }],
+    ['a key without a user', async () => {}, /--key-pattern must contain \{user\} exactly once/, { keyPattern: 'favorites' }],
   ])('refuses %s', async (_, fill, message, options) => {
     await fill(redis);
     expect(await refusal(options)).toMatch(message);

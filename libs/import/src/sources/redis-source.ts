@@ -12,8 +12,8 @@ import { KeyPattern } from './redis-key.js';
 import { connectRedis } from './redis-connection.js';
 import { type RedisListOptions, RedisLists, type RedisType } from './redis-list.js';
 import { ErrorCollector } from './error-collector.js';
-import { quoted, SourceError } from './source-error.js';
-import { TimeZone } from './time-zone.js';
+import { located, quoted, SourceError } from './source-error.js';
+import { timeZoneOf } from './time-zone.js';
 
 export interface RedisOptions extends Omit<RedisListOptions, 'timeZone'> {
   /** The keys to read, with `{user}` in place of the user id, such as `favorites:{user}`. */
@@ -33,10 +33,7 @@ const SCAN_COUNT = 1_000;
  * @throws SourceError if the server cannot be used, it has no lists, or the first lists are invalid
  */
 export async function redisSource(url: string, options: RedisOptions): Promise<LiveSource> {
-  const lists = new RedisLists({
-    ...options,
-    timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
-  });
+  const lists = new RedisLists({ ...options, timeZone: timeZoneOf(options.timeZone) });
   const pattern = new KeyPattern(options.keyPattern);
   const redis = await connectRedis(url, options.print);
   try {
@@ -75,7 +72,7 @@ class RedisKeys implements LiveLists {
     let cursor = '0';
     const skipped = new Set<string>();
     do {
-      const [next, keys] = await answered(this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT));
+      const [next, keys] = await this.redis.scan(cursor, 'MATCH', this.pattern.glob, 'COUNT', SCAN_COUNT).catch(unavailable);
       const users = keys.map((key) => this.pattern.userOf(key));
       const other = users.find((user) => !ID_PATTERN.test(user));
       if (other !== undefined && this.options.skipOtherKeys !== true) {
@@ -111,34 +108,24 @@ class RedisKeys implements LiveLists {
     const types = (await this.#all(keys.map((key) => ['type', key]))) as string[];
     const contents = (await this.#all(keys.map((key, at) => commandFor(types[at]!, key)))).map(inTurn);
     const errors = new ErrorCollector();
-    const lists = users.map((user, at): Item[] => {
-      let items: Item[] = [];
-      errors.collect(() => {
-        items = types[at] === 'none' ? [] : this.#itemsOf(user, keys[at]!, types[at]!, contents[at]!);
-      });
-      return items;
-    });
+    const lists = users.map((user, at) => errors.collect(() => this.#itemsOf(user, keys[at]!, types[at]!, contents[at]!)) ?? []);
     errors.raise();
     return lists;
   }
 
   #itemsOf(user: string, key: string, type: string, content: readonly string[]): Item[] {
-    try {
+    if (type === 'none') return [];
+    const location = (): string => `the key ${quoted(key)}`;
+    return located(location, () => {
       if (!(type in COMMANDS)) throw new SourceError(`it is a ${type}: expected a list, set, sorted set or hash`);
       return this.lists.itemsOf(user, type as RedisType, content);
-    } catch (error) {
-      if (!(error instanceof SourceError)) throw error;
-      throw new SourceError(`the key ${quoted(key)}: ${error.message}`);
-    }
+    });
   }
 
   async #all(commands: string[][]): Promise<unknown[]> {
     if (commands.length === 0) return [];
-    const replies = (await answered(this.redis.pipeline(commands).exec())) ?? [];
-    return replies.map(([error, reply]) => {
-      if (error !== null) throw unavailable(error);
-      return reply;
-    });
+    const replies = (await this.redis.pipeline(commands).exec().catch(unavailable)) ?? [];
+    return replies.map(([error, reply]) => (error === null ? reply : unavailable(error)));
   }
 }
 
@@ -155,9 +142,6 @@ const commandFor = (type: string, key: string): string[] => (type in COMMANDS ? 
 const inTurn = (reply: unknown): string[] =>
   Array.isArray(reply) ? (reply as string[]) : Object.entries(reply as Record<string, string>).flat();
 
-const answered = <T>(reply: Promise<T>): Promise<T> =>
-  reply.catch((error: unknown) => {
-    throw unavailable(error as Error);
-  });
-const unavailable = (error: Error): TriptychError =>
-  new TriptychError('STORE_QUORUM_UNAVAILABLE', `Redis: ${error.message}`, { needed: 1, alive: 0 });
+function unavailable(error: Error): never {
+  throw new TriptychError('STORE_QUORUM_UNAVAILABLE', `Redis: ${error.message}`, { needed: 1, alive: 0 });
+}

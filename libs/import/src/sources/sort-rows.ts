@@ -9,7 +9,7 @@ import { encodeRecord, type GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { quoted } from './source-error.js';
 import { rejectUnclearTable } from './table-choice.js';
-import { TimeZone } from './time-zone.js';
+import { timeZoneOf } from './time-zone.js';
 
 export interface SortedRows {
   readonly table: ListTable;
@@ -48,7 +48,7 @@ export async function sortRows(file: Named, rows: FieldRows, scratch: GroupedScr
 }
 
 class RowSorter implements SortedRows {
-  #terms: RecordOptions;
+  #recordOptions: RecordOptions;
   #hasDates = false;
   /** Tells the user how ambiguous dates are read. */
   #meaning: string | undefined;
@@ -59,15 +59,11 @@ class RowSorter implements SortedRows {
     private readonly options: FileOptions,
   ) {
     this.#meaning = options.dates && MEANINGS[options.dates];
-    this.#terms = {
-      ...options,
-      table: options.table ?? 'favorites',
-      timeZone: options.timeZone === undefined ? undefined : new TimeZone(options.timeZone),
-    };
+    this.#recordOptions = { ...options, table: options.table ?? 'favorites', timeZone: timeZoneOf(options.timeZone) };
   }
 
   get table(): ListTable {
-    return this.#terms.table;
+    return this.#recordOptions.table;
   }
 
   get reading(): readonly string[] {
@@ -82,7 +78,7 @@ class RowSorter implements SortedRows {
 
   /** @throws SourceError with the file name and line number */
   recordOf({ texts, line }: FieldRow): FilmRecord {
-    return within(this.file, line, () => recordOf(texts, line, this.#terms));
+    return within(this.file, line, () => recordOf(texts, line, this.#recordOptions));
   }
 
   /** At the first ambiguous date, scans the file's dates until only one order remains possible. */
@@ -91,7 +87,8 @@ class RowSorter implements SortedRows {
     const { date } = texts;
     if (date === undefined) return;
     this.#hasDates = true;
-    if (this.#terms.dates !== undefined || this.#terms.possibleOrders !== undefined || !dependsOnOrder(date)) return;
+    if (this.#recordOptions.dates !== undefined || this.#recordOptions.possibleOrders !== undefined || !dependsOnOrder(date))
+      return;
     let possibleOrders: readonly DayOrder[] = DAY_ORDERS;
     if (isDotted(date)) this.#meaning = '1.2.2024 means 1 February';
     for await (const row of this.rows.rows()) {
@@ -105,6 +102,6 @@ class RowSorter implements SortedRows {
       this.#meaning = `${MEANINGS[left[0]!]} (line ${row.line}: ${quoted(text)})`;
       break;
     }
-    this.#terms = { ...this.#terms, possibleOrders };
+    this.#recordOptions = { ...this.#recordOptions, possibleOrders };
   }
 }

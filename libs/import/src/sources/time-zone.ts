@@ -37,18 +37,14 @@ export class TimeZone {
   }
 }
 
+export const timeZoneOf = (name: string | undefined): TimeZone | undefined =>
+  name === undefined ? undefined : new TimeZone(name);
+
 function formatIn(timeZone: string): Intl.DateTimeFormat {
+  const date = { year: 'numeric', month: 'numeric', day: 'numeric' } as const;
+  const time = { hourCycle: 'h23', hour: 'numeric', minute: 'numeric', second: 'numeric' } as const;
   try {
-    return new Intl.DateTimeFormat('en', {
-      timeZone,
-      hourCycle: 'h23',
-      year: 'numeric',
-      month: 'numeric',
-      day: 'numeric',
-      hour: 'numeric',
-      minute: 'numeric',
-      second: 'numeric',
-    });
+    return new Intl.DateTimeFormat('en', { timeZone, ...date, ...time });
   } catch {
     throw new SourceError(`--time-zone ${quoted(timeZone)} is unknown: expected a name such as Europe/Berlin`);
   }

@@ -52,11 +52,12 @@ export function markedStore<S extends ListStore>(store: S, mark: string): Migrat
 function changed(value: unknown, text: (text: string) => string, bytes: (bytes: Uint8Array) => Uint8Array): unknown {
   if (Array.isArray(value)) return value.map((each) => changed(each, text, bytes));
   if (typeof value !== 'object' || value === null || value instanceof Uint8Array) return value;
-  return Object.fromEntries(
-    Object.entries(value).map(([name, field]) => {
-      if (name === 'position' && typeof field === 'string') return [name, text(field)];
-      if (BYTES.has(name) && field instanceof Uint8Array) return [name, bytes(field)];
-      return [name, changed(field, text, bytes)];
-    }),
-  );
+  const copy: Record<string, unknown> = { ...value };
+  for (const name in copy) {
+    const field = copy[name];
+    if (name === 'position' && typeof field === 'string') copy[name] = text(field);
+    else if (typeof field !== 'object') continue;
+    else copy[name] = BYTES.has(name) && field instanceof Uint8Array ? bytes(field) : changed(field, text, bytes);
+  }
+  return copy;
 }
