@@ -26,10 +26,9 @@ export interface Backends {
 /** Returns immediately. The connections open in the background. */
 export function connectBackends({
   configuration,
-  build,
   release,
   log,
-}: Pick<ProcessContext, 'configuration' | 'build' | 'release' | 'log'>): Backends {
+}: Pick<ProcessContext, 'configuration' | 'release' | 'log'>): Backends {
   const { clusterId, nodeId, limits } = configuration;
   const faults = configuration.faults ? new LinkFaults() : null;
   const tls = configuration.tls === undefined ? null : tlsNetwork({ ...configuration.tls, clock: systemClock });

@@ -13,8 +13,6 @@ import { endpointsIn } from '../endpoints/own-endpoints.js';
 export interface ProcessContext {
   readonly configuration: GatewayConfiguration;
   readonly environment: NodeJS.ProcessEnv;
-  /** The directory that contains build.json. */
-  readonly build: string;
   readonly release: string | null;
   readonly log: Logger;
   /** Null if tracing is off. */
@@ -39,7 +37,6 @@ export async function processContext(
   return {
     configuration,
     environment,
-    build,
     release,
     log,
     endpoints,
