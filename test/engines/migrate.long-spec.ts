@@ -1,6 +1,6 @@
 /**
- * The command `migrate` between a real Cassandra and a real cluster, there and back, while devices add, remove and read films through all zones.
- * The copying is killed at random points in both directions, and so is a zone in the middle.
+ * Runs `triptych migrate` from a real Cassandra to a real cluster and back, while devices add, remove and read films in all
+ * zones. The copy is killed at random points in both directions, and a zone is killed during the first cutover.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -26,9 +26,9 @@ const USERS = Number(process.env['TRIPTYCH_LISTS'] ?? 400);
 const SOON_MS = 120_000 + USERS * 10;
 const FILMS = ['alien', 'brazil'];
 const AT_ONCE = 16;
-/** Into which the command divides a table. */
+/** The number of parts into which the command divides a table. */
 const PARTS = 64;
-/** In each direction. */
+/** How often the copy is killed in each direction. */
 const KILLS = 2;
 
 interface Command {
@@ -95,7 +95,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
         ? readdirSync(progress, { recursive: true, encoding: 'utf8' }).filter((name) => /favorites-\d+-of-\d+$/.test(name)).length
         : 0;
     };
-    /** Kills the copying each time that it has come to the next of some random parts. */
+    /** Starts a copy and kills it after a random number of parts, `KILLS` times. */
     const copyAndKill = async (random: SeededRandom): Promise<void> => {
       const before = partsCopied();
       const points = Array.from({ length: KILLS }, () => 1 + random.below(PARTS)).sort((a, b) => a - b);
@@ -107,7 +107,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
       console.log(`killed after ${points.join(', ')} of ${PARTS} parts`);
     };
 
-    /** Changes one item of each list in the store nodes alone: a third each is missing, too many, and has another value. */
+    /** Changes one item of each list in the store nodes only. A third of the lists each get a missing, extra or changed item. */
     async function plantDifferences(): Promise<Map<string, object>> {
       const connection = connectListStore({
         seeds: cluster.processes.filter(({ role }) => role === 'store'),
@@ -125,7 +125,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
       const kinds: readonly (readonly [string, string, readonly Operation[]])[] = [
         ['missing', 'alien', [{ kind: 'remove' }]],
         ['extra', 'planted', [{ kind: 'add', value }]],
-        // An add alone leaves the value of an item that is there.
+        // An add by itself would keep the existing item's value.
         ['changed', 'brazil', [{ kind: 'remove' }, { kind: 'add', value }]],
       ];
       const planted = new Map<string, object>();
@@ -155,7 +155,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
         for (let first = 0; first < USERS; first += AT_ONCE) {
           await Promise.all(
             Array.from({ length: Math.min(AT_ONCE, USERS - first) }, async (_, at) => {
-              // A Cassandra that has just started is late at times.
+              // Cassandra can be slow just after it has started.
               for (const film of FILMS)
                 await eventually(
                   async () =>
@@ -184,13 +184,13 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
         await run('shadow', '--writes', '100%', '--reads', '20%');
         await run('both', 'on');
         await end(copying, 'SIGTERM');
-        // What was written just before both got the writes may not have been copied yet.
+        // Writes from just before dual writes began may not have been copied yet.
         await run('copy', '--once');
         const report = path.join(cluster.dataDirectory, 'differences.jsonl');
         await eventually(async () => (await begin('check', '--report', report).ended) === 0, SOON_MS, 'all are equal');
         const planted = await plantDifferences();
         await ends(1, 'check', '--report', report);
-        // Those of the devices can differ as well, while they write.
+        // Ignore the devices' lists, which can differ while they are being written.
         const found = readFileSync(report, 'utf8')
           .trim()
           .split('\n')
@@ -200,7 +200,7 @@ describe.skipIf(!isSelected('test/engines/migrate.long-spec.ts') || lacks('cassa
           new Map([...planted].map(([row, difference]) => [row, { table: 'favorites', ...difference }])),
         );
         expect(await run('check', '--repair', '--report', report)).toBe('all lists are repaired');
-        // What devices write at this moment may be in one store only.
+        // A write in flight may have reached only one store.
         await eventually(async () => (await begin('check', '--report', report).ended) === 0, SOON_MS, 'all are equal');
         await cluster.kill('zone-b');
         await run('serve', 'new');

@@ -1,4 +1,4 @@
-/** The session over fake nodes: what the driver does with calls that are late, lost or refused. */
+/** The session over fake nodes: what the driver does with calls that are late, lost or rejected. */
 import { type CqlOptions, type CqlSession, translateError } from '@app/cassandra-store';
 import { afterEach, beforeEach, describe, expect, it, type TestContext, vi } from 'vitest';
 import { openCqlSession } from './driver.js';
@@ -57,14 +57,14 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
   describe('with a write that a node may have', () => {
     const failure = (timeoutMs: number) => failureOf('write', { timeoutMs });
 
-    it('does not take the refusal of the next node for an answer', async () => {
+    it('does not take the rejection of the next node for an answer', async () => {
       const [first, ...others] = cassandra.nodes;
       first.answer = () => 'lost';
       for (const node of others) node.answer = () => 'unavailable';
       expect(await failure(10_000)).toMatchObject({ code: 'STORE_WRITE_TIMEOUT', applied: 'unknown' });
     });
 
-    it('waits for that node although others refuse', async () => {
+    it('waits for that node although others reject', async () => {
       const [first, ...others] = cassandra.nodes;
       first.answer = () => 'never';
       for (const node of others) node.answer = () => 'unavailable';
@@ -73,7 +73,7 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     });
   });
 
-  it('knows that nothing was done when all nodes refuse or are down, and how many replicas are left', async () => {
+  it('knows that nothing was done when all nodes reject or are down, and how many replicas are left', async () => {
     const refusal = { code: 'STORE_QUORUM_UNAVAILABLE', details: { needed: 2, alive: 1 } };
     for (const node of cassandra.nodes) node.answer = () => 'unavailable';
     expect(await failureOf('write')).toMatchObject(refusal);
@@ -83,7 +83,7 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     expect(await failureOf('read')).toMatchObject(refusal);
   });
 
-  it('is refused in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
+  it('is rejected in a data centre that has no nodes, with the names of the others, and leaves no connection', async () => {
     await session.close();
     await vi.waitUntil(() => cassandra.nodes.every(({ connectionCount }) => connectionCount === 0));
     await expect(openCqlSession({ contactPoints: cassandra.contactPoints, datacenter: 'us', rack: 'zone-a' })).rejects.toThrow(
@@ -167,7 +167,7 @@ describe.skipIf(process.platform === 'darwin').concurrent('a session with failin
     await expect.poll(connections, SOON).toEqual([0, 0, 0]);
   });
 
-  it('after an outage, leaves no connection to a node that refused to describe the cluster', async ({
+  it('after an outage, leaves no connection to a node that rejected to describe the cluster', async ({
     expect,
     onTestFinished,
   }) => {

@@ -163,7 +163,7 @@ describe('a fallback', () => {
     expect(gateway.list({ fallback: 'ONE' })).toEqual(['film']);
   });
 
-  it('that is refused leaves a write unknown if the level wanted may have had it', () => {
+  it('that is rejected leaves a write unknown if the level wanted may have had it', () => {
     const cells = new LosingCells(new MemoryCells());
     const write = cells.write.bind(cells);
     const none = new TriptychError('STORE_QUORUM_UNAVAILABLE', 'too few');

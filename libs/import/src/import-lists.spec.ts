@@ -70,7 +70,7 @@ async function pass(durationMs: number, stepMs = 50): Promise<void> {
   }
 }
 
-describe('lists that devices go on using', () => {
+describe('lists that devices continue to use', () => {
   it('get the films that are added during a copy of hours', async () => {
     begin(false, { perSecond: 1 / 3_600 });
     await pass(HOUR_MS, MINUTE_MS);
@@ -88,7 +88,7 @@ describe('lists that devices go on using', () => {
     expect(await Promise.all(MEMBERS.map(films))).toEqual(MEMBERS.map(() => []));
   });
 
-  it('are named if the store refuses them, with the cause', async () => {
+  it('are named if the store rejects them, with the cause', async () => {
     target = new MemoryListStore(clock, { maxItems: 1 });
     add(2, 'heat');
     begin(false);

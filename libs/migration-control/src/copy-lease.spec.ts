@@ -46,7 +46,7 @@ async function until<T>(promise: Promise<T>): Promise<T> {
   return promise;
 }
 
-it('a copy is seen by others, and writes, for as long as it goes on', async () => {
+it('a copy is seen by others, and writes, for as long as it continues', async () => {
   clock.advance(60_000);
   expect(await write()).toBe('written');
   expect(await until(isCopying(reports, clock))).toBe(true);

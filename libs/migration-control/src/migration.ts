@@ -193,7 +193,11 @@ export class Migration {
       throw new CommandError('another command is already copying lists: stop that command first');
     }
     const lease = await acquireCopyLease(this.#store.unheld, () => this.#store.plan, this.ports.clock);
-    return work(lease).finally(lease.release);
+    try {
+      return await work(lease);
+    } finally {
+      await lease.release();
+    }
   }
 
   #isCopying(): Promise<boolean> {

@@ -158,7 +158,7 @@ describe('checking a copy', () => {
     expect(foundMs - begunMs).toBeLessThan(3_000);
   });
 
-  it('is followed by mending, which asks a busy store again and counts what it could not mend', async () => {
+  it('is followed by repairing, which asks a busy store again and counts what it could not repair', async () => {
     const keys = USERS.map((row) => ({ table: 'favorites', row }));
     target.failNext(...Array.from({ length: 10 }, () => unavailable));
     expect(await after20Seconds(lastValueFrom(repairLists(ports, keys)))).toBe(0);

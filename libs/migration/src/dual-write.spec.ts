@@ -86,7 +86,7 @@ describe('a write that only one of two stores has, and that is sent again after 
     expect(await films()).toEqual([[], []]);
   });
 
-  it('is refused once only the new store has the writes', () => {
+  it('is rejected once only the new store has the writes', () => {
     stores.old.loseNextReply(true);
     const { pending } = write(ADD).error!;
     change({ serving: 'new' });

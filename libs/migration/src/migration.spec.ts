@@ -52,7 +52,7 @@ describe('a migration', () => {
     },
   );
 
-  it('goes on if the command dies while writes are held', () => {
+  it('continues if the command dies while writes are held', () => {
     const migration = new SimulatedMigration(7);
     const { gateways, clock } = migration;
     migration.steps().apply({ holdsWrites: true }).subscribe();

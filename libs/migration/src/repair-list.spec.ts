@@ -42,7 +42,7 @@ const contents = async (store: ListStore) =>
   ]);
 const mend = () => lastValueFrom(repairList(ports, key));
 
-describe('mending a list', () => {
+describe('repairing a list', () => {
   it('copies one that is not there, with order and dates, in few writes', async () => {
     const names = Array.from({ length: 450 }, (_, at) => `film-${at}`);
     for (const item of names) await write(source, item, { kind: 'add', value: Buffer.from(item), placement: 'first' });

@@ -142,7 +142,7 @@ describe('a table of one’s own in Cassandra', () => {
       },
       /of type blob, which cannot hold a user id/,
     ],
-  ])('is refused %s', async (_, opening, message) => {
+  ])('is rejected %s', async (_, opening, message) => {
     await expect(opening()).rejects.toThrow(message);
   });
 

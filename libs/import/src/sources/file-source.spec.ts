@@ -145,7 +145,7 @@ it('a title in Windows-1252 matters to nobody', async () => {
   expect(Object.keys(await read(Buffer.from('user,film,title\nann,a,Gefährten 2', 'latin1')))).toEqual(['ann']);
 });
 
-describe('a file is refused, with the place and what helps:', () => {
+describe('a file is rejected, with the place and what helps:', () => {
   it.each<[string, string | Buffer, RegExp, Options?]>([
     [
       'a date with two meanings',

@@ -151,18 +151,18 @@ describe.skipIf(lacks('redis', NO_REDIS))('a copy from Redis', () => {
       /^the key "favorites:ann:old" has "ann:old" as its user.* --skip-other-keys$/,
     ],
     ['a key without a user', async () => {}, /--key-pattern must contain \{user\} exactly once/, { keyPattern: 'favorites' }],
-  ])('refuses %s', async (_, fill, message, options) => {
+  ])('rejects %s', async (_, fill, message, options) => {
     await fill(redis);
     expect(await refusal(options)).toMatch(message);
   });
 
-  it('passes over other keys if asked to', async () => {
+  it('skips other keys if asked to', async () => {
     await redis.zadd('favorites:ann', seconds('2022-01-01'), 'a');
     await redis.set('favorites:ann:count', '1');
     expect(await copiedLists(await open({ skipOtherKeys: true }))).toEqual({ ann: [plain('a', '2022-01-01')] });
   });
 
-  it('fails while the server is gone, and goes on when it is back', async () => {
+  it('fails while the server is gone, and continues when it is back', async () => {
     let other = await startRedis();
     onTestFinished(() => other.stop());
     const client = new Redis(other.port, '127.0.0.1').on('error', () => {});
