@@ -17,7 +17,6 @@ let cluster: LocalCluster;
 const load = (): Promise<number> =>
   loadCatalog(
     cluster.connection,
-    'dist',
     plainOutput(() => {}),
     new AbortController().signal,
   );

@@ -1,5 +1,6 @@
 /** The session over fake nodes: what the driver does with calls that are late, lost or rejected. */
-import { type CqlOptions, type CqlSession, translateError } from '@app/cassandra-store';
+import type { CqlOptions, CqlSession } from '@app/cassandra-store';
+import { translateError } from '@app/cassandra-store/testing';
 import { afterEach, beforeEach, describe, expect, it, type TestContext, vi } from 'vitest';
 import { openCqlSession } from './driver.js';
 import { type FakeAnswer, type FakeCassandra, fakeCassandra } from './testing/fake-cassandra.js';

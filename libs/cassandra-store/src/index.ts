@@ -10,5 +10,3 @@ export type { CqlNode, CqlOptions, CqlRows, CqlSession, CqlSessionOptions, CqlSt
 export type { ListTable } from './list-table.js';
 export { tokensOf } from './scan-table.js';
 export { stampedSessionMemory } from './seen.js';
-export { translateError } from './driver-errors.js';
-export { PrefixedCells } from './testing/prefixed-cells.js';
