@@ -1,6 +1,6 @@
 /**
  * Home pages under load, with real processes: 100 pages of 150 cells per second, first healthy, then with one zone ten times slower,
- * then with that zone dead. To see the figures: `TRIPTYCH_PRINT=1 npm run test:load -- bench/home`.
+ * then with that zone dead. To print the results: `TRIPTYCH_PRINT=1 npm run test:load -- bench/home`.
  */
 import path from 'node:path';
 import { adminToken } from '@app/admin-api';
@@ -16,7 +16,7 @@ import { runOpenLoop } from './open-loop.js';
 const PER_SECOND = 100;
 const SECONDS = Number(process.env.TRIPTYCH_HOME_SECONDS ?? 30);
 const DEADLINE_MS = 300;
-/** In each direction; a call between processes of one machine takes about a millisecond. */
+/** The added delay in each direction. A local call takes about a millisecond. */
 const SLOW_MS = 10;
 const USERS = Array.from({ length: 50 }, (_, number) => `user-${number}`);
 

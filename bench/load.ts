@@ -99,6 +99,6 @@ const codeOf = (body: string): string => /"code":"(\w+)"/.exec(body)?.[1] ?? bod
 export function failuresText(failures: readonly string[]): string {
   const counts = new Map<string, number>();
   for (const failure of failures) counts.set(failure, (counts.get(failure) ?? 0) + 1);
-  const kinds = [...counts].map(([failure, count]) => `${count} ${failure}`);
+  const kinds = [...counts].map(([failure, count]) => `${count} × ${failure}`);
   return kinds.length === 0 ? '0' : `${failures.length} (${kinds.join(', ')})`;
 }

@@ -1,6 +1,6 @@
 /**
  * Background traffic per node and second as a cluster grows from 6 to 72 nodes, with one add per second and node, and an
- * extrapolation to 288 nodes. To print the table of docs/PERFORMANCE.md: `TRIPTYCH_PRINT=1 npx vitest run --config
+ * extrapolation to 288 nodes. To print the table of docs/reference/benchmarks.md: `TRIPTYCH_PRINT=1 npx vitest run --config
  * vitest.config.long.ts test/costs/growth`.
  */
 import { beforeAll, describe, expect, it } from 'vitest';

@@ -18,7 +18,7 @@ const STORE = { ...ZONED, TRIPTYCH_PORT_WIRE: '3004', TRIPTYCH_DATA_DIR: 'data/a
 
 const LOCAL = 'http://localhost:*,https://localhost:*,http://127.0.0.1:*,https://127.0.0.1:*';
 
-/** The message of a refusal. */
+/** Returns the error message. */
 function complaint(read: () => unknown): string {
   try {
     read();

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { traceIds } from './trace-id.js';
 
 const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
-/** The first id that a process makes from these headers. */
+/** Returns the first id that a process generates for these headers. */
 const of = (headers: Record<string, string>): string => traceIds(new SeededRandom(7))(headers);
 const FRESH = of({});
 

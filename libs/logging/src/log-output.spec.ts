@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { LogOutput } from './log-output.js';
 
 let written: string;
-/** Bytes that the reader still takes; a failure for all others. */
+/** The number of bytes that the reader still accepts. Further writes fail. */
 let room: number;
 let failure: string;
 beforeEach(() => {

@@ -64,7 +64,7 @@ triptych_calls_total{call="get",outcome="failed"} 0.5
       .gauge('triptych_hostile', 'A \\ and\na line.', [[hostile, 1]])
       .latencies('triptych_call_duration_seconds', 'Time.', [[hostile, histogram]]);
     expect(promtool(['check', 'metrics'], text.toString())).toEqual({ ok: true, said: '' });
-    // So the check can fail.
+    // Proves that the check can fail.
     expect(promtool(['check', 'metrics'], new MetricsText().counter('triptych_calls', 'Calls.', 1).toString())).toMatchObject({
       ok: false,
       said: expect.stringContaining('_total'),

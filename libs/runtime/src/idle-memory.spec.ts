@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 
 const ENDS_AFTER_MS = 20_000;
 
-/** Runs a process that used much memory and is idle now, with V8's delays shortened, until it prints `word`. @returns its output */
+/** Runs a process that allocates memory and then idles, with V8's delays shortened. Returns its output once it prints `word`. */
 async function saidUntil(word: RegExp, beginning: string): Promise<string> {
   const held =
     'let held = Array.from({ length: 400_000 }, (_, index) => ({ index })); held = null; setInterval(() => {}, 1_000);';

@@ -1,4 +1,4 @@
-/** V8 may rename or ignore its flags in any release, so these tests look at what it does. */
+/** V8 may rename or ignore its flags in any release, so these tests check their effect. */
 import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 

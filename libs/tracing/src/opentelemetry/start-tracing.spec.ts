@@ -1,4 +1,4 @@
-/** From OpenTelemetry's variables to what a collector receives. */
+/** Checks what a collector receives for a given set of OpenTelemetry variables. */
 import { randomBytes } from 'node:crypto';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { SummarizedLog } from '@app/logging';
