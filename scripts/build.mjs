@@ -95,7 +95,9 @@ export async function ensureBuilt(groups = Object.keys(PROGRAMS)) {
   await setUp();
   const missing = () => {
     const built = builtGroups(hashOfSources());
-    return groups.filter((group) => !built.includes(group));
+    // A new build replaces dist/, and a running cluster or drill may still need these groups.
+    const inUse = builtGroups().filter((group) => group === 'cluster' || group === 'tools');
+    return [...new Set([...groups, ...inUse])].filter((group) => !built.includes(group));
   };
   if (missing().length === 0) return;
   await withLock(setUpLock, async () => {

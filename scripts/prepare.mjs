@@ -1,6 +1,6 @@
 /**
  * npm runs this script before it packs this directory: for `npm pack`, and for an installation from a git URL. It also runs after
- * `npm ci` in a clone, where it only links the pinned Node, because programs are built when they are first run.
+ * `npm ci` and `npx triptych` in a clone, where it only links the pinned Node, because programs are built when they are first run.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -14,10 +14,11 @@ const STEPS = [
   [process.execPath, 'scripts/third-party.mjs'],
 ];
 
-// npm sets this variable only while it packs. The steps must not inherit it: in a fresh clone, the first step runs `npm ci`,
+// While it packs, npm sets this variable to a path or URL; `npx triptych` in a clone sets it to "null".
+// The steps must not inherit it: in a fresh clone, the first step runs `npm ci`,
 // which runs this script again, and that run would wait for its own parent.
-const { npm_package_resolved: isPacking, ...env } = process.env;
-if (isPacking === undefined) await reportSetupErrors(linkPinnedNode);
+const { npm_package_resolved: resolved = 'null', ...env } = process.env;
+if (resolved === 'null') await reportSetupErrors(linkPinnedNode);
 else {
   for (const [node, script] of STEPS) {
     const { status } = spawnSync(node, [script], { cwd: root, env, stdio: 'inherit' });

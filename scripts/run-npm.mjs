@@ -10,7 +10,7 @@ export async function runNpm(args, { cwd, quiet = false }) {
   // Use npm's own Node: the one in node_modules may be about to be replaced.
   const { npm_execpath: npm, npm_node_execpath: npmNode } = process.env;
   const [command, first] = npm?.endsWith('npm-cli.js') && npmNode ? [npmNode, [npm]] : ['npm', []];
-  const child = spawn(command, [...first, ...args], { cwd, stdio: ['ignore', quiet ? 'ignore' : 'inherit', 'pipe'] });
+  const child = spawn(command, [...first, ...args], { cwd, stdio: ['ignore', quiet ? 'ignore' : process.stderr, 'pipe'] });
   let stderr = '';
   child.stderr.on('data', (chunk) => {
     if (!quiet) process.stderr.write(chunk);

@@ -2,7 +2,7 @@
  * Prepares a clone on a machine that has only npm and Node 20 or newer: installs the packages of package-lock.json, and fetches
  * the pinned Node that runs everything else. This file imports no packages, because it runs before they are installed.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { cacheDirectory, fetchPinnedNode, NODE_VERSION } from './pinned-node.mjs';
@@ -35,9 +35,9 @@ export function isInstalled(lock, installed) {
 }
 
 async function install() {
-  console.log('Installing packages (first run only) ...');
+  console.error('Installing packages (first run only) ...');
   const startedMs = Date.now();
-  const report = () => console.log(`still installing packages (${Math.round((Date.now() - startedMs) / 1000)} s) ...`);
+  const report = () => console.error(`still installing packages (${Math.round((Date.now() - startedMs) / 1000)} s) ...`);
   const timer = setInterval(report, PROGRESS_INTERVAL_MS);
   const args = ['ci', '--include=dev', '--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error'];
   const { code, stderr } = await runNpm(args, { cwd: root }).finally(() => clearInterval(timer));
@@ -60,8 +60,9 @@ export async function linkPinnedNode() {
   const node = await fetchNode();
   mkdirSync(binaries, { recursive: true });
   for (const link of [pinnedNode, stamp]) {
-    rmSync(link, { force: true });
-    symlinkSync(node, link);
+    // Replaced atomically, because another command may be about to run the link.
+    symlinkSync(node, `${link}.${process.pid}`);
+    renameSync(`${link}.${process.pid}`, link);
   }
 }
 

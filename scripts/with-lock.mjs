@@ -13,7 +13,7 @@ const TOUCH_EVERY_MS = 1_000;
 const HELD_FOR_MS = 10_000;
 
 /** Runs `work` while holding the lock. `work` must not block the event loop, or the lock looks abandoned. */
-export async function withLock(lock, work, say = (line) => console.log(line)) {
+export async function withLock(lock, work, say = (line) => console.error(line)) {
   for (let hasSaid = false; !taken(lock); hasSaid = true) {
     if (!hasSaid) say(`Waiting for another command that is installing or building (${lock}) ...`);
     await delay(LOOK_EVERY_MS);

@@ -83,6 +83,11 @@ describe('npm start', () => {
     expect(existsSync(tool)).toBe(false);
     await npm(['run', 'drill']);
     expect([existsSync(tool), statSync(bundle).mtimeMs]).toEqual([true, builtMs]);
+    writeFileSync(program, `${PROGRAM}// changed`);
+    await npm(['start']);
+    expect(existsSync(tool), 'a running drill keeps its programs').toBe(true);
+    writeFileSync(program, PROGRAM);
+    await npm(['start']);
   });
 
   it('builds again only if the content of a source has changed, not just its date', async () => {

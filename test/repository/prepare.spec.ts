@@ -36,4 +36,6 @@ it('npm pack works in a fresh clone: the `npm ci` of its first step does not mak
   expect(readFileSync(path.join(root, 'dist/apps/cli/help.txt'), 'utf8')).toBe('--help\n');
 });
 
+it('`npx triptych` in a clone makes no package', () => expect(ranBy({ npm_package_resolved: 'null' })).toEqual(['link']));
+
 it('npm ci only links the pinned Node', () => expect(ranBy({})).toEqual(['link']));

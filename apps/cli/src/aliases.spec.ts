@@ -35,8 +35,9 @@ it.each([
   expect(await parse(old)).toEqual(await parse(current));
 });
 
-it('`cluster` addresses the local cluster even if the variables name a production deployment', () => {
+it('`cluster` and `token` address the local cluster even if the variables name a production deployment', () => {
   const environment = { TRIPTYCH_SEEDS: 'a:1', TRIPTYCH_DATA: 'd' };
   expect(environmentFor(['cluster', 'backup'], environment)).toEqual({ TRIPTYCH_DATA: 'd' });
+  expect(environmentFor(['token', 'ann'], environment)).toEqual({ TRIPTYCH_DATA: 'd' });
   expect(environmentFor(['backup'], environment)).toEqual(environment);
 });

@@ -61,7 +61,7 @@ function splitSubcommand(args: readonly string[]): [name: string | undefined, re
   return [args[at], args.toSpliced(at, 1)];
 }
 
-/** `triptych cluster` always addressed a local cluster, even if the variables of a production deployment were set. */
+/** `cluster` and `token` address a local cluster, even if the variables of a production deployment are set. */
 export function environmentFor(args: readonly string[], environment: Environment): Environment {
-  return args[0] === 'cluster' ? { ...environment, TRIPTYCH_SEEDS: undefined } : environment;
+  return args[0] === 'cluster' || args[0] === 'token' ? { ...environment, TRIPTYCH_SEEDS: undefined } : environment;
 }
