@@ -163,4 +163,8 @@ export function runMachinesProgram(
   return promisify(execFile)(process.execPath, [path.join(PROGRAMS, 'cli/main.js'), ...words], { env: environmentOf(variables) });
 }
 
-const environmentOf = (variables: Variables): NodeJS.ProcessEnv => ({ PATH: process.env['PATH'], ...variables });
+/** Inherits only what makes processes start faster, so that no other variable can hide a missing one. */
+export function environmentOf(variables: Variables): NodeJS.ProcessEnv {
+  const { PATH, NODE_COMPILE_CACHE, TRIPTYCH_WARM_UP } = process.env;
+  return { PATH, NODE_COMPILE_CACHE, TRIPTYCH_WARM_UP, ...variables };
+}

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { createInterface } from 'node:readline';
 import { freePortBlock } from '../../libs/local-cluster/src/plan/free-ports.js';
-import type { OwnCluster, Variables } from './own-cluster.js';
+import { environmentOf, type OwnCluster, type Variables } from './own-cluster.js';
 
 const HOST = '127.0.0.1';
 const PROCESSES_MAX = 8;
@@ -41,7 +41,7 @@ export class WatchedProcesses {
       ...more,
     };
     const program = path.resolve('dist/apps', isGateway ? 'gateway' : 'favorites-service', 'main.js');
-    const child = spawn(process.execPath, [program], { env: variables, stdio: ['ignore', 'pipe', 'inherit'] });
+    const child = spawn(process.execPath, [program], { env: environmentOf(variables), stdio: ['ignore', 'pipe', 'inherit'] });
     const lines: LoggedLine[] = [];
     createInterface(child.stdout).on('line', (line) => lines.push(JSON.parse(line) as LoggedLine));
     this.#running.set(name, child);
