@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import path from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { runOn } from '../../apps/cli/src/testing/cluster-commands.js';
 import { lacks } from '../support/capability.js';
 import { launchBrowser, NO_BROWSER } from '../support/chromium.js';
 import { eventually, localCluster, type LocalCluster } from '../support/local-cluster.js';
@@ -32,9 +33,11 @@ async function run(program: string, ...words: string[]): Promise<{ readonly code
   const [code] = (await once(child, 'close')) as [number];
   return { code, output };
 }
-const headersFor = async (...words: string[]): Promise<{ authorization: string }> => ({
-  authorization: `Bearer ${(await run('cli/main.js', 'token', ...words)).output.trim()}`,
-});
+async function headersFor(...args: string[]): Promise<{ authorization: string }> {
+  const lines: string[] = [];
+  await runOn(cluster.dataDirectory, ['token', ...args], (line) => lines.push(line));
+  return { authorization: `Bearer ${lines.join('')}` };
+}
 const statusOf = async (url: string, headers: Record<string, string> = {}, method = 'GET'): Promise<number> =>
   (await fetch(url, { method, headers })).status;
 
@@ -51,10 +54,10 @@ it('serves users their own lists, and services all, through every gateway and th
   }
 });
 
-it('keeps tokens good over a restart of the gateways', async () => {
+it('accepts existing tokens after a gateway restarts', async () => {
   const ann = await headersFor('ann');
-  await cluster.kill('gateway');
-  await cluster.start('gateway');
+  await cluster.kill('gateway-a');
+  await cluster.start('gateway-a');
   await eventually(async () => (await statusOf(`${cluster.gateway('a')}/health/ready`)) === 200, 60_000, 'the gateway is ready');
   expect(await statusOf(cluster.gateway('a') + LIST, ann)).toBe(200);
 });

@@ -1,31 +1,36 @@
-/**
- * Runs `npm run sim` on every commit, over a third of the seeds 1,001 to 3,001 that the commit hash chooses. TRIPTYCH_ALL_DRILLS=1 runs
- * all of them. Needs the build.
- */
+/** Runs `npm run sim` over more seeds than simulation.spec.ts does. Needs the build. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, it } from 'vitest';
 import { COMMIT } from '../support/commit-under-test.js';
 import { TURNS } from '../support/rotation.js';
 
+/** Every commit runs a third of the seeds 1,001 to 3,001, chosen by its hash. TRIPTYCH_ALL_DRILLS=1 runs all of them. */
 const THIRD = 667;
-const runsAll = process.env['TRIPTYCH_ALL_DRILLS'] === '1';
-const FIRST = 1_001 + (runsAll ? 0 : THIRD * (COMMIT.number % TURNS));
-const COUNT = runsAll ? THIRD * TURNS : THIRD;
+const ROTATING =
+  process.env['TRIPTYCH_ALL_DRILLS'] === '1'
+    ? { from: 1_001, count: THIRD * TURNS }
+    : { from: 1_001 + THIRD * (COMMIT.number % TURNS), count: THIRD };
 
-it(`npm run sim: ${COUNT} seeds keep their guarantees`, { timeout: 40 * 60_000 }, async () => {
-  const run = spawn(
-    process.execPath,
-    ['--enable-source-maps', 'dist/apps/sim/run.js', '--seeds', String(COUNT), '--from', String(FIRST)],
-    { stdio: ['ignore', 'pipe', 'inherit'] },
-  );
-  let output = '';
-  run.stdout.setEncoding('utf8').on('data', (text: string) => {
-    output += text;
-    process.stdout.write(text);
-  });
-  const [code] = (await once(run, 'close')) as [number | null];
-  expect(output.match(/^seed \d+: .*$/gm) ?? []).toEqual([]);
-  expect(output).toContain(`${COUNT} passed, 0 failed`);
-  expect(code).toBe(0);
-});
+it.each([
+  // test/mutants plants bugs in the first seeds, and relies on their passing without one.
+  { from: 61, count: 60, flags: [] },
+  { from: 21, count: 20, flags: ['--many-adds'] },
+  { ...ROTATING, flags: [] },
+])(
+  '$count seeds from $from keep their guarantees, with the flags $flags',
+  { timeout: 40 * 60_000 },
+  async ({ from, count, flags }) => {
+    const args = ['dist/apps/sim/run.js', '--seeds', String(count), '--from', String(from), ...flags];
+    const run = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    let output = '';
+    run.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+      process.stdout.write(text);
+    });
+    const [code] = (await once(run, 'close')) as [number | null];
+    expect(output.match(/^seed \d+: .*$/gm) ?? []).toEqual([]);
+    expect(output).toContain(`${count} passed, 0 failed`);
+    expect(code).toBe(0);
+  },
+);

@@ -14,9 +14,6 @@ import { MANY_ADDS, MIN_FAULTS, MIN_OPERATIONS, MIN_VIRTUAL_MS, type SimulationO
 const MECHANISMS = [
   'fault: node is upgraded',
   'fault: node returns to the older release',
-  'backup',
-  'restored to a moment',
-  'restored without a segment',
   'read repaired',
   'read by item names',
   'profile: values are set',
@@ -58,9 +55,11 @@ const MECHANISMS = [
 
 const firstSeeds = (count: number, options: SimulationOptions): SeedRun[] =>
   Array.from({ length: count }, (_, index) => ({ seed: index + 1, options }));
-/** test/mutants plants bugs in the same seeds, and relies on their passing without one. */
-const PLAIN_RUNS = firstSeeds(100, {});
-const MANY_ADDS_RUNS = firstSeeds(40, MANY_ADDS);
+/** simulation.long-spec.ts continues both series. */
+const PLAIN_RUNS = firstSeeds(60, {});
+const MANY_ADDS_RUNS = firstSeeds(20, MANY_ADDS);
+/** Few plain seeds take backups. */
+const BACKUP_RUNS = firstSeeds(4, { hasBackups: true });
 const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
   seed,
   found,
@@ -70,7 +69,7 @@ const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
 const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
   await runSeeds({
-    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...PAST_RUNS],
+    runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
     workerCount: 1,
     script: new URL('../../dist/apps/sim/run.js', import.meta.url),
     onSeed: (report, run) => reports.set(run, report),
@@ -92,7 +91,7 @@ function expectClean(runs: readonly SeedRun[], flag = ''): Record<string, number
 }
 
 describe('simulated clusters', () => {
-  it('keep their guarantees over 100 seeds, which exercise every fault and mechanism', () => {
+  it('keep their guarantees over 60 seeds, which exercise every fault and mechanism', () => {
     const coverage = expectClean(PLAIN_RUNS);
     const expected = [...FAULTS.map(({ name }) => `fault: ${name}`), ...MECHANISMS];
     expect(expected.filter((name) => !(coverage[name]! > 0))).toEqual([]);
@@ -101,7 +100,7 @@ describe('simulated clusters', () => {
   it('run the same way for the same seed, and differently for another', () => {
     // A second run that differs from the first is reported as a violation.
     const repeated = PLAIN_RUNS.filter((run) => reports.get(run)!.coverage['seed run twice'] === 1);
-    expect(expectClean(repeated)['seed run twice']).toBe(4);
+    expect(expectClean(repeated)['seed run twice']).toBe(2);
     expect(new Set(PLAIN_RUNS.map((run) => reports.get(run)!.traceHash)).size).toBe(PLAIN_RUNS.length);
   });
 
@@ -110,6 +109,11 @@ describe('simulated clusters', () => {
     expect(coverage['many added: acknowledged']).toBeGreaterThan(20 * MANY_ADDS_RUNS.length);
     expect(coverage['many added: unknown']).toBeGreaterThan(0);
     expect(coverage['many added: refused']).toBeGreaterThan(0);
+  });
+
+  it('keep their guarantees when they are restored from a backup', () => {
+    const coverage = expectClean(BACKUP_RUNS, ' --backups');
+    expect(['backup', 'restored to a moment', 'restored without a segment'].filter((name) => !(coverage[name]! > 0))).toEqual([]);
   });
 
   it.each(PAST_RUNS)('pass with seed $seed, which once failed: $found', (run) => {
