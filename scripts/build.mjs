@@ -30,7 +30,8 @@ function hashOfSources() {
       .map((name) => path.join(folder, name)),
   );
   const hash = createHash('sha256');
-  for (const file of [...SOURCE_FILES, ...files.sort()]) hash.update(`${file}\0`).update(readFileSync(path.join(root, file)));
+  for (const file of [...SOURCE_FILES, ...files.sort((a, b) => (a < b ? -1 : 1))])
+    hash.update(`${file}\0`).update(readFileSync(path.join(root, file)));
   return hash.digest('hex');
 }
 

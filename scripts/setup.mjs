@@ -79,8 +79,8 @@ export async function setUp() {
     await withLock(setUpLock, async () => {
       if (isReady()) return;
       // The two downloads overlap. If fetching Node fails, the attempt below reports why.
-      const fetching = fetchNode().catch(() => {});
-      await install().finally(() => fetching);
+      const [installation] = await Promise.allSettled([install(), fetchNode()]);
+      if (installation.status === 'rejected') throw installation.reason;
     });
   }
   await linkPinnedNode();

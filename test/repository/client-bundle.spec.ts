@@ -2,8 +2,11 @@ import { readFileSync } from 'node:fs';
 import path from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { requireCurrentBuild } from '../support/current-build.js';
 import { errorsInEs2018, isEs2018, platformGlobals } from './chromium-68.js';
 import { readSource, ROOT } from './source-tree.js';
+
+await requireCurrentBuild('client');
 
 const MAX_BYTES = 10_000;
 

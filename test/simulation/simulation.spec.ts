@@ -3,6 +3,7 @@
  * vitest's modules do, and a single thread optimizes the code only once. Run `npm run build` first to test a change.
  */
 import { beforeAll, describe, expect, it } from 'vitest';
+import { requireCurrentBuild } from '../support/current-build.js';
 import { FAULTS } from './faults.js';
 import { ORDINARY } from './habits.js';
 import { PAST_SEEDS } from './past-seeds.js';
@@ -68,6 +69,7 @@ const PAST_RUNS = PAST_SEEDS.map(({ seed, found, isErratic }) => ({
 
 const reports = new Map<SeedRun, SeedReport>();
 beforeAll(async () => {
+  await requireCurrentBuild('sim');
   await runSeeds({
     runs: [...PLAIN_RUNS, ...MANY_ADDS_RUNS, ...BACKUP_RUNS, ...PAST_RUNS],
     workerCount: 1,

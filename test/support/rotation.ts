@@ -18,30 +18,32 @@ const CLUSTER = [
     'cluster-admin',
     'engines',
     'environment',
+    'files',
+    'films',
     'http',
     'local-cluster',
+    'logging',
+    'metrics',
     'runtime',
     'services',
     'settings',
+    'terminal',
   ),
+  'apps/cli/',
+  'apps/round-robin/',
   'apps/favorites-service/',
   'apps/gateway/',
 ];
-const CASSANDRA = libs('cassandra-store', 'cassandra-driver');
+const CASSANDRA = libs('cassandra-store', 'cassandra-driver', 'local-cluster');
 const PACKAGE = ['package.json', 'rspack.config.mjs', 'scripts/', 'apps/cli/', 'libs/published/'];
 
 /** What each rotating test covers, besides its own file and EVERY_TEST. */
 const COVERED = {
-  'test/engines/migrate.long-spec.ts': [
-    ...CLUSTER,
-    ...CASSANDRA,
-    ...libs('migration', 'migration-control', 'history'),
-    'apps/cli/',
-  ],
+  'test/engines/migrate.long-spec.ts': [...CLUSTER, ...CASSANDRA, ...libs('migration', 'migration-control', 'history')],
   'test/engines/promises.long-spec.ts': [...STORE, ...CASSANDRA, 'apps/favorites-service/'],
   'test/engines/nearest-replicas.long-spec.ts': CASSANDRA,
   'test/e2e/drill-all.long-spec.ts': [...CLUSTER, ...libs('client', 'history'), 'apps/drill/'],
-  'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/', 'apps/cli/'],
+  'test/e2e/tls.long-spec.ts': [...CLUSTER, 'libs/certificates/'],
   'test/e2e/install.long-spec.ts': PACKAGE,
   'test/deploy/container.long-spec.ts': [...PACKAGE, 'deploy/Containerfile', 'libs/environment/'],
 };

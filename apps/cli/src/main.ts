@@ -19,3 +19,6 @@ process.exitCode = await runCommand(process.argv.slice(2), {
       process.exit(1);
     }),
 });
+
+// A failed connection can leave timers behind, as the Cassandra driver does, which would keep a failed command running.
+if (process.exitCode !== 0) setTimeout(() => process.exit(), 1_000).unref();

@@ -2,6 +2,9 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
+import { requireCurrentBuild } from '../../../../test/support/current-build.js';
+
+await requireCurrentBuild('cluster');
 
 const PROGRAM = fileURLToPath(new URL('../../../../dist/apps/favorites-service/main.js', import.meta.url));
 

@@ -8,7 +8,10 @@ import { copyFileSync, cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writ
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { requireCurrentBuild } from '../../../../test/support/current-build.js';
 import { eventually } from './condition.js';
+
+await requireCurrentBuild('cluster');
 
 const ROOT = fileURLToPath(new URL('../../../..', import.meta.url));
 
