@@ -17,7 +17,8 @@ it('store nodes and their clients use the configured addresses, not those that t
   for (const node of ['a1', 'b1']) fs.renameSync(before.in(node), after.in(node));
   await after.startAll();
   await expect.poll(() => after.add('brazil').then(() => true), { timeout: 20_000 }).toBe(true);
-  for (const { node } of after.members) await expect.poll(() => after.filmsOn(node), { timeout: 20_000 }).toEqual(['alien', 'brazil']);
+  for (const { node } of after.members)
+    await expect.poll(() => after.filmsOn(node), { timeout: 20_000 }).toEqual(['alien', 'brazil']);
   // Like a gateway, a backup learns the addresses from a store node.
   await after.backUp();
   expect(await after.films()).toEqual(['alien', 'brazil']);

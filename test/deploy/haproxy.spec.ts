@@ -52,7 +52,8 @@ describe.skipIf(lacks('haproxy', NO_HAPROXY))('the balancer', { timeout: 60_000 
   const gateways = [fakeGateway(), fakeGateway(), fakeGateway()];
   const [a, b, c] = gateways as [FakeGateway, FakeGateway, FakeGateway];
   let balancer: Awaited<ReturnType<typeof balancerOver>>;
-  const ask = async (method: string): Promise<number> => (await fetch(`${balancer.url}/v1/users/ann/favorites`, { method, headers: { 'x-forwarded-for': '10.9.9.9' } })).status;
+  const ask = async (method: string): Promise<number> =>
+    (await fetch(`${balancer.url}/v1/users/ann/favorites`, { method, headers: { 'x-forwarded-for': '10.9.9.9' } })).status;
   const clear = (): void => gateways.forEach(({ received }) => received.splice(0));
 
   beforeAll(async () => {
@@ -94,7 +95,10 @@ describe.skipIf(lacks('haproxy', NO_HAPROXY))('the balancer', { timeout: 60_000 
     b.hangs = true;
     clear();
     const read = (): Promise<number> =>
-      fetch(`${balancer.url}/v1/users/ann/favorites`, { signal: AbortSignal.timeout(15_000) }).then(({ status }) => status, () => 0);
+      fetch(`${balancer.url}/v1/users/ann/favorites`, { signal: AbortSignal.timeout(15_000) }).then(
+        ({ status }) => status,
+        () => 0,
+      );
     const statuses = await Promise.all(Array.from({ length: 80 }, read));
     b.hangs = false;
     expect(b.received.length).toBeGreaterThan(0);

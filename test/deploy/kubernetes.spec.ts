@@ -8,11 +8,19 @@ import { beforeAll, describe, expect, it } from 'vitest';
 interface Container {
   readonly image: string;
   readonly args: readonly string[];
-  readonly env: readonly { readonly name: string; readonly value?: string; readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } } }[];
+  readonly env: readonly {
+    readonly name: string;
+    readonly value?: string;
+    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+  }[];
   readonly ports: readonly { readonly name: string; readonly containerPort: number }[];
   readonly readinessProbe: { readonly httpGet: { readonly port: string } };
   readonly livenessProbe: { readonly httpGet: { readonly port: string } };
-  readonly startupProbe?: { readonly httpGet: { readonly port: string }; readonly periodSeconds: number; readonly failureThreshold: number };
+  readonly startupProbe?: {
+    readonly httpGet: { readonly port: string };
+    readonly periodSeconds: number;
+    readonly failureThreshold: number;
+  };
   readonly volumeMounts: readonly { readonly name: string }[];
 }
 interface Manifest {
@@ -22,7 +30,14 @@ interface Manifest {
   readonly spec: {
     readonly serviceName: string;
     readonly selector: Record<string, unknown> & { readonly matchLabels: Record<string, string> };
-    readonly template: { readonly metadata: { readonly labels: Record<string, string> }; readonly spec: { readonly terminationGracePeriodSeconds: number; readonly containers: readonly [Container]; readonly volumes: readonly { readonly name: string }[] } };
+    readonly template: {
+      readonly metadata: { readonly labels: Record<string, string> };
+      readonly spec: {
+        readonly terminationGracePeriodSeconds: number;
+        readonly containers: readonly [Container];
+        readonly volumes: readonly { readonly name: string }[];
+      };
+    };
     readonly jobTemplate?: { readonly spec: Pick<Manifest['spec'], 'template'> };
     readonly volumeClaimTemplates?: readonly { readonly metadata: { readonly name: string } }[];
   };
@@ -30,7 +45,12 @@ interface Manifest {
 
 const ZONES = ['a', 'b', 'c'];
 const manifestsIn = (file: string, zone = ''): Manifest[] =>
-  loadAll(readFileSync(`deploy/kubernetes/${file}`, 'utf8').replaceAll('${ZONE}', zone).replaceAll('${PLACE}', `place-${zone}`).replaceAll('${NAMESPACE}', 'films')) as Manifest[];
+  loadAll(
+    readFileSync(`deploy/kubernetes/${file}`, 'utf8')
+      .replaceAll('${ZONE}', zone)
+      .replaceAll('${PLACE}', `place-${zone}`)
+      .replaceAll('${NAMESPACE}', 'films'),
+  ) as Manifest[];
 
 let shared: Manifest[];
 let pods: Manifest[];
@@ -40,8 +60,17 @@ beforeAll(() => {
 });
 
 /** What the process sees, as Kubernetes puts it together. */
-function environmentOf({ metadata, spec }: { readonly metadata: Manifest['metadata']; readonly spec: Pick<Manifest['spec'], 'template'> }): Record<string, string> {
-  const own = spec.template.spec.containers[0].env.map(({ name, value, valueFrom }) => [name, valueFrom?.fieldRef.fieldPath === 'metadata.name' ? `${metadata.name}-0` : value!]);
+function environmentOf({
+  metadata,
+  spec,
+}: {
+  readonly metadata: Manifest['metadata'];
+  readonly spec: Pick<Manifest['spec'], 'template'>;
+}): Record<string, string> {
+  const own = spec.template.spec.containers[0].env.map(({ name, value, valueFrom }) => [
+    name,
+    valueFrom?.fieldRef.fieldPath === 'metadata.name' ? `${metadata.name}-0` : value!,
+  ]);
   return { ...shared.find(({ kind }) => kind === 'ConfigMap')!.data, ...(Object.fromEntries(own) as Record<string, string>) };
 }
 
@@ -52,7 +81,12 @@ describe('deploy/kubernetes', () => {
     const [{ members, replicationFactor, survive }] = configurations as [(typeof configurations)[number]];
     expect(checkLayout(members, replicationFactor, survive)).toEqual({ ok: true });
     expect(survive).toBe('zone');
-    const running = stores.map((store, index) => ({ node: `${store.metadata.name}-0`, host: `${store.metadata.name}-0.${store.spec.serviceName}.films.svc.cluster.local.`, zone: configurations[index]!.zone, port: configurations[index]!.wirePort }));
+    const running = stores.map((store, index) => ({
+      node: `${store.metadata.name}-0`,
+      host: `${store.metadata.name}-0.${store.spec.serviceName}.films.svc.cluster.local.`,
+      zone: configurations[index]!.zone,
+      port: configurations[index]!.wirePort,
+    }));
     expect(members.map(({ node, host, zone, port }) => ({ node, host, zone, port }))).toEqual(running);
   });
 
@@ -77,13 +111,27 @@ describe('deploy/kubernetes', () => {
 
   it('backs up that cluster, and restores each store node into its volume', () => {
     const backup = manifestsIn('backup.yaml')[0]!.spec.jobTemplate!.spec;
-    const [{ seeds, clusterId }] = pods.filter(({ kind }) => kind === 'StatefulSet').map((store) => storeConfiguration(environmentOf(store))) as [ReturnType<typeof storeConfiguration>];
-    expect(backupConfiguration(environmentOf({ metadata: { name: 'backup' }, spec: backup }))).toMatchObject({ clusterId, seeds, keyFile: '/run/triptych/backup.key', secretFile: '/run/triptych/cluster.secret' });
+    const [{ seeds, clusterId }] = pods
+      .filter(({ kind }) => kind === 'StatefulSet')
+      .map((store) => storeConfiguration(environmentOf(store))) as [ReturnType<typeof storeConfiguration>];
+    expect(backupConfiguration(environmentOf({ metadata: { name: 'backup' }, spec: backup }))).toMatchObject({
+      clusterId,
+      seeds,
+      keyFile: '/run/triptych/backup.key',
+      secretFile: '/run/triptych/cluster.secret',
+    });
     const location = (job: Pick<Manifest['spec'], 'template'>, flag: string): string => {
       const { args } = job.template.spec.containers[0];
       return args[args.indexOf(flag) + 1]!;
     };
-    const isWhole = ({ template: { spec: { containers: [{ volumeMounts }], volumes } } }: Pick<Manifest['spec'], 'template'>): void =>
+    const isWhole = ({
+      template: {
+        spec: {
+          containers: [{ volumeMounts }],
+          volumes,
+        },
+      },
+    }: Pick<Manifest['spec'], 'template'>): void =>
       expect(volumeMounts.map(({ name }) => name).toSorted()).toEqual(volumes.map(({ name }) => name).toSorted());
     isWhole(backup);
     for (const zone of ZONES) {
@@ -107,21 +155,35 @@ describe('deploy/kubernetes', () => {
   });
 
   it('gives a store node an hour to recover after a power cut', () => {
-    const probes = pods.filter(({ kind }) => kind === 'StatefulSet').map(({ spec }) => spec.template.spec.containers[0].startupProbe);
-    expect(probes.map((probe) => probe && [probe.httpGet.port, probe.periodSeconds * probe.failureThreshold])).toEqual(ZONES.map(() => ['metrics', 3_600]));
+    const probes = pods
+      .filter(({ kind }) => kind === 'StatefulSet')
+      .map(({ spec }) => spec.template.spec.containers[0].startupProbe);
+    expect(probes.map((probe) => probe && [probe.httpGet.port, probe.periodSeconds * probe.failureThreshold])).toEqual(
+      ZONES.map(() => ['metrics', 3_600]),
+    );
   });
 
   it('names only ports, volumes and labels that exist', () => {
     for (const { spec } of pods) {
-      const { containers: [container], volumes } = spec.template.spec;
+      const {
+        containers: [container],
+        volumes,
+      } = spec.template.spec;
       const ports = container.ports.map(({ name }) => name);
-      expect(ports).toEqual(expect.arrayContaining([container.readinessProbe.httpGet.port, container.livenessProbe.httpGet.port]));
-      const mounted = [...volumes.map(({ name }) => name), ...(spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name)];
+      expect(ports).toEqual(
+        expect.arrayContaining([container.readinessProbe.httpGet.port, container.livenessProbe.httpGet.port]),
+      );
+      const mounted = [
+        ...volumes.map(({ name }) => name),
+        ...(spec.volumeClaimTemplates ?? []).map(({ metadata }) => metadata.name),
+      ];
       expect(container.volumeMounts.map(({ name }) => name).toSorted()).toEqual(mounted.toSorted());
       expect(spec.template.metadata.labels).toEqual(spec.selector.matchLabels);
     }
     const apps = new Set(pods.map(({ spec }) => spec.template.metadata.labels['app']));
-    const selected = shared.filter(({ spec }) => spec !== undefined).map(({ spec }) => (spec.selector.matchLabels ?? spec.selector)['app']);
+    const selected = shared
+      .filter(({ spec }) => spec !== undefined)
+      .map(({ spec }) => (spec.selector.matchLabels ?? spec.selector)['app']);
     expect(new Set(selected)).toEqual(apps);
   });
 });

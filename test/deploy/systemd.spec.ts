@@ -23,7 +23,12 @@ describe('deploy/systemd', () => {
 
   it('has settings for backups of that cluster', () => {
     const { clusterId, seeds } = storeConfiguration(settingsIn('store.env'));
-    expect(backupConfiguration(settingsIn('backup.env'))).toMatchObject({ clusterId, seeds, keyFile: expect.any(String) as unknown, secretFile: expect.any(String) as unknown });
+    expect(backupConfiguration(settingsIn('backup.env'))).toMatchObject({
+      clusterId,
+      seeds,
+      keyFile: expect.any(String) as unknown,
+      secretFile: expect.any(String) as unknown,
+    });
     const [, variable] = /--to \$\{(\w+)\}/.exec(readFileSync(path.join(FOLDER, 'triptych-backup.service'), 'utf8')) ?? [];
     expect(settingsIn('backup.env')).toHaveProperty(variable!);
   });
@@ -33,26 +38,41 @@ describe('deploy/systemd', () => {
     expect(services).toHaveLength(3);
     for (const name of services) {
       const lines = readFileSync(path.join(FOLDER, name), 'utf8').split('\n');
-      const wanted = ['CacheDirectory=triptych', 'Environment=TRIPTYCH_CACHE=/var/cache/triptych', 'Environment=npm_config_cache=/var/cache/triptych/npm'];
+      const wanted = [
+        'CacheDirectory=triptych',
+        'Environment=TRIPTYCH_CACHE=/var/cache/triptych',
+        'Environment=npm_config_cache=/var/cache/triptych/npm',
+      ];
       expect(lines, name).toEqual(expect.arrayContaining(wanted));
     }
   });
 
-  it.skipIf(lacks('systemd', analyze('--version').error === undefined ? null : 'there is no systemd-analyze'))('has units that systemd accepts', () => {
-    const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-units-'));
-    try {
-      const units = readdirSync(FOLDER).filter((name) => /\.(service|timer)$/.test(name));
-      const files = units.map((name) => {
-        const file = path.join(scratch, name);
-        // Triptych and its user are not installed here.
-        writeFileSync(file, readFileSync(path.join(FOLDER, name), 'utf8').replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true').replace(/^User=.*/m, 'User=root'));
-        return file;
-      });
-      expect(files).toHaveLength(4);
-      const { status, stderr } = analyze(...files);
-      expect({ status, said: stderr.split('\n').filter((line) => line.includes('triptych-')) }).toEqual({ status: 0, said: [] });
-    } finally {
-      rmSync(scratch, { recursive: true });
-    }
-  });
+  it.skipIf(lacks('systemd', analyze('--version').error === undefined ? null : 'there is no systemd-analyze'))(
+    'has units that systemd accepts',
+    () => {
+      const scratch = mkdtempSync(path.join(tmpdir(), 'triptych-units-'));
+      try {
+        const units = readdirSync(FOLDER).filter((name) => /\.(service|timer)$/.test(name));
+        const files = units.map((name) => {
+          const file = path.join(scratch, name);
+          // Triptych and its user are not installed here.
+          writeFileSync(
+            file,
+            readFileSync(path.join(FOLDER, name), 'utf8')
+              .replace(/^ExecStart=\S+/m, 'ExecStart=/bin/true')
+              .replace(/^User=.*/m, 'User=root'),
+          );
+          return file;
+        });
+        expect(files).toHaveLength(4);
+        const { status, stderr } = analyze(...files);
+        expect({ status, said: stderr.split('\n').filter((line) => line.includes('triptych-')) }).toEqual({
+          status: 0,
+          said: [],
+        });
+      } finally {
+        rmSync(scratch, { recursive: true });
+      }
+    },
+  );
 });

@@ -27,10 +27,17 @@ describe('the alerts', () => {
 });
 
 it('metrics that alerts, dashboard and manual name are served', () => {
-  const sources = typescriptFiles('apps', 'libs').filter((file) => /(-metrics|\/backup-report)\.ts$/.test(file.path)).map(({ text }) => text).join('\n');
+  const sources = typescriptFiles('apps', 'libs')
+    .filter((file) => /(-metrics|\/backup-report)\.ts$/.test(file.path))
+    .map(({ text }) => text)
+    .join('\n');
   const served = new Set([...sources.matchAll(/'((?:triptych|process)_\w+)'/g)].map(([, name]) => name!));
   const texts = [readSource(ALERTS).text, readSource(PAGE).text, ...shippedQueries().map(({ query }) => query)];
-  const named = new Set(texts.flatMap((text) => [...text.matchAll(/\b(?:triptych|process)_\w+/g)].map(([name]) => name.replace(/_(bucket|sum|count)$/, ''))));
+  const named = new Set(
+    texts.flatMap((text) =>
+      [...text.matchAll(/\b(?:triptych|process)_\w+/g)].map(([name]) => name.replace(/_(bucket|sum|count)$/, '')),
+    ),
+  );
   expect(named.size).toBeGreaterThan(20);
   expect([...named].filter((name) => !served.has(name))).toEqual([]);
 });

@@ -42,18 +42,28 @@ async function api<T>(call: string): Promise<T> {
 }
 
 async function valuesOf(query: string): Promise<number[]> {
-  const { result } = await api<{ result: readonly { readonly value: readonly [number, string] }[] }>(`query?query=${encodeURIComponent(query)}`);
+  const { result } = await api<{ result: readonly { readonly value: readonly [number, string] }[] }>(
+    `query?query=${encodeURIComponent(query)}`,
+  );
   return result.map(({ value }) => Number(value[1]));
 }
 
-const firing = async (): Promise<Alert[]> => (await api<{ alerts: Alert[] }>('alerts')).alerts.filter(({ state }) => state === 'firing');
+const firing = async (): Promise<Alert[]> =>
+  (await api<{ alerts: Alert[] }>('alerts')).alerts.filter(({ state }) => state === 'firing');
 
 /** One device after the other adds a film, reads its list and opens its home page, through zones that stay. */
 async function useCluster(): Promise<void> {
   for (let turn = 0; !isOver; turn++) {
     const user = `${cluster.gateway(turn % 2 === 0 ? 'a' : 'c')}/v1/users/user-${turn % 20}`;
-    for (const [method, at] of [['PUT', `favorites/film-${turn}`], ['GET', 'favorites'], ['GET', 'home']] as const) {
-      await fetch(`${user}/${at}`, { method, signal: AbortSignal.timeout(5_000) }).then((answer) => answer.text(), () => {});
+    for (const [method, at] of [
+      ['PUT', `favorites/film-${turn}`],
+      ['GET', 'favorites'],
+      ['GET', 'home'],
+    ] as const) {
+      await fetch(`${user}/${at}`, { method, signal: AbortSignal.timeout(5_000) }).then(
+        (answer) => answer.text(),
+        () => {},
+      );
     }
     await new Promise((resolve) => setTimeout(resolve, 50));
   }
@@ -62,20 +72,33 @@ async function useCluster(): Promise<void> {
 describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Prometheus', () => {
   beforeAll(async () => {
     collector = await TraceCollector.listen();
-    cluster = await localCluster({ nodesPerZone: 1, environment: { ...process.env, OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_TRACES_SAMPLER_ARG: '0' } });
+    cluster = await localCluster({
+      nodesPerZone: 1,
+      environment: { ...process.env, OTEL_EXPORTER_OTLP_ENDPOINT: collector.url, OTEL_TRACES_SAMPLER_ARG: '0' },
+    });
     directory = mkdtempSync(path.join(tmpdir(), 'prometheus-'));
     const [before, after] = readFileSync(path.join(ROOT, 'monitoring/alerts.yml'), 'utf8').split('alert: FavoritesAtRisk');
-    writeFileSync(path.join(directory, 'alerts.yml'), `${before}alert: FavoritesAtRisk${after!.replace('for: 2m', `for: ${PATIENCE_SECONDS}s`)}`);
+    writeFileSync(
+      path.join(directory, 'alerts.yml'),
+      `${before}alert: FavoritesAtRisk${after!.replace('for: 2m', `for: ${PATIENCE_SECONDS}s`)}`,
+    );
     const settings = {
       global: { scrape_interval: `${SCRAPE_SECONDS}s`, evaluation_interval: `${SCRAPE_SECONDS}s` },
       rule_files: ['alerts.yml'],
-      scrape_configs: [{ job_name: 'triptych', file_sd_configs: [{ files: [path.join(cluster.dataDirectory, 'metrics-targets.json')] }] }],
+      scrape_configs: [
+        { job_name: 'triptych', file_sd_configs: [{ files: [path.join(cluster.dataDirectory, 'metrics-targets.json')] }] },
+      ],
     };
     // JSON is YAML.
     writeFileSync(path.join(directory, 'prometheus.yml'), JSON.stringify(settings));
     const port = await freePortBlock(HOST, 1);
     url = `http://${HOST}:${port}`;
-    const flags = [`--config.file=${directory}/prometheus.yml`, `--storage.tsdb.path=${directory}/data`, `--web.listen-address=${HOST}:${port}`, '--log.level=warn'];
+    const flags = [
+      `--config.file=${directory}/prometheus.yml`,
+      `--storage.tsdb.path=${directory}/data`,
+      `--web.listen-address=${HOST}:${port}`,
+      '--log.level=warn',
+    ];
     prometheus = spawn('prometheus', flags, { stdio: 'inherit' });
     load = useCluster();
   });
@@ -95,7 +118,10 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
   it('is followed by one trace from the device to the disks of all replicas', async () => {
     const traceId = '4bf92f3577b34da6a3ce929d0e0e4736';
     const device = '00f067aa0ba902b7';
-    const answer = await fetch(`${cluster.gateway('a')}/v1/users/ann/favorites/traced`, { method: 'PUT', headers: { traceparent: `00-${traceId}-${device}-01` } });
+    const answer = await fetch(`${cluster.gateway('a')}/v1/users/ann/favorites/traced`, {
+      method: 'PUT',
+      headers: { traceparent: `00-${traceId}-${device}-01` },
+    });
     expect([answer.status, answer.headers.get('trace-id')]).toEqual([200, traceId]);
     const spansOf = (name: string) => collector.spans.filter((span) => span.traceId === traceId && span.name === name);
     // The coordinator writes to its own disk within its span; the others answer once the change is on theirs.
@@ -114,20 +140,32 @@ describe.skipIf(lacks('prometheus', NO_PROMETHEUS))('a cluster watched by Promet
     // Long enough for an alert that were wrong to be raised.
     const scrapes = PATIENCE_SECONDS / SCRAPE_SECONDS + 3;
     const watched = `count(count_over_time(up{job="triptych"}[10m]) >= ${scrapes})`;
-    await eventually(async () => (await valuesOf(watched).catch(() => []))[0] === cluster.processes.length + 1, WITHIN_MS, 'Prometheus scrapes every process and the supervisor');
+    await eventually(
+      async () => (await valuesOf(watched).catch(() => []))[0] === cluster.processes.length + 1,
+      WITHIN_MS,
+      'Prometheus scrapes every process and the supervisor',
+    );
     expect(await valuesOf('ALERTS{alertstate="firing"}')).toEqual([]);
     const { groups } = await api<{ groups: { rules: { name: string; health: string }[] }[] }>('rules');
     expect(groups.flatMap(({ rules }) => rules).filter(({ health }) => health !== 'ok')).toEqual([]);
 
     await cluster.kill('zone-b');
     await eventually(async () => (await firing()).length > 0, WITHIN_MS, 'an alert');
-    expect(await firing()).toMatchObject([{ labels: { alertname: 'FavoritesAtRisk', severity: 'page' }, annotations: { description: 'Start b1, gateway-b. Do not stop any other process until this alert clears.' } }]);
+    expect(await firing()).toMatchObject([
+      {
+        labels: { alertname: 'FavoritesAtRisk', severity: 'page' },
+        annotations: { description: 'Start b1, gateway-b. Do not stop any other process until this alert clears.' },
+      },
+    ]);
   });
 
   it('shows data in every panel', async () => {
     for (const { panel, query } of shippedQueries()) {
       const now = query.replaceAll('$__rate_interval', '1m');
-      await vi.waitFor(async () => expect(await valuesOf(now), `${panel}: ${now}`).toContainEqual(expect.toSatisfy(Number.isFinite)), WITHIN_MS);
+      await vi.waitFor(
+        async () => expect(await valuesOf(now), `${panel}: ${now}`).toContainEqual(expect.toSatisfy(Number.isFinite)),
+        WITHIN_MS,
+      );
     }
   });
 });

@@ -17,8 +17,18 @@ interface ReceivedSpan {
 /** The fields of an OTLP export request that are read here. */
 interface Export {
   readonly resourceSpans: readonly {
-    readonly resource: { readonly attributes: readonly { readonly key: string; readonly value: { readonly stringValue?: string } }[] };
-    readonly scopeSpans: readonly { readonly spans: readonly { readonly traceId: string; readonly spanId: string; readonly parentSpanId?: string; readonly name: string; readonly status: { readonly code: number } }[] }[];
+    readonly resource: {
+      readonly attributes: readonly { readonly key: string; readonly value: { readonly stringValue?: string } }[];
+    };
+    readonly scopeSpans: readonly {
+      readonly spans: readonly {
+        readonly traceId: string;
+        readonly spanId: string;
+        readonly parentSpanId?: string;
+        readonly name: string;
+        readonly status: { readonly code: number };
+      }[];
+    }[];
   }[];
 }
 
@@ -55,7 +65,10 @@ export class TraceCollector {
     this.requests.push({ url, headers, body });
     if (this.status !== 200 || headers['content-type'] !== 'application/json') return void response.writeHead(this.status).end();
     const { resourceSpans } = JSON.parse(body.toString()) as Export;
-    for (const { resource: { attributes }, scopeSpans } of resourceSpans) {
+    for (const {
+      resource: { attributes },
+      scopeSpans,
+    } of resourceSpans) {
       const resource = Object.fromEntries(attributes.map(({ key, value }) => [key, value.stringValue]));
       const instance = resource['service.instance.id'];
       for (const { traceId, spanId, parentSpanId, name, status } of scopeSpans.flatMap(({ spans }) => spans)) {

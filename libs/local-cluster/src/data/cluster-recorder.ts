@@ -5,7 +5,11 @@ import { type MeasuredProcess, writeMetricsTargets } from '../monitoring/metrics
 import type { DataDirectory } from './data-directory.js';
 
 /** Returns the current content of cluster.json. */
-export function recordOf(parts: Pick<ClusterParts, 'layout' | 'builds' | 'tls' | 'supervisor'> & { readonly directory: DataDirectory }, { cassandra, migration }: ClusterOptions, self: ClusterRecord['supervisor']): ClusterRecord {
+export function recordOf(
+  parts: Pick<ClusterParts, 'layout' | 'builds' | 'tls' | 'supervisor'> & { readonly directory: DataDirectory },
+  { cassandra, migration }: ClusterOptions,
+  self: ClusterRecord['supervisor'],
+): ClusterRecord {
   const { directory, builds, tls } = parts;
   const { plan, changes } = parts.layout;
   return {
@@ -26,7 +30,12 @@ export function recordOf(parts: Pick<ClusterParts, 'layout' | 'builds' | 'tls' |
 }
 
 /** Keeps cluster.json and metrics-targets.json up to date. Only `write` throws; the other two functions report errors to `warn`. */
-export function clusterRecorder(directory: string, status: () => ClusterRecord, supervisor: MeasuredProcess, warn: (line: string) => void): Record<'write' | 'tryWrite' | 'schedule', () => void> {
+export function clusterRecorder(
+  directory: string,
+  status: () => ClusterRecord,
+  supervisor: MeasuredProcess,
+  warn: (line: string) => void,
+): Record<'write' | 'tryWrite' | 'schedule', () => void> {
   let isScheduled = false;
   const write = (): void => {
     const record = status();

@@ -25,7 +25,13 @@ const refusal = (options: Partial<ClusterOptions>): Promise<string> => stubs.ref
 /** Leaves the directory as `migrate` does after `serve new`. */
 async function migrated(from: Engine, { writesBoth }: Pick<EnginesRecord, 'writesBoth'>): Promise<void> {
   const cluster = await stubs.open({}, { zones: 1, ...both(from) });
-  const record: EnginesRecord = { clusterId: cluster.clusterId, serving: from === 'triptych' ? 'cassandra' : 'triptych', isChosen: true, writesBoth, contactPoints };
+  const record: EnginesRecord = {
+    clusterId: cluster.clusterId,
+    serving: from === 'triptych' ? 'cassandra' : 'triptych',
+    isChosen: true,
+    writesBoth,
+    contactPoints,
+  };
   writeFileSync(file(), JSON.stringify(record));
   await cluster.stop();
 }
@@ -45,7 +51,9 @@ describe('after a migration', () => {
 
   it('to Cassandra, refuses a local Cassandra, which would be empty', async () => {
     await migrated('triptych', { writesBoth: false });
-    expect(await refusal({ cassandra: { contactPoints: null, jars: 'jars' } })).toContain('A local Cassandra does not have its current lists');
+    expect(await refusal({ cassandra: { contactPoints: null, jars: 'jars' } })).toContain(
+      'A local Cassandra does not have its current lists',
+    );
   });
 
   it('to the store nodes, refuses Cassandra', async () => {
@@ -96,7 +104,9 @@ describe('during a migration', () => {
   it('rules out no engine by a start that fails', async () => {
     const fails = async (options: Partial<ClusterOptions>): Promise<void> => {
       const { entries } = stubs.options();
-      expect(await refusal({ ...options, entries: { ...entries, gateway: path.join(stubs.directory, 'missing.mjs') } })).toContain('during the start');
+      expect(
+        await refusal({ ...options, entries: { ...entries, gateway: path.join(stubs.directory, 'missing.mjs') } }),
+      ).toContain('during the start');
     };
     await run(TRIPTYCH);
     await fails(both('cassandra'));

@@ -1,5 +1,12 @@
 /** Prevents a migrated cluster from starting with the engine that has outdated lists, and keeps engines.json up to date. */
-import { type Address, type Engine, type EnginesRecord, readEnginesFile, textOfAddresses, writeEnginesFile } from '@app/environment';
+import {
+  type Address,
+  type Engine,
+  type EnginesRecord,
+  readEnginesFile,
+  textOfAddresses,
+  writeEnginesFile,
+} from '@app/environment';
 import { commandTo } from '@app/terminal';
 import type { ClusterRecord } from '@app/cluster-admin';
 import { shellQuoted } from '../shell-quoted.js';
@@ -17,7 +24,14 @@ export interface KnownEngines {
 const engineOf = ({ cassandra }: RequestedEngines): Engine => (cassandra === undefined ? 'triptych' : 'cassandra');
 
 function startCommand(directory: string, engine: Engine, contactPoints: readonly Address[]): string {
-  return commandTo('start', '--engine', engine, ...(engine === 'cassandra' ? ['--contact-points', textOfAddresses(contactPoints)] : []), '--data', shellQuoted(directory));
+  return commandTo(
+    'start',
+    '--engine',
+    engine,
+    ...(engine === 'cassandra' ? ['--contact-points', textOfAddresses(contactPoints)] : []),
+    '--data',
+    shellQuoted(directory),
+  );
 }
 
 /** Returns why this start would serve outdated lists, with the correct command. Returns null if no problem is known. */

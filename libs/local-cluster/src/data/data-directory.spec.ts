@@ -1,4 +1,14 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { clusterConfiguration } from '@app/config';
@@ -67,7 +77,9 @@ describe('the layout of a cluster', () => {
     expect(layoutOf([])).toEqual({ zones: 4, nodesPerZone: 1 });
     expect(layoutOf(['--zones', '3'])).toEqual({ zones: 3, nodesPerZone: 1 });
     expect(layoutOf(['--fresh'])).toEqual({ zones: 3, nodesPerZone: 2 });
-    expect(await refusal(() => open(layoutOf(['--zones', '3'])))).toContain('contains a cluster with --zones 4 --nodes-per-zone 1');
+    expect(await refusal(() => open(layoutOf(['--zones', '3'])))).toContain(
+      'contains a cluster with --zones 4 --nodes-per-zone 1',
+    );
   });
 });
 
@@ -118,7 +130,9 @@ describe('a data directory', () => {
 
   it.each([false, true])('is refused if its format is newer (fresh: %s)', async (fresh) => {
     await usedBy(LAYOUT, { format: 2 });
-    expect(await refusal(() => open(LAYOUT, fresh))).toContain('was created by a newer version of Triptych (format 2; this one reads 1)');
+    expect(await refusal(() => open(LAYOUT, fresh))).toContain(
+      'was created by a newer version of Triptych (format 2; this one reads 1)',
+    );
     expect(existsSync(path.join(directory, 'a1', 'log'))).toBe(true);
   });
 
@@ -164,10 +178,24 @@ describe('a fresh start', () => {
 
   it('removes the data of nodes that have left, since their names are used again', async () => {
     const { processes } = await usedBy();
-    const changes = { added: [{ name: 'b3', zone: zoneId('zone-b') }, { name: 'b4', zone: zoneId('zone-b') }], removed: ['b2', 'b3'] };
+    const changes = {
+      added: [
+        { name: 'b3', zone: zoneId('zone-b') },
+        { name: 'b4', zone: zoneId('zone-b') },
+      ],
+      removed: ['b2', 'b3'],
+    };
     for (const { name } of changes.added) mkdirSync(path.join(directory, name, 'data'), { recursive: true });
     const [first] = processes;
-    writeClusterFile(directory, { format: 1, clusterId: 'c', ...LAYOUT, replicationFactor: 3, supervisor: null, changes, processes: [...processes.filter(({ name }) => name !== 'b2'), { ...first!, name: 'b4' }] });
+    writeClusterFile(directory, {
+      format: 1,
+      clusterId: 'c',
+      ...LAYOUT,
+      replicationFactor: 3,
+      supervisor: null,
+      changes,
+      processes: [...processes.filter(({ name }) => name !== 'b2'), { ...first!, name: 'b4' }],
+    });
     await open(LAYOUT, true);
     expect(readdirSync(directory).sort()).toEqual(['admin.token', 'cluster.secret', 'lock']);
   });
@@ -198,7 +226,11 @@ describe('a fresh start', () => {
       ...LAYOUT,
       replicationFactor: 3,
       supervisor: null,
-      processes: [{ ...first, name: '../precious' }, { ...first, name: '..' }, { ...first, name: 'x', dataDirectory: precious }],
+      processes: [
+        { ...first, name: '../precious' },
+        { ...first, name: '..' },
+        { ...first, name: 'x', dataDirectory: precious },
+      ],
     });
     await open(LAYOUT, true);
     expect(existsSync(precious)).toBe(true);

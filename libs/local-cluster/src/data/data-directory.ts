@@ -22,7 +22,18 @@ import path from 'node:path';
 import { type ClusterConfiguration, ENGINES_FILE, type EnginesRecord, readEnginesFile } from '@app/environment';
 import { ID_PATTERN, isSystemFile } from '@app/contracts';
 import { BACKUPS_FILE, RESTORING } from '@app/backup';
-import { CLUSTER_FILE, readClusterFile, type ClusterRecord, ADMIN_SOCKET, ADMIN_TOKEN_FILE, adminSocketIn, CERTIFICATES, certificatesIn, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
+import {
+  CLUSTER_FILE,
+  readClusterFile,
+  type ClusterRecord,
+  ADMIN_SOCKET,
+  ADMIN_TOKEN_FILE,
+  adminSocketIn,
+  CERTIFICATES,
+  certificatesIn,
+  PRIVATE_KEY_FILE,
+  SECRET_FILE,
+} from '@app/cluster-admin';
 import { NO_CHANGES, type ClusterLayout } from '../plan/cluster-plan.js';
 import { CommandError } from '@app/terminal';
 import { type RequestedEngines, engineProblem } from './current-engine.js';
@@ -34,7 +45,20 @@ import { METRICS_TARGETS } from '../monitoring/metrics-targets.js';
 export const LOCK_FILE = 'lock';
 const BUILDS = 'builds';
 /** In order of deletion. cluster.json is last, so that an interrupted deletion can be repeated. */
-const OWN_FILES = [SECRET_FILE, ADMIN_TOKEN_FILE, PRIVATE_KEY_FILE, PUBLIC_KEYS_FILE, ADMIN_SOCKET, BACKUPS_FILE, ENGINES_FILE, CERTIFICATES, BUILDS, RESTORING, METRICS_TARGETS, CLUSTER_FILE];
+const OWN_FILES = [
+  SECRET_FILE,
+  ADMIN_TOKEN_FILE,
+  PRIVATE_KEY_FILE,
+  PUBLIC_KEYS_FILE,
+  ADMIN_SOCKET,
+  BACKUPS_FILE,
+  ENGINES_FILE,
+  CERTIFICATES,
+  BUILDS,
+  RESTORING,
+  METRICS_TARGETS,
+  CLUSTER_FILE,
+];
 
 export interface DataDirectory {
   /** An absolute path. */

@@ -59,18 +59,38 @@ async function backUp(sentAtMs: number): Promise<void> {
   const mark = { id: `mark-${sentAtMs}`, sentAtMs };
   const segment = await new Promise<string>((resolve) => placeMark(running!.engine, mark, (_, name) => resolve(name)));
   const last = backup.points.at(-1)?.nodes[0];
-  const copying = copier.copy(last === undefined ? null : { ...last, sizeBytes: 0 }, { id: mark.id, segment }, { old: inScratch('backup', 'a1-000001'), new: inScratch('backup', backup.newFolder('a1')) });
+  const copying = copier.copy(
+    last === undefined ? null : { ...last, sizeBytes: 0 },
+    { id: mark.id, segment },
+    { old: inScratch('backup', 'a1-000001'), new: inScratch('backup', backup.newFolder('a1')) },
+  );
   let step = copying.next();
   while (step.done !== true) step = copying.next();
   const { files, throughLsn, markLsn } = step.value;
   await backup.keepSecret(Buffer.from('the keys\n'));
-  await backup.add({ format: 1, clusterId: 'old', release: null, mark, zones: 1, nodesPerZone: 1, replicationFactor: 1, epoch: 1, members: [memberOf('a1', 'a')], nodes: [{ node: 'a1', directory: 'd', folder: 'a1-000001', files: [...files], throughLsn, markLsn, sinceLsn: 0, isComplete: true }] });
+  await backup.add({
+    format: 1,
+    clusterId: 'old',
+    release: null,
+    mark,
+    zones: 1,
+    nodesPerZone: 1,
+    replicationFactor: 1,
+    epoch: 1,
+    members: [memberOf('a1', 'a')],
+    nodes: [
+      { node: 'a1', directory: 'd', folder: 'a1-000001', files: [...files], throughLsn, markLsn, sinceLsn: 0, isComplete: true },
+    ],
+  });
   copier.close();
   backup.close();
 }
 
-const restore = (atMs: number | null = null, dataDirectory = inScratch('new'), say: (line: string) => void = () => {}): Promise<void> =>
-  restoreCluster({ backup: inScratch('backup'), atMs, dataDirectory, layout: {} }, plainOutput(say));
+const restore = (
+  atMs: number | null = null,
+  dataDirectory = inScratch('new'),
+  say: (line: string) => void = () => {},
+): Promise<void> => restoreCluster({ backup: inScratch('backup'), atMs, dataDirectory, layout: {} }, plainOutput(say));
 
 describe('a restore', () => {
   beforeEach(async () => {
@@ -103,7 +123,10 @@ describe('a restore', () => {
     expect(await films()).toEqual(['alien', 'brazil', 'dune']);
     await running!.stop(0);
 
-    for (const [name, atMs, expected] of [['first', HOUR_MS, ['alien']], ['between', 1.5 * HOUR_MS, ['alien', 'brazil']]] as const) {
+    for (const [name, atMs, expected] of [
+      ['first', HOUR_MS, ['alien']],
+      ['between', 1.5 * HOUR_MS, ['alien', 'brazil']],
+    ] as const) {
       await restore(atMs, inScratch(name));
       await start(readClusterFile(inScratch(name))!.clusterId, inScratch(name, 'a1', 'data'));
       expect(await films()).toEqual(expected);
@@ -113,7 +136,11 @@ describe('a restore', () => {
 
   it('can be read without a cluster: as JSON lines', async () => {
     const lines: string[] = [];
-    await exportTable('favorites', { backup: inScratch('backup'), atMs: null }, plainOutput((line) => lines.push(line)));
+    await exportTable(
+      'favorites',
+      { backup: inScratch('backup'), atMs: null },
+      plainOutput((line) => lines.push(line)),
+    );
     expect(lines.map((line) => JSON.parse(line) as unknown)).toEqual([
       { row: 'ann', item: 'alien', writtenAt: expect.any(String), value: null },
       { row: 'ann', item: 'brazil', writtenAt: expect.stringContaining('1970-01-01T01:12:0'), value: { zone: 'a' } },
@@ -128,11 +155,15 @@ describe('a restore', () => {
     process.on('SIGINT', other); // else this process would end
     try {
       const left: number[] = [];
-      const interrupted = withBackup({ backup: inScratch('backup'), atMs: null }, plainOutput(() => {}), () => {
-        left.push(fs.readdirSync(inScratch('tmp')).length);
-        process.emit('SIGINT', 'SIGINT');
-        left.push(fs.readdirSync(inScratch('tmp')).length);
-      });
+      const interrupted = withBackup(
+        { backup: inScratch('backup'), atMs: null },
+        plainOutput(() => {}),
+        () => {
+          left.push(fs.readdirSync(inScratch('tmp')).length);
+          process.emit('SIGINT', 'SIGINT');
+          left.push(fs.readdirSync(inScratch('tmp')).length);
+        },
+      );
       await interrupted.catch(() => {}); // its files are gone
       expect(left).toEqual([1, 0]);
       expect(other).toHaveBeenCalledOnce();
@@ -154,16 +185,25 @@ describe('a restore', () => {
       left.push(fs.readdirSync(inScratch('new', 'restoring')));
       throw new Error('ended');
     };
-    await expect(restore(null, inScratch('new'), stopAfterMerge).finally(() => process.off('SIGTERM', other))).rejects.toThrow('ended');
+    await expect(restore(null, inScratch('new'), stopAfterMerge).finally(() => process.off('SIGTERM', other))).rejects.toThrow(
+      'ended',
+    );
     expect(left).toEqual([['scratch'], []]);
-    await expect(openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false })).rejects.toThrow('was interrupted');
+    await expect(
+      openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false }),
+    ).rejects.toThrow('was interrupted');
   });
 
   it('is rejected before the first restore point, into a directory that is not empty, and from one that is not a backup', async () => {
     await expect(restore(HOUR_MS - 1)).rejects.toThrow('the earliest restore point in');
     await expect(restore(null, inScratch('data'))).rejects.toThrow('a restore needs an empty directory');
     fs.mkdirSync(inScratch('empty'));
-    await expect(restoreCluster({ backup: inScratch('empty'), atMs: null, dataDirectory: inScratch('new'), layout: {} }, plainOutput(() => {}))).rejects.toThrow('is not a backup');
+    await expect(
+      restoreCluster(
+        { backup: inScratch('empty'), atMs: null, dataDirectory: inScratch('new'), layout: {} },
+        plainOutput(() => {}),
+      ),
+    ).rejects.toThrow('is not a backup');
     expect(fs.existsSync(inScratch('new'))).toBe(false);
   });
 
@@ -180,9 +220,14 @@ describe('a restore', () => {
     const [name] = fs.readdirSync(inScratch('backup', 'a1-000001'));
     const file = inScratch('backup', 'a1-000001', name!);
     const bytes = fs.readFileSync(file);
-    fs.writeFileSync(file, bytes.map((byte, at) => (at === bytes.length - 30 ? byte ^ 1 : byte)));
+    fs.writeFileSync(
+      file,
+      bytes.map((byte, at) => (at === bytes.length - 30 ? byte ^ 1 : byte)),
+    );
     await expect(restore()).rejects.toThrow(new RegExp(`a1-000001: ${name} is damaged at byte`));
-    await expect(openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false })).rejects.toThrow('was interrupted: repeat it');
+    await expect(
+      openDataDirectory({ path: inScratch('new'), layout: { zones: 1, nodesPerZone: 1 }, fresh: false }),
+    ).rejects.toThrow('was interrupted: repeat it');
     fs.writeFileSync(file, bytes);
     await restore();
     await start(readClusterFile(inScratch('new'))!.clusterId, inScratch('new', 'a1', 'data'));

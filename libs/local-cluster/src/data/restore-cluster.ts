@@ -8,7 +8,14 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import { openBackup, orFail, readSecret, restoreInto, RESTORING, type BackupSource } from '@app/backup';
-import { CLUSTER_FILE, CLUSTER_FORMAT, readClusterFile, writeClusterFile, PRIVATE_KEY_FILE, SECRET_FILE } from '@app/cluster-admin';
+import {
+  CLUSTER_FILE,
+  CLUSTER_FORMAT,
+  readClusterFile,
+  writeClusterFile,
+  PRIVATE_KEY_FILE,
+  SECRET_FILE,
+} from '@app/cluster-admin';
 import { isSystemFile } from '@app/contracts';
 import { tryLock } from '@app/files';
 import { restoreNodes } from '@app/store/adapters';
@@ -42,9 +49,11 @@ export async function restoreCluster(request: ClusterRestoreRequest, output: Out
     const chains = chainsIn(path.join(work, 'fetched'));
     await restoreNodes({ ...options, chains, clusterId, replicationFactor, nodes, scratch: path.join(work, 'scratch') });
     const secret = await readSecret(files, cipher, point);
-    if (secret === null) output.warn('The backup has no keys, so the cluster gets new ones, and devices need new session tokens.');
+    if (secret === null)
+      output.warn('The backup has no keys, so the cluster gets new ones, and devices need new session tokens.');
     else writeFileSync(path.join(dataDirectory, SECRET_FILE), secret, { mode: 0o600, flush: true });
-    if (point.authKey !== undefined) writeFileSync(path.join(dataDirectory, PRIVATE_KEY_FILE), point.authKey, { mode: 0o600, flush: true });
+    if (point.authKey !== undefined)
+      writeFileSync(path.join(dataDirectory, PRIVATE_KEY_FILE), point.authKey, { mode: 0o600, flush: true });
     const since = new Date().toISOString();
     const processes = plan.processes.map((process) => ({ ...process, pid: null, state: 'waiting' as const, since, exit: null }));
     const settings = { format: CLUSTER_FORMAT, clusterId, ...layout, replicationFactor, ...(point.tls && { tls: point.tls }) };
@@ -54,7 +63,8 @@ export async function restoreCluster(request: ClusterRestoreRequest, output: Out
 }
 
 /** Whether an interrupted restore can have left this entry: the directory of a store node, or a file that is written later. */
-const isLeftOver = (name: string): boolean => /^[a-z]\d{1,2}$/.test(name) || [RESTORING, SECRET_FILE, PRIVATE_KEY_FILE, `${CLUSTER_FILE}.next`].includes(name);
+const isLeftOver = (name: string): boolean =>
+  /^[a-z]\d{1,2}$/.test(name) || [RESTORING, SECRET_FILE, PRIVATE_KEY_FILE, `${CLUSTER_FILE}.next`].includes(name);
 
 /** Locks the directory and marks it as being restored. */
 function lockEmpty(directory: string): { release(): void } {
@@ -63,7 +73,9 @@ function lockEmpty(directory: string): { release(): void } {
   const found = readdirSync(directory).filter((name) => name !== LOCK_FILE && !isSystemFile(name));
   const foreign = found.find((name) => !isInterrupted || !isLeftOver(name));
   if (foreign !== undefined)
-    throw new CommandError(`a restore needs an empty directory, and ${directory} contains ${foreign}: choose another one with --data`);
+    throw new CommandError(
+      `a restore needs an empty directory, and ${directory} contains ${foreign}: choose another one with --data`,
+    );
   const lock = tryLock(path.join(directory, LOCK_FILE));
   if (lock === null) throw new CommandError(`another restore into ${directory} is running`);
   // Without `restoring`, a start could mistake a half-emptied directory for a new one.

@@ -7,7 +7,7 @@ import { serveSupervisorMetrics } from './supervisor-metrics.js';
 
 it('tells whether the backups are up to date', async () => {
   const dataDirectory = mkdtempSync(path.join(tmpdir(), 'supervisor-'));
-  const metrics = await serveSupervisorMetrics({ 
+  const metrics = await serveSupervisorMetrics({
     clusterId: 'c',
     release: null,
     dataDirectory,

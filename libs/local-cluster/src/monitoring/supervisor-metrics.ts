@@ -34,7 +34,8 @@ export async function serveSupervisorMetrics(options: SupervisorMetricsOptions):
   const server = metricsServer({ metrics, obstacle: () => null, log });
   await once(server.listen({ host: HOST, port: 0 }), 'listening');
   return {
-    name: SUPERVISOR, host: HOST,
+    name: SUPERVISOR,
+    host: HOST,
     metricsPort: (server.address() as AddressInfo).port,
     close: () => server.close().closeAllConnections(),
   };
