@@ -28,6 +28,9 @@ export async function adminCall<T>(
   });
   const result = (await response.json()) as T & { readonly detail?: string };
   if (response.ok) return result;
-  if (response.status < 500) throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`);
+  if (response.status < 500)
+    throw new CommandError(result.detail ?? `${name} responded with status ${response.status}`, {
+      cause: { status: response.status },
+    });
   throw new Error(`${name} responded with status ${response.status}`);
 }

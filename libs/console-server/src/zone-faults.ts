@@ -2,7 +2,7 @@
  * Slows down or isolates a zone with link rules, which each process applies to its outgoing messages (`POST /admin/faults`). A
  * process loses its rules when it exits, so they are installed again in processes that restart or join.
  */
-import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
+import { type AdminConnection, injectFault, type ProcessControl, type ProcessRecord, removeFault } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
 export type ZoneFault = 'slow' | 'cut';
@@ -22,7 +22,6 @@ interface InstalledRule extends LinkRule {
 
 /** Faults as @app/wire defines them. A healthy response takes 1 to 5 ms, so 40 ms is clearly slow. */
 const LINK_FAULTS = { slow: { delayMs: 40 }, cut: 'hold' } as const;
-const TIMEOUT_MS = 5_000;
 
 export class ZoneFaults {
   #faults: ReadonlyMap<string, ZoneFault> = new Map();
@@ -112,23 +111,12 @@ export class ZoneFaults {
   }
 
   async #install(process: ProcessRecord, rule: LinkRule): Promise<void> {
-    const body = { peer: rule.peers, fault: LINK_FAULTS[rule.fault] };
-    const { id } = await this.connection.admin<{ id: string }>(process, {
-      method: 'POST',
-      path: 'faults',
-      body,
-      timeoutMs: TIMEOUT_MS,
-    });
+    const id = await injectFault(this.connection, process, { peer: rule.peers, fault: LINK_FAULTS[rule.fault] });
     this.#installed.add({ ...rule, process: process.name, pid: process.pid, id });
   }
 
   async #remove(process: ProcessRecord, rule: InstalledRule): Promise<void> {
-    try {
-      await this.connection.admin(process, { method: 'DELETE', path: `faults/${rule.id}`, timeoutMs: TIMEOUT_MS });
-    } catch (error) {
-      // A rejection means that the rule no longer exists: another client has removed it.
-      if (!(error instanceof CommandError)) throw error;
-    }
+    await removeFault(this.connection, process, rule.id);
     this.#installed.delete(rule);
   }
 }

@@ -2,20 +2,12 @@
  * Injects a script's faults into a running cluster, and records which processes were affected and when. Kills and pauses go
  * through the supervisor. Network, clock and disk faults go to each process's admin port, under a lease that this class renews.
  */
-import type { ClusterConnection, ProcessRecord } from '@app/cluster-admin';
+import { type ClusterConnection, injectFault, type ProcessRecord } from '@app/cluster-admin';
 import type { Absence } from '@app/history';
 import { CommandError } from '@app/terminal';
 import { machineClock as clock } from '../load/machine-clock.js';
 import type { Fault } from '../script/drill-script.js';
-import {
-  ADMIN_TIMEOUT_MS,
-  isNode,
-  isUnreachable,
-  nodeNameOf,
-  processesNamed,
-  tryAdmin,
-  urlOf,
-} from '../target/cluster-processes.js';
+import { isNode, isUnreachable, nodeNameOf, processesNamed, tryAdmin, urlOf } from '../target/cluster-processes.js';
 import type { UndoList } from './undo-list.js';
 import { act, type Undo } from './undo.js';
 
@@ -174,15 +166,12 @@ export class FaultInjector {
     const answers = await Promise.all(
       processes.map(async (process): Promise<Injected | null> => {
         const body = { ...bodyOf(process), leaseMs: LEASE_MS };
-        const answer = await this.cluster
-          .admin<{ id: string }>(process, { method: 'POST', path: 'faults', body, timeoutMs: ADMIN_TIMEOUT_MS })
-          .catch((error: Error) => {
-            if (!isUnreachable(error)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
-            this.log(`${process.name} is unreachable: ${error.message}`);
-            return null;
-          });
-        if (answer === null) return null;
-        const { id } = answer;
+        const id = await injectFault(this.cluster, process, body).catch((error: Error) => {
+          if (!isUnreachable(error)) throw new CommandError(`${process.name} rejected the fault: ${error.message}`);
+          this.log(`${process.name} is unreachable: ${error.message}`);
+          return null;
+        });
+        if (id === null) return null;
         const undo: Undo = { kind: 'lift', directory, process, id };
         this.undoList.add(undo);
         const one = { process, id, undo };

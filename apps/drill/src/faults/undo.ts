@@ -1,7 +1,7 @@
 /** Describes how to undo a fault as data, so that either the drill or its guard can do it. Every undo is idempotent. */
-import { type Action, connectCluster, type ProcessRecord, supervisorOf } from '@app/cluster-admin';
+import { type Action, connectCluster, type ProcessRecord, removeFault, supervisorOf } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
-import { ADMIN_TIMEOUT_MS, isUnreachable } from '../target/cluster-processes.js';
+import { isUnreachable } from '../target/cluster-processes.js';
 
 export type Undo = { readonly directory: string } & (
   | { readonly kind: 'act'; readonly action: Action; readonly target: string }
@@ -19,13 +19,10 @@ export async function act(directory: string, action: Action, target: string): Pr
 export async function carryOut(undo: Undo): Promise<void> {
   if (undo.kind === 'end') return void sendSignal(undo.pid, 'SIGTERM');
   if (undo.kind === 'act') return act(undo.directory, undo.action, undo.target);
-  await connectCluster(undo.directory, {})
-    .admin(undo.process, { method: 'DELETE', path: `faults/${undo.id}`, timeoutMs: ADMIN_TIMEOUT_MS })
-    .catch((error: Error) => {
-      // An unreachable process needs no undo: its faults end when it restarts, or when their leases expire.
-      if (isUnreachable(error) || error.message.includes('no such fault')) return;
-      throw new CommandError(`${undo.process.name}: ${error.message}`);
-    });
+  await removeFault(connectCluster(undo.directory, {}), undo.process, undo.id).catch((error: Error) => {
+    // An unreachable process needs no undo: its faults end when it restarts, or when their leases expire.
+    if (!isUnreachable(error)) throw new CommandError(`${undo.process.name}: ${error.message}`);
+  });
 }
 
 /** Returns false if the process has already exited. */

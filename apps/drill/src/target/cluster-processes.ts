@@ -2,7 +2,7 @@
 import type { AdminCall, ClusterConnection, ProcessRecord } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
 
-export const ADMIN_TIMEOUT_MS = 5_000;
+const ADMIN_TIMEOUT_MS = 5_000;
 
 /** Makes an admin call. Returns null if the call fails for any reason. */
 export function tryAdmin<T>(
