@@ -5,6 +5,8 @@ import { filesBelow, readSource, type SourceFile } from './source-tree.js';
 
 /** May use `export *`: a library that only defines types and constants, and the former name of another. */
 const WHOLESALE_ALLOWED = ['libs/contracts/src/index.ts', 'libs/compat/src/favorites-client/index.ts'];
+/** Returns the only module that any other entry point may re-export with `export *`. */
+const formerNamesOf = (index: string): string => `../../compat/src/renamed/${index.split('/')[1]}.js`;
 
 const entryPoints = Object.values(ENTRY_POINTS)
   .filter((at) => !at.includes('/testing/'))
@@ -18,7 +20,8 @@ const entryPointOf = (releasedIndex: string) =>
 describe('the entry point of a library', () => {
   it('lists its exports by name', () => {
     expect(entryPoints.length).toBeGreaterThanOrEqual(5);
-    expect(entryPoints.filter(({ at, wholesale }) => wholesale.length > 0 && !WHOLESALE_ALLOWED.includes(at))).toEqual([]);
+    const unlisted = entryPoints.filter(({ at, wholesale }) => wholesale.some((from) => from !== formerNamesOf(at)));
+    expect(unlisted.filter(({ at }) => !WHOLESALE_ALLOWED.includes(at))).toEqual([]);
   });
 
   it('matches exported-names.txt, which `npx vitest run test/repository/exported-names -u` updates', async () => {

@@ -54,7 +54,7 @@ const LIBRARIES: Readonly<Record<string, readonly string[]>> = {
     'time',
     'wire',
   ],
-  compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client'],
+  compat: ['store', 'admin-api', 'environment', 'http', 'list-store', 'logging', 'runtime', 'store-client', 'time'],
   'console-server': ['admin-api', 'cluster-admin', 'contracts', 'http', 'store', 'terminal', 'time'],
   contracts: [],
   engines: [
@@ -196,6 +196,11 @@ const isTest = (at: string) => TEST_FILE.test(at);
 /** Returns the project of a path, such as `libs/store`, `apps/gateway` or `test`. */
 const packageOf = (at: string) => /^(libs|apps)\/[^/]+|^[^/]+/.exec(at)?.[0] ?? at;
 const storeLayerOf = (at: string) => /^libs\/store\/src\/(\w+)\//.exec(at)?.[1] ?? null;
+/** Returns the library whose former names a file in libs/compat/src/renamed holds, such as `libs/store`, or null. */
+const renamedIn = (at: string): string | null => {
+  const library = /^libs\/compat\/src\/renamed\/(circuit|services|store)\.[jt]s$/.exec(at)?.[1];
+  return library === undefined ? null : `libs/${library}`;
+};
 const libraryOf = (specifier: string) => specifier.split('/')[1] ?? '';
 
 /** Returns one line for each import of `file` that breaks a rule. */
@@ -216,6 +221,9 @@ function faultOf(from: string, imported: Import): string | null {
   if (target !== null && target !== 'package.json' && packageOf(target) !== home) {
     // System tests and benchmarks may import any file, because nothing depends on them.
     if (home === 'test' || home === 'bench') return null;
+    // An index re-exports its former names. They come from the library's files, because importing the index would be a cycle.
+    if (from === `${renamedIn(target)}/src/index.ts`) return null;
+    if (renamedIn(from) === packageOf(target) && !isTest(target)) return null;
     // The tests of a library may drive it through the command line.
     if (isTest(from) && /^apps\/cli\//.test(target)) return null;
     if (packageOf(target).startsWith('apps/')) return 'an app must not be imported';

@@ -1,7 +1,5 @@
 export type { CallOutcome, ErrorVerdict } from './call-outcome.js';
 export { judgeByErrorTable, judgeCoordinator } from './call-outcome.js';
-// Former names, kept for code written against them.
-export { judgeCoordinator as judgeTheOneAsked } from './call-outcome.js';
 export type { WindowReading } from './call-window.js';
 export type { CallWindowPolicy, CircuitPolicy } from './circuit-policy.js';
 export { serviceRead, storeRead, storeWrite } from './circuit-policy.js';
@@ -53,3 +51,4 @@ export { opossumCircuit } from './opossum-circuit.js';
 export { ownCircuit } from './own-circuit.js';
 export type { TimedCall } from './timeout-queue.js';
 export { TimeoutQueue } from './timeout-queue.js';
+export * from '../../compat/src/renamed/circuit.js';

@@ -35,8 +35,6 @@ export {
   type ReplyMetadata,
   type ServiceCall,
 } from './service.js';
-// Former names, kept for code written against them.
-export type { ConsistencyOptions as Terms, ReplyMetadata as Rest } from './service.js';
 export type { Services } from './services.js';
 export { type GenreLookup, type GenreOf, genreLookup } from './stored/genre-lookup.js';
 export { encodeAddedFrom } from './stored/favorite-value.js';
@@ -66,3 +64,4 @@ export {
   type ServiceDeclaration,
   serviceDeclarations,
 } from './remote/service-declaration.js';
+export * from '../../compat/src/renamed/services.js';

@@ -38,8 +38,4 @@ export type { StoreNodeOptions, StoreNodeStats } from './node/node-parts.js';
 export { StoreNode } from './node/store-node.js';
 export type { EngineStats, Recovery, StorageEngine } from './ports/storage-engine.js';
 export type { PeerReply, PeerRequest, PeerTransport } from './ports/transport.js';
-// Former names, kept for code written against them.
-export { mergeSeen as seenByBoth } from './core/causality/seen-row.js';
-export { initialMembership as founded } from './core/membership/membership.js';
-export { parseLevel as levelNamed } from './core/quorum/consistency-level.js';
-export { STOOD_STILL_MS, TokenBucket as HedgeBudget, type TokenBucketPolicy as HedgeBudgetPolicy } from '@app/time';
+export * from '../../compat/src/renamed/store.js';

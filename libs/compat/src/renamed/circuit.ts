@@ -1,0 +1,2 @@
+/** Former names that `@app/circuit` still exports for released code. */
+export { judgeCoordinator as judgeTheOneAsked } from '../../../circuit/src/call-outcome.js';
