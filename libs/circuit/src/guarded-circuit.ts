@@ -8,11 +8,12 @@
  */
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
-import { Observable, Subject, Subscription, type Observer, type Subscriber } from 'rxjs';
+import { Observable, Subject, type Observer, type Subscriber } from 'rxjs';
 import { evidenceOf, judgeByErrorTable, type CallOutcome } from './call-outcome.js';
 import { REFUSED, type CircuitMachine, type TransitionListener } from './circuit-machine.js';
 import { assertPolicy, type CircuitPolicy } from './circuit-policy.js';
 import type { Circuit, CircuitState, CircuitStatistics, Transition } from './circuit.js';
+import { ForwardingObserver } from './forwarding-observer.js';
 import { TimeoutQueue, type TimedCall } from './timeout-queue.js';
 
 /** After this fraction of `timeoutMs`, "deadline exceeded" counts as a timeout: it can just beat the circuit's timer. */
@@ -131,7 +132,7 @@ export class GuardedCircuit implements Circuit {
   }
 }
 
-class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
+class ProtectedCall<T> extends ForwardingObserver<T> implements Observer<T>, TimedCall {
   older: TimedCall | null = null;
   younger: TimedCall | null = null;
   readonly #circuit: GuardedCircuit;
@@ -143,7 +144,7 @@ class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
   #over = false;
 
   constructor(
-    private readonly destination: Subscriber<T>,
+    protected readonly destination: Subscriber<T>,
     circuit: GuardedCircuit,
     ticket: number,
     beganMs: number,
@@ -183,18 +184,13 @@ class ProtectedCall<T> extends Subscription implements Observer<T>, TimedCall {
   }
 
   // Recording an outcome can change the circuit's state, and a listener can then cancel this call, so `closed` is checked again.
-  error(error: unknown): void {
+  override error(error: unknown): void {
     if (this.#over) return;
     this.#end(this.#circuit.outcomeOf(error, this.#beganMs));
-    if (this.closed) return;
-    try {
-      this.destination.error(error);
-    } finally {
-      this.unsubscribe();
-    }
+    super.error(error);
   }
 
-  complete(): void {
+  override complete(): void {
     if (this.#over) return;
     this.#end('success');
     if (this.closed) return;

@@ -3,7 +3,8 @@
  * operators allocate both, plus closures, for every step. Prefer the standard operators elsewhere. Cold; unsubscribing cancels
  * the call.
  */
-import { Observable, Subscription, type Observer, type Subscriber } from 'rxjs';
+import { Observable, type Observer, type Subscriber } from 'rxjs';
+import { ForwardingObserver } from '../forwarding-observer.js';
 
 /**
  * Equivalent to `defer(call).pipe(map(project))`.
@@ -29,9 +30,9 @@ export function deferThen<T, R>(first: () => Observable<T>, next: (value: T) => 
   return new Observable((subscriber) => first().subscribe(new ThenObserver(subscriber, next)));
 }
 
-class MapObserver<T, R> extends Subscription implements Observer<T> {
+class MapObserver<T, R> extends ForwardingObserver<R> implements Observer<T> {
   constructor(
-    private readonly destination: Subscriber<R>,
+    protected readonly destination: Subscriber<R>,
     private readonly project: (value: T) => R,
     private readonly mapError: ((error: unknown) => unknown) | undefined,
   ) {
@@ -51,7 +52,7 @@ class MapObserver<T, R> extends Subscription implements Observer<T> {
     this.destination.next(result);
   }
 
-  error(error: unknown): void {
+  override error(error: unknown): void {
     if (this.closed) return;
     let mapped = error;
     try {
@@ -59,29 +60,16 @@ class MapObserver<T, R> extends Subscription implements Observer<T> {
     } catch (thrown) {
       mapped = thrown;
     }
-    try {
-      this.destination.error(mapped);
-    } finally {
-      this.unsubscribe();
-    }
-  }
-
-  complete(): void {
-    if (this.closed) return;
-    try {
-      this.destination.complete();
-    } finally {
-      this.unsubscribe();
-    }
+    super.error(mapped);
   }
 }
 
 /** Observes the first call. The destination subscribes to the second call directly. */
-class ThenObserver<T, R> extends Subscription implements Observer<T> {
+class ThenObserver<T, R> extends ForwardingObserver<R> implements Observer<T> {
   #continues = false;
 
   constructor(
-    private readonly destination: Subscriber<R>,
+    protected readonly destination: Subscriber<R>,
     private readonly next$: (value: T) => Observable<R>,
   ) {
     super();
@@ -101,21 +89,8 @@ class ThenObserver<T, R> extends Subscription implements Observer<T> {
     then$.subscribe(this.destination);
   }
 
-  error(error: unknown): void {
-    if (this.closed) return;
-    try {
-      this.destination.error(error);
-    } finally {
-      this.unsubscribe();
-    }
-  }
-
-  complete(): void {
-    if (this.closed) return;
-    try {
-      if (!this.#continues) this.destination.complete();
-    } finally {
-      this.unsubscribe();
-    }
+  override complete(): void {
+    if (this.#continues) this.unsubscribe();
+    else super.complete();
   }
 }

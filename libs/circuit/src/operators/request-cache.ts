@@ -7,19 +7,9 @@
  * the result.
  */
 import { InvariantViolation } from '@app/contracts';
-import {
-  Observable,
-  ReplaySubject,
-  Subject,
-  Subscription,
-  defer,
-  filter,
-  share,
-  startWith,
-  type Observer,
-  type Subscriber,
-} from 'rxjs';
+import { Observable, ReplaySubject, Subject, defer, filter, share, startWith, type Observer, type Subscriber } from 'rxjs';
 import { assertCounts } from '../circuit-policy.js';
+import { ForwardingObserver } from '../forwarding-observer.js';
 
 export interface RequestCachePolicy {
   /** Maximum number of cached keys, >= 1. Further keys are not cached. */
@@ -99,12 +89,12 @@ export class RequestCache<K> {
 }
 
 /** Evicts a result that did not complete before any subscriber is notified, so that a retry makes a new call. */
-class CachedCall<T> extends Subscription implements Observer<T> {
+class CachedCall<T> extends ForwardingObserver<T> implements Observer<T> {
   #values = 0;
   #isComplete = false;
 
   constructor(
-    private readonly destination: Subscriber<T>,
+    protected readonly destination: Subscriber<T>,
     private readonly valuesMax: number,
     private readonly drop: () => void,
   ) {
@@ -128,17 +118,13 @@ class CachedCall<T> extends Subscription implements Observer<T> {
     else this.error(new InvariantViolation(`a request cache received a stream of more than ${this.valuesMax} values`));
   }
 
-  error(error: unknown): void {
+  override error(error: unknown): void {
     if (this.closed || this.#isComplete) return;
     this.drop();
-    try {
-      this.destination.error(error);
-    } finally {
-      this.unsubscribe();
-    }
+    super.error(error);
   }
 
-  complete(): void {
+  override complete(): void {
     if (this.closed) return;
     this.#isComplete = true;
     try {

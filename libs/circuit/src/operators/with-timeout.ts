@@ -1,8 +1,9 @@
 /** Limits how long a caller waits, without counting against any circuit. It can also wrap a retry, a hedge or a queue. */
 import { TriptychError, assert } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
-import { Observable, Subscription, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
+import { Observable, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
 import { isDuration } from '../circuit-policy.js';
+import { ForwardingObserver } from '../forwarding-observer.js';
 
 export interface TimeoutPolicy {
   /** Counted from subscription, in ms, > 0. */
@@ -48,12 +49,12 @@ export function deadlineError(lateMs: number): TriptychError {
   return new TriptychError('DEADLINE_EXCEEDED', 'the deadline passed before a response arrived', { lateMs });
 }
 
-class CallWithTimeout<T> extends Subscription implements Observer<T> {
+class CallWithTimeout<T> extends ForwardingObserver<T> implements Observer<T> {
   #cancelTimer: Cancel | null = null;
   #answered = false;
 
   constructor(
-    private readonly destination: Subscriber<T>,
+    protected readonly destination: Subscriber<T>,
     private readonly clock: Clock,
     private readonly dueMs: number,
     private readonly until: TimeoutPolicy['until'],
@@ -83,24 +84,6 @@ class CallWithTimeout<T> extends Subscription implements Observer<T> {
       if (this.until === 'first-value') this.#stopTimer();
     }
     this.destination.next(value);
-  }
-
-  error(error: unknown): void {
-    if (this.closed) return;
-    try {
-      this.destination.error(error);
-    } finally {
-      this.unsubscribe();
-    }
-  }
-
-  complete(): void {
-    if (this.closed) return;
-    try {
-      this.destination.complete();
-    } finally {
-      this.unsubscribe();
-    }
   }
 
   #timeOut(): void {
