@@ -1,4 +1,3 @@
 /** Connects gateways and commands to the built-in engine, to Cassandra, or to both during a migration. */
 export { type ConfiguredEngine, configuredEngine } from './configured-engine.js';
-export { type ListEngine, openCassandra, triptychEngine } from './list-engine.js';
-export { quorumObstacle, type ReachedNode } from './quorum-obstacle.js';
+export { type ListEngine, openCassandra } from './list-engine.js';

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { clusterConfiguration } from '@app/config';
-import { cassandraConfiguration, gatewayConfiguration } from './index.js';
+import { type Environment, gatewayConfiguration } from './index.js';
 
 const directory = mkdtempSync(path.join(tmpdir(), 'triptych-config-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -23,6 +23,9 @@ const GATEWAY = {
   TRIPTYCH_ADMIN_TOKEN_FILE: '/t',
   TRIPTYCH_SEEDS: '10.0.0.1:9042',
 };
+
+const cassandraConfiguration = (environment: Environment) =>
+  gatewayConfiguration({ ...GATEWAY, TRIPTYCH_ENGINE: 'cassandra', ...environment }).cassandra!;
 
 describe('the settings of Cassandra', () => {
   it('fit a Cassandra with its defaults', () => {

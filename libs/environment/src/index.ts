@@ -2,7 +2,7 @@ export { type ClusterConfiguration, START_FLAGS, startConfiguration } from './cl
 export { type Engine } from './engine-variables.js';
 export { ENGINES_FILE, type EnginesRecord, readEnginesFile, writeEnginesFile } from './engines-file.js';
 export { isLoopback } from './hosts.js';
-export { backupLocation, localPath, localPathSetting } from './locations.js';
+export { backupLocation, localPath } from './locations.js';
 export {
   gatewayConfiguration,
   type GatewayConfiguration,
@@ -14,11 +14,5 @@ export {
 export { PROCESS_VARIABLES } from './process-variables.js';
 export { ConfigurationError, type Environment } from './read-environment.js';
 export { TLS_MODES, type TlsMode } from './tls-variables.js';
-export {
-  backupConfiguration,
-  type BackupConfiguration,
-  cassandraConfiguration,
-  migrateConfiguration,
-  type MigrateConfiguration,
-} from './tool-configuration.js';
+export { backupConfiguration, migrateConfiguration, type MigrateConfiguration } from './tool-configuration.js';
 export { type Address, type LogLevel, readTime, textOfAddresses, TIME_EXPECTED } from './values.js';

@@ -1,7 +1,7 @@
 /** The environment variables with which commands reach a production deployment. */
 import { nodeId, zoneId } from '@app/contracts';
 import { z } from 'zod';
-import { cassandraOf, type CassandraSettings, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
+import { cassandraOf, cassandraVariables, migrationOf, migrationVariables } from './engine-variables.js';
 import { metricsOf } from './process-configuration.js';
 import { type Environment, readEnvironment } from './read-environment.js';
 import { needsCertificates, tlsOf, tlsVariables } from './tls-variables.js';
@@ -63,9 +63,3 @@ export const backupConfiguration = (environment: Environment): BackupConfigurati
 /** @throws ConfigurationError */
 export const migrateConfiguration = (environment: Environment): MigrateConfiguration =>
   readEnvironment(migrateSchema, environment);
-/**
- * Reads the Cassandra variables for programs other than the gateway.
- * @throws ConfigurationError
- */
-export const cassandraConfiguration = (environment: Environment): CassandraSettings =>
-  readEnvironment(z.object(cassandraVariables).transform(cassandraOf), environment);

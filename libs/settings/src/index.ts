@@ -10,6 +10,6 @@ export {
 } from './definitions.js';
 export { type DescribedChange, type DescribedSetting, describeHistory, describeSettings } from './describe-settings.js';
 export { experimentsOf, isInExperiment, placeOf } from './experiment.js';
-export { followSettings, type FollowSettingsPorts, readLatestSettings, readSettings } from './follow-settings.js';
+export { followSettings, readLatestSettings, readSettings } from './follow-settings.js';
 export { LiveSettings } from './live-settings.js';
 export type { Levels } from './value-kinds.js';

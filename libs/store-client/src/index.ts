@@ -9,7 +9,7 @@ export { connectListStore } from './adapters/connect-list-store.js';
 export { whenReady } from './adapters/when-ready.js';
 export type { AttemptPolicy } from './attempt-plan.js';
 export { causalSessionMemory } from './causal-session-memory.js';
-export { FirstReads, type FirstReadsPorts } from './first-reads.js';
+export { FirstReads } from './first-reads.js';
 export { PlacedRing } from './placed-ring.js';
 export type { AttemptStats, ListStorePolicy, ReplicatedListStoreOptions, WriteReply } from './replicated-list-store.js';
 export { defaultListStorePolicy, ReplicatedListStore } from './replicated-list-store.js';

@@ -7,9 +7,9 @@ export { checkLayout } from './core/ring/check-layout.js';
 export { tokenOf, type Token } from './core/ring/token.js';
 export { replicaSets, type ReplicaSet, type ReplicaSets } from './core/ring/replica-sets.js';
 export { TokenRing } from './core/ring/token-ring.js';
-export { namesOf, type RowNames } from './core/row/row-names.js';
+export { namesOf } from './core/row/row-names.js';
 export { VALUE_MAX_BYTES, type TableSchema } from './core/row/table-schema.js';
-export { processIdentity, type ProcessIdentityOptions } from './adapters/process-identity.js';
+export { processIdentity } from './adapters/process-identity.js';
 export {
   COMMIT,
   decodeClientReply,

@@ -1,7 +1,7 @@
 export type { ByteChannel, ChannelEvents, PeerCertificate, WireAddress, WireListener, WireNetwork } from './byte-channel.js';
 export type { CallSink } from './client-session.js';
 export { CreditWindow, drawnBy, type Demand } from './credit.js';
-export { DEFAULT_MAX_FRAME_BYTES, OLDEST_WIRE_VERSION, WIRE_VERSION } from './frame.js';
+export { DEFAULT_MAX_FRAME_BYTES, WIRE_VERSION } from './frame.js';
 export type { Peer, WireIdentity } from './handshake.js';
 export { LinkFaults, type LinkFault, type LinkRule, type SlowLink } from './link-faults.js';
 export { WireClientProxy, type WireClientProxyOptions, WireRecord } from './nest/wire-client-proxy.js';

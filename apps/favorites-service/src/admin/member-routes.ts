@@ -69,7 +69,7 @@ export function memberRoutes(node: StoreNode): AdminRoute[] {
       method: 'DELETE',
       path: 'members/change',
       description:
-        'Cancels the current membership change. Returns `{"epoch": 4}`, or fails with `MEMBERSHIP_REFUSED` and the ' + 'reason.',
+        'Cancels the current membership change. Returns `{"epoch": 4}`, or fails with `MEMBERSHIP_REFUSED` and the reason.',
       handle: () => epochOf((settle) => node.members.cancelChange(AGREEMENT_TIMEOUT_MS, settle)),
     },
   ];

@@ -32,7 +32,7 @@ export class NodeLost extends CommandError {}
  * @throws CommandError if the backup cannot be written
  */
 export async function copyNode(backup: Backup, request: NodeToCopy): Promise<ChainPart> {
-  const { node, remote, segment, directory, isComplete, mark, last, sinceMs, signal } = request;
+  const { node, remote, directory, isComplete, mark, last, sinceMs, signal } = request;
   const continued = last?.directory === directory ? { ...last, ...(await backup.chainOf(last)) } : null;
   const isOld =
     continued !== null && (continued.chainSize.fileCount > FILES_MAX || (sinceMs !== null && continued.beganAtMs < sinceMs));
@@ -40,7 +40,7 @@ export async function copyNode(backup: Backup, request: NodeToCopy): Promise<Cha
   try {
     const folders = { old: last?.folder ?? backup.newFolder(node), new: backup.newFolder(node) };
     const directories = { old: backup.directoryOf(folders.old), new: backup.directoryOf(folders.new) };
-    const copying = remote.copy(chain, { id: mark.id, segment }, directories);
+    const copying = remote.copy(chain, mark, directories);
     const removeUnfinished = (): void => {
       if (signal?.aborted === true) Object.values(directories).forEach(removeUnfinishedFiles);
     };

@@ -2,12 +2,13 @@
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
-import { FILM_TABLES, type Operation } from '@app/contracts';
-import { placeMark } from '@app/store';
-import { NodeCopier } from '@app/store/adapters';
+import { FILM_TABLES, nodeId, type Operation } from '@app/contracts';
+import { processIdentity } from '@app/store';
+import { RemoteNode } from '@app/store/adapters';
 import { startNode, type RunningNode } from '@app/store/server';
 import { plainOutput } from '@app/terminal';
 import { SkewedClock, systemClock } from '@app/time';
+import { tcpNetwork } from '@app/wire';
 import { firstValueFrom } from 'rxjs';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { readClusterFile } from '@app/cluster-admin';
@@ -55,17 +56,22 @@ async function films(): Promise<string[]> {
 /** What the command does for each node. */
 async function backUp(sentAtMs: number): Promise<void> {
   const backup = await Backup.open({ to: inScratch('backup'), clusterId: 'old', keyFile: null, warn: () => {} });
-  const copier = new NodeCopier(inScratch('data'));
+  const copier = await RemoteNode.begin({
+    member: { ...running!.address, node: nodeId('a1') },
+    identity: processIdentity({ clusterId: 'old', name: 'backup', role: 'backup', tables: FILM_TABLES }),
+    network: tcpNetwork(),
+    run: `run-${sentAtMs}`,
+    bytesPerSecond: 1e9,
+  });
   const mark = { id: `mark-${sentAtMs}`, sentAtMs };
-  const segment = await new Promise<string>((resolve) => placeMark(running!.engine, mark, (_, name) => resolve(name)));
+  await copier.mark(mark);
   const last = backup.points.at(-1)?.nodes[0];
-  const copying = copier.copy(
-    last === undefined ? null : { ...last, sizeBytes: 0 },
-    { id: mark.id, segment },
-    { old: inScratch('backup', 'a1-000001'), new: inScratch('backup', backup.newFolder('a1')) },
-  );
-  let step = copying.next();
-  while (step.done !== true) step = copying.next();
+  const copying = copier.copy(last === undefined ? null : { ...last, sizeBytes: 0 }, mark, {
+    old: inScratch('backup', 'a1-000001'),
+    new: inScratch('backup', backup.newFolder('a1')),
+  });
+  let step = await copying.next();
+  while (step.done !== true) step = await copying.next();
   const { files, throughLsn, markLsn } = step.value;
   await backup.keepSecret(Buffer.from('the keys\n'));
   await backup.add({
@@ -82,7 +88,7 @@ async function backUp(sentAtMs: number): Promise<void> {
       { node: 'a1', directory: 'd', folder: 'a1-000001', files: [...files], throughLsn, markLsn, sinceLsn: 0, isComplete: true },
     ],
   });
-  copier.close();
+  await copier.close();
   backup.close();
 }
 

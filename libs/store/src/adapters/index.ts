@@ -7,9 +7,8 @@ export { decodePeerRequest, encodePeerReply, encodePeerRequest } from './peer-me
 export { freeBytesIn, takesBytes } from './disk-space.js';
 export { openOrSetAside, type SetAside } from './open-or-set-aside.js';
 export { WirePeerTransport, type WirePeerTransportOptions } from './wire-peer-transport.js';
-export { NodeCopier, type CopiedFiles, type PlacedMark } from './node-copier.js';
-export { RemoteNode, type RemoteNodeOptions } from './remote-node.js';
+export { RemoteNode, type CopiedFiles } from './remote-node.js';
 export { RemovedItems } from './removed-items.js';
 export { RestoredRows } from './restored-rows.js';
-export { restoreDirectory, type RestoreDirectoryOptions } from './restore-directory.js';
-export { restoreNodes, type ArchivedChain, type RestoreOptions } from './restore-nodes.js';
+export { restoreDirectory } from './restore-directory.js';
+export { restoreNodes, type ArchivedChain } from './restore-nodes.js';

@@ -1,7 +1,6 @@
 /**
- * Incrementally backs up a running node from another machine. This is the network equivalent of NodeCopier: it uses the same copy
- * plan and verifies every copy. It reconnects if the connection is lost, and a run that follows an interrupted one skips the
- * files that were already copied.
+ * Incrementally backs up a running node over the network, and verifies every copy. It reconnects if the connection is lost, and a
+ * run that follows an interrupted one skips the files that were already copied.
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
@@ -20,10 +19,9 @@ import {
 import { planCopy, type ChainState, type OfferedCheckpoint, type OfferedSegment } from '../core/backup/copy-plan.js';
 import type { Mark } from '../core/backup/mark.js';
 import { backgroundCall } from '../node/ask-peer.js';
-import { logTrimmed, VerifiedCopies } from '../node/backup/copy-files.js';
+import { logTrimmed, VerifiedCopies, type CopiedLog } from '../node/backup/copy-files.js';
 import type { ArchiveCipher } from './archive-cipher.js';
 import { ArchiveFolder } from './archive-folder.js';
-import type { CopiedFiles, PlacedMark } from './node-copier.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
 const ANSWER_TIMEOUT_MS = 10_000;
@@ -50,6 +48,12 @@ export interface RemoteNodeOptions {
   readonly cipher?: ArchiveCipher | null;
   /** Schedules the keepalives. Defaults to the system clock. */
   readonly clock?: Clock;
+}
+
+export interface CopiedFiles extends CopiedLog {
+  readonly folder: string;
+  /** In replay order. */
+  readonly files: readonly { readonly name: string; readonly sizeBytes: number }[];
 }
 
 export class RemoteNode {
@@ -110,10 +114,16 @@ export class RemoteNode {
     return answer;
   }
 
-  /** Works like `NodeCopier.copy`. Throws a TriptychError, with a WIRE_* code if the node became unreachable. */
+  /**
+   * Copies the files that the backup lacks. Yields each file's size once its copy is verified.
+   * @param chain the backup's current chain for this directory, or null if there is none
+   * @param folders the destination: `old` if the chain is continued, `new` if a new chain is started
+   * @throws TriptychError STORE_RECORD_CORRUPT if a file is damaged, STORE_FAILED if part of the log is missing, a WIRE_* code if
+   *   the node became unreachable, or a system error
+   */
   async *copy(
     chain: ChainState | null,
-    { id }: PlacedMark,
+    { id }: Pick<Mark, 'id'>,
     folders: { readonly old: string; readonly new: string },
   ): AsyncGenerator<number, CopiedFiles> {
     const plan = planCopy(chain, { checkpoints: this.#checkpoints, segments: this.#segments });

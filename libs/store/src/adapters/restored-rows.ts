@@ -3,7 +3,7 @@ import type { Item, RowKey } from '@app/contracts';
 import { systemClock } from '@app/time';
 import { LostWrites } from '../core/backup/lost-writes.js';
 import type { RowKnowledge } from '../core/row/causal-map.js';
-import { encodeDelta, type LiveDelta } from '../core/row/delta.js';
+import type { LiveDelta } from '../core/row/delta.js';
 import type { TableSchema } from '../core/row/table-schema.js';
 import { rowsIn } from '../node/backup/merge-rows.js';
 import type { RowStore } from '../node/rows/row-store.js';
@@ -47,11 +47,6 @@ export class RestoredRows {
   /** Returns all items of a row, in list order. */
   items(key: RowKey): readonly Item[] {
     return this.store.page(key, Infinity).items;
-  }
-
-  /** Returns the encoded deltas of an item's live versions. A replica that has seen the item's removal ignores them. */
-  writesOf(key: RowKey, item: string): readonly Uint8Array[] {
-    return this.store.versions(key, item).map((delta) => encodeDelta(delta));
   }
 
   /** Returns the set of operations that the row has seen. */

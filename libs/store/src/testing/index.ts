@@ -1,9 +1,7 @@
 export { MemoryRow } from './memory-row.js';
-export { openMemoryEngine, type MemoryEngineOptions, type OpenedMemoryEngine } from './memory-engine.js';
 export { codeOf } from './code-of.js';
-export { RowModel } from './row-model.js';
 export { SimDisk } from './sim-disk.js';
-export { GOOD_LINK, SimNetwork, type CallHandler, type HoldRule, type LinkQuality, type SimMessage } from './sim-network.js';
+export { GOOD_LINK, type LinkQuality, type SimMessage } from './sim-network.js';
 export { addOf, answerOf, favorites, type Pending } from './operations.js';
 export { testCluster, TestCluster, type OperationOptions } from './test-cluster.js';
 export type { TestClusterOptions } from './test-machines.js';

@@ -72,7 +72,7 @@ interface Chain {
   markLsn: number;
 }
 
-/** Copies files of a simulated disk into a backup, as NodeCopier does with real ones. */
+/** Copies files of a simulated disk into a backup, as RemoteNode does with real ones. */
 export class MemoryCopier {
   readonly #held = new Map<string, Uint8Array>();
   readonly #files: ReadableFiles;
@@ -91,7 +91,7 @@ export class MemoryCopier {
   }
 
   /**
-   * Works like `NodeCopier.copy`, and throws the same errors.
+   * Works like `RemoteNode.copy`, and throws the same STORE_* errors.
    * @param chain the backup's current chain for this directory, or null if there is none
    * @param archiveFor returns the destination, depending on whether a new chain is started
    */
