@@ -1,4 +1,3 @@
-/** The variables for access control. */
 import { z } from 'zod';
 import { isLoopback } from './hosts.js';
 import { localPathSetting } from './locations.js';

@@ -102,7 +102,6 @@ const experiment = define(percent(0, 100), 'The percentage of users who are incl
 
 export const EXPERIMENT_EXPECTED = 'or experiment.NAME with lowercase letters, digits and hyphens';
 
-/** Returns undefined for an unknown name. */
 export function definitionOf(name: string): Definition<unknown> | undefined {
   if (EXPERIMENT_NAME.test(name)) return experiment as Definition<unknown>;
   const all: Readonly<Record<string, Definition<unknown>>> = { ...DEFINITIONS, ...MIGRATION_DEFINITIONS };

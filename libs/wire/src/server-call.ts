@@ -11,7 +11,6 @@ import type { CallEnd, PatternCalls } from './wire-calls.js';
 import { publicError, encodeError } from './wire-error.js';
 import type { HandlerEntry, WireReport } from './wire-handler.js';
 
-/** Memory overhead per queued value. */
 const QUEUED_VALUE_OVERHEAD_BYTES = 64;
 const NOTHING_SENT = -1;
 

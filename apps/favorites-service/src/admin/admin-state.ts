@@ -1,4 +1,3 @@
-/** GET /admin/state: the identity, recovery, storage, activity and peers of a store node. */
 import type { AdminRoute } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { StoreConfiguration } from '@app/environment';

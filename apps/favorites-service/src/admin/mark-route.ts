@@ -1,12 +1,5 @@
 /**
- * The admin calls with which earlier releases back up a local cluster. They mirror
- * libs/store/src/core/backup/backup-messages.ts.
- *
- *     GET  /admin/backup-standing   ->  {"isComplete": true, "epoch": 2, "phase": "stable", "members": [...], ...}
- *     POST /admin/marks             {"id": "5f1c...", "sentAtMs": 1789000000000}
- *                                   ->  the standing, with {"segment": "log-0000000000000083", "directory": "9a0c..."}
- *     POST /admin/completed-marks   the same mark, once everything up to it is backed up  ->  {}
- *
+ * The admin calls with which earlier releases back up a local cluster. They mirror libs/store/src/core/backup/backup-messages.ts.
  * Both POSTs respond once their record is on disk. The segment that contains a mark never changes again.
  */
 import type { AdminRoute } from '@app/admin-api';

@@ -1,16 +1,4 @@
-/**
- * Admin calls for membership changes. Any member accepts them.
- *
- *     GET    /admin/members            epoch, members, the current change and its progress, history
- *     POST   /admin/members            {"change": {"kind": "join", "member": {...}}, "by": "ann"}
- *                                      {"kind": "leave", "node": "b2"} {"kind": "replace", "node": "b2", "member": {...}}
- *                                      {"kind": "weigh", "node": "b2", "weight": 2}; a weight of 0 drains the node
- *     DELETE /admin/members/change     cancels the current change
- *
- * Any change may list permanently lost members, as in `"gone": ["c2"]`, so that it does not wait for them. A call succeeds once a
- * majority of the members has accepted the change, or fails with MEMBERSHIP_REFUSED and the reason. The change then continues in
- * the background; GET shows when it is complete.
- */
+/** Admin calls for membership changes. Any member accepts them. */
 import { z } from 'zod';
 import type { AdminRoute } from '@app/admin-api';
 import { ID_PATTERN, nodeId, TriptychError, zoneId } from '@app/contracts';

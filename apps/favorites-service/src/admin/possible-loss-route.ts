@@ -1,8 +1,4 @@
-/**
- * Dismisses the report that acknowledged writes may have been lost (`store.slotSync.possibleLoss` in /admin/state).
- *
- *     DELETE /admin/possible-loss   ->  {"dismissed": the report, or null if there was none}
- */
+/** The report that this route dismisses is `store.slotSync.possibleLoss` in /admin/state. */
 import type { AdminRoute } from '@app/admin-api';
 import type { StoreNode } from '@app/store';
 

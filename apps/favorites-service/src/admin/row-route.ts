@@ -1,12 +1,4 @@
-/**
- * Shows this node's copy of a row, for administrators and the console.
- *
- *     GET  /admin/rows/favorites/ann         ->  {"digest": ..., "vote": true, "items": [{"item", "versions": [{"dot", ...}]}], ...}
- *     POST /admin/rows/favorites/ann/accept  ->  the same, after accepting what the other replicas still hold of a damaged row
- *
- * A node that is not a replica of the row returns an empty row. Accept a damaged row only if the replicas that it is waiting for
- * are permanently lost, because writes that only those replicas acknowledged are lost too.
- */
+/** Admin calls for this node's copy of a row, used by administrators and the console. */
 import type { AdminRoute } from '@app/admin-api';
 import { FILM_TABLES, ID_PATTERN, TriptychError, type HeldRow, type RowKey } from '@app/contracts';
 import type { StoreNode } from '@app/store';

@@ -12,7 +12,6 @@ import { notReadyReason } from './store-readiness.js';
 
 export interface StoreMonitorPorts {
   readonly running: RunningNode;
-  /** The configured zone of this process. */
   readonly zone: string;
   /** Null without TLS. */
   readonly network: TlsNetwork | null;

@@ -1,4 +1,3 @@
-/** Builds access control from the configuration. */
 import { type AccessPolicy, TriptychError } from '@app/contracts';
 import { type GatewayConfiguration, isLoopback } from '@app/environment';
 import type { Clock } from '@app/time';

@@ -1,4 +1,3 @@
-/** The state of a gateway for the admin API: identity, readiness, requests served, and the store connection. */
 import type { AdminRoute } from '@app/admin-api';
 import type { ProcessMonitor } from '@app/metrics';
 import type { GatewayPorts } from '../gateway-ports.js';

@@ -1,4 +1,3 @@
-/** The state of the service layer for the admin API: circuits, retries and hedges, collapsed lookups. */
 import type { AdminRoute } from '@app/admin-api';
 import type { ServiceLayer } from '../services/service-layer.js';
 

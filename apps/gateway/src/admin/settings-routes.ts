@@ -1,14 +1,4 @@
-/**
- * Admin calls for the runtime settings. Any gateway accepts them.
- *
- *     GET  /admin/settings             each setting with its value, its source, and who changed it
- *     GET  /admin/settings/at/TIME     the same as of an earlier time, such as 2026-12-24T18:00:00Z
- *     GET  /admin/settings/history     all changes, oldest first
- *     POST /admin/settings             {"set": {"read-level": "session", "user-limit": null}, "by": "ann", "reason": "..."}
- *
- * A null value unsets a setting. POST responds with the new version once a quorum has stored the change. A gateway has applied
- * the change when GET reports at least that version.
- */
+/** Admin calls for the runtime settings. Any gateway accepts them. */
 import { lastValueFrom } from 'rxjs';
 import { z } from 'zod';
 import type { AdminRoute } from '@app/admin-api';

@@ -11,7 +11,6 @@ export interface KnownGenre {
   /** The value for `?genre=`, such as `romantic-comedy`. */
   readonly id: string;
   readonly name: string;
-  /** Number of films. */
   readonly count: number;
 }
 

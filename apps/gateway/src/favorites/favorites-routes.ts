@@ -1,4 +1,3 @@
-/** The REST routes of a favorites list. */
 import type { CallContext } from '@app/contracts';
 import { favoritesRow, type PageRequest } from '@app/services';
 import { includeFilmsOfPage } from '../films/include-films.js';

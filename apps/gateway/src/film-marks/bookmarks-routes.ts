@@ -1,4 +1,3 @@
-/** The REST routes of bookmarks. */
 import { z } from 'zod';
 import { BOOKMARKS } from '@app/services';
 import { IncludedFilm } from '../films/include-films.js';

@@ -1,4 +1,3 @@
-/** The REST routes of ratings. */
 import { z } from 'zod';
 import { RATINGS } from '@app/services';
 import { IncludedFilm } from '../films/include-films.js';

@@ -1,4 +1,3 @@
-/** The REST routes of the film catalog. */
 import type { FastifyReply } from 'fastify';
 import { defer, map, type Observable, switchMap } from 'rxjs';
 import type { CallContext } from '@app/contracts';

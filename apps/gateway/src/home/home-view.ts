@@ -1,4 +1,3 @@
-/** Schemas of the home page. */
 import { z } from 'zod';
 import { Film } from '../films/film-view.js';
 import { Id } from '../http/schemas.js';

@@ -54,7 +54,6 @@ export class RestoredRows {
     return this.store.header(key);
   }
 
-  /** Returns the live versions of an item. */
   versions(key: RowKey, item: string): readonly LiveDelta[] {
     return this.store.versions(key, item);
   }

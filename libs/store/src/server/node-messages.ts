@@ -57,7 +57,6 @@ export function handlePackedMessages(
   server.handle(PATTERNS.peer, answerPeer, encodePeerReply);
 }
 
-/** Registers the handler for remote backups. */
 export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups: Pick<ServedBackups, 'answer'>): void {
   server.handle(PATTERNS.backup, (payload, _context, peer) => {
     // With TLS, the role is verified against the peer's certificate.
