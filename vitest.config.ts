@@ -12,7 +12,10 @@ export default testConfig({
   // Loading the modules again for each file would take a fifth of the run.
   isolate: false,
   sequence: { sequencer: earlyFilesFirst((file) => SLOW.test(file)) },
-  setupFiles: process.env.TRIPTYCH_PROPERTY_FACTOR ? ['test/support/property-factor.ts'] : [],
+  setupFiles: [
+    ...(process.env.TRIPTYCH_PROPERTY_FACTOR ? ['test/support/property-factor.ts'] : []),
+    'test/support/property-seed.ts',
+  ],
   // Long enough for a busy machine: a timeout should mean that a test hangs.
   testTimeout: process.env.TRIPTYCH_PROPERTY_FACTOR ? 10 * 60_000 : 120_000,
   hookTimeout: 120_000,

@@ -6,15 +6,13 @@ import { environment, pinnedNode } from './setup.mjs';
 
 /** Commands that operate a running cluster. They use the existing build, so they respond at once and leave its packages alone. */
 const OPERATING = ['status', 'process', 'token', 'members', 'settings', 'tls', 'backup', 'restore', 'export', 'cluster'];
-/** Commands that load a program of the group `tools`. */
-const WITH_TOOLS = ['drill', 'backup', 'restore', 'export', '--restore'];
 
 /** @param {string[]} args the command line  @throws SetupError */
 export async function prepareClone(args) {
   const words = args.filter((_, at) => args[at - 1] !== '--data' && args[at] !== '--data').map((arg) => arg.split('=')[0]);
   const [command] = words[0] === 'cluster' && words[1] === 'upgrade' ? ['upgrade'] : words;
   const isRollback = command === 'upgrade' && (words.includes('--rollback') || words.includes('--back'));
-  const needsTools = Boolean(process.env.TRIPTYCH_RESTORE) || words.some((word) => WITH_TOOLS.includes(word));
+  const needsTools = command === 'drill' || [...args, process.env.TRIPTYCH_RESTORE ?? ''].some((arg) => /s3:\/\//i.test(arg));
   const groups = ['cluster', ...(needsTools ? ['tools'] : [])];
   const isUsable = existsSync(pinnedNode) && groups.every((group) => builtGroups().includes(group));
   if (!isUsable || !(OPERATING.includes(command) || isRollback)) await ensureBuilt(groups);

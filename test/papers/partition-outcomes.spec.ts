@@ -141,7 +141,7 @@ describe('partitioned behaviour (five NoSQL questions, question 2)', () => {
     for (const copies of [2, 3, 4]) {
       expect(checkLayout(members, copies, 'zone')).toEqual({
         ok: false,
-        reason: expect.stringMatching(/losing one zone can leave \d of \d copies, and a quorum is \d/),
+        reason: expect.stringMatching(/losing one zone can leave \d of \d copies, but a quorum needs \d/),
       });
     }
     const third = { ...members[0]!, node: nodeId('c1'), zone: zoneId('zone-c') };

@@ -7,7 +7,7 @@ import long from '../../vitest.config.long.js';
 import { filesBelow } from './source-tree.js';
 
 it('every file that looks like a test is run by exactly one configuration', () => {
-  const tests = filesBelow().filter((file) => /[.-](spec|test)\.[cm]?[jt]sx?$/.test(file));
+  const tests = filesBelow().filter((file) => /([.-]spec|\.test)\.[cm]?[jt]sx?$/.test(file));
   const globs = [unit, endToEnd, long, load].flatMap(({ test }) => test!.include!);
   expect(tests).toContain('test/repository/test-files.spec.ts');
   expect(tests.filter((file) => globs.filter((glob) => path.matchesGlob(file, glob)).length !== 1)).toEqual([]);

@@ -112,7 +112,8 @@ export function faultRoutes(faults: InjectableFaults | null, log: FaultLog, cloc
   };
   const liftOne = ({ id = '' }: Readonly<Record<string, string>>) => {
     if (injected.has(id)) return lift([id]);
-    throw new TriptychError('ROUTE_UNKNOWN', 'there is no active fault with this id', { id });
+    // The drill of release 0.1.0 matches on "no such fault".
+    throw new TriptychError('ROUTE_UNKNOWN', 'no such fault is active', { id });
   };
   const renewAll = ({ ids, leaseMs: lease }: z.infer<typeof Renewal>) => {
     const renewed = ids.filter((id) => injected.has(id));

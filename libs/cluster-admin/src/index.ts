@@ -9,12 +9,49 @@ export {
   dataDirectoryOf,
   supervisorOf,
 } from './cluster-connection.js';
-export * from './cluster-file.js';
-export * from './directory-layout.js';
+export {
+  type BuildsRecord,
+  cellsOf,
+  CLUSTER_FILE,
+  CLUSTER_FORMAT,
+  type ClusterRecord,
+  type LayoutChanges,
+  type MigrationOptions,
+  type PlannedProcess,
+  type ProcessRecord,
+  type ProcessRole,
+  type ProcessState,
+  readClusterFile,
+  writeClusterFile,
+} from './cluster-file.js';
+export {
+  ADMIN_SOCKET,
+  ADMIN_TOKEN_FILE,
+  adminSocketIn,
+  CERTIFICATES,
+  certificatesIn,
+  PRIVATE_KEY_FILE,
+  SECRET_FILE,
+  secretFilesIn,
+} from './directory-layout.js';
 export { changeMembers, type StoreProcesses } from './membership/change-members.js';
 export { readMembers } from './membership/read-members.js';
 export { issueCertificates, OWN_CALLS } from './operator-network.js';
 export { gatewayNotReadyReason, membershipProblem, notServingReason, readFeatures, syncProgress } from './process-health.js';
 export { changeSettings, readSettings, readSettingsHistory } from './settings/cluster-settings.js';
 export { describeCluster, historyLines, problemLines, readProblems } from './status-report.js';
-export * from './supervisor-protocol.js';
+export {
+  type Action,
+  type ActionOutcome,
+  ACTIONS,
+  type MemberCommand,
+  type ProcessControl,
+  PROGRESS_HEADER,
+  socketPathOf,
+  type StreamedLine,
+  type SupervisorApi,
+  TOKEN_ROLES,
+  type TokenRequest,
+  UNKNOWN_REQUEST,
+  type UpgradeCommand,
+} from './supervisor-protocol.js';

@@ -46,6 +46,7 @@ export async function runCluster(configuration: ClusterConfiguration, ports: Run
   });
   try {
     const cluster = await opening;
+    if (isStopping) return void (await stopped);
     await cluster.launch();
     for (const line of [...announcementOf(cluster), '', 'ready']) print(line);
   } catch (error) {

@@ -105,7 +105,11 @@ describe('the backup commands', () => {
   it.each([
     ['backup', {}, /required option '--to/],
     ['backup a1 --to x', {}, /too many arguments/],
-    ['backup --to x', { TRIPTYCH_SEEDS: 'a1' }, /TRIPTYCH_CLUSTER_ID is not set.*\nTRIPTYCH_SEEDS is "a1": expected host:port/],
+    [
+      'backup --to x',
+      { TRIPTYCH_SEEDS: 'a1' },
+      /TRIPTYCH_CLUSTER_ID is not set.*\nTRIPTYCH_SEEDS is "a1": expected a comma-separated list of host:port/,
+    ],
     [
       'backup --to x',
       { TRIPTYCH_CLUSTER_ID: 'x', TRIPTYCH_SEEDS: 'a1:1', TRIPTYCH_TLS: 'required' },

@@ -18,7 +18,7 @@ it('shows a row, accepts a damaged one, and refuses unknown tables and malformed
   expect(route.handle(undefined, { table: 'favorites', row: 'ann' })).toBe(EMPTY);
   expect(asked).toEqual([{ table: 'favorites', row: 'ann' }]);
   expect(() => route.handle(undefined, { table: 'nowhere', row: 'ann' })).toThrow('no such table');
-  expect(() => route.handle(undefined, { table: 'favorites', row: 'a/b' })).toThrow('a row name has');
+  expect(() => route.handle(undefined, { table: 'favorites', row: 'a/b' })).toThrow('a row name must be');
   expect(asked).toHaveLength(1);
   expect([accept.method, accept.path]).toEqual(['POST', 'rows/:table/:row/accept']);
   await expect(accept.handle(undefined, { table: 'favorites', row: 'ann' })).resolves.toBe(EMPTY);
