@@ -20,7 +20,7 @@ const STAMP = 'stamp.json';
 const SOURCE = /\.(ts|mjs|css|html|woff2)$/;
 const SOURCE_FILES = ['package.json', 'package-lock.json', 'tsconfig.json', 'rspack.config.mjs'];
 const SOURCE_FOLDERS = ['apps', 'libs', 'bench', 'examples', 'scripts', 'test/simulation', 'test/support', 'test/costs'];
-/** The files that the page at /docs loads. Users do not install swagger-ui-dist, because it reports every installation. */
+/** The files that the page at /docs loads. Users do not install swagger-ui-dist, because it sends install telemetry. */
 const DOCS_PAGES = /^(swagger-ui-(bundle|standalone-preset)\.js(\.LICENSE\.txt)?|swagger-ui\.css|favicon.*|LICENSE|NOTICE)$/;
 
 function hashOfSources() {
@@ -91,7 +91,10 @@ async function build(groups) {
   }
 }
 
-/** Installs packages and builds the groups, as far as either is needed. @throws SetupError */
+/**
+ * Installs packages and builds the groups, if necessary.
+ * @throws SetupError
+ */
 export async function ensureBuilt(groups = Object.keys(PROGRAMS)) {
   await setUp();
   const missing = () => {

@@ -4,7 +4,7 @@ import { builtGroups, ensureBuilt } from './build.mjs';
 import { cacheDirectory } from './pinned-node.mjs';
 import { environment, pinnedNode } from './setup.mjs';
 
-/** Commands that operate a running cluster. They use the existing build, so they respond at once and leave its packages alone. */
+/** Commands that operate a running cluster. They reuse the existing build, so they start at once and change no packages. */
 const OPERATING = ['status', 'process', 'token', 'members', 'settings', 'tls', 'backup', 'restore', 'export', 'cluster'];
 
 /** @param {string[]} args the command line  @throws SetupError */

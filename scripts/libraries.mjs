@@ -44,7 +44,7 @@ async function writePrograms() {
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
     external: OUTSIDE,
-    // Fastify does not declare itself free of side effects, so every library would load it. Nest relies on the side effects of
+    // Fastify is not marked as side-effect-free, so every library would load it. Nest relies on the side effects of
     // reflect-metadata.
     treeshake: {
       moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id),

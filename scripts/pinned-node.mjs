@@ -2,7 +2,7 @@
  * Fetches the Node version that runs Triptych into a cache directory, so that the user's project keeps its own Node. npm
  * downloads it from the configured registry, and rejects it unless its hash matches the one below.
  *
- * Node 26 is pinned although it needs libatomic, which slim images lack: on Node 24, a request costs about a fifth more CPU.
+ * Node 26 needs libatomic, which slim images lack. It is pinned anyway: on Node 24, a request costs about a fifth more CPU.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';

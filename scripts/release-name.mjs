@@ -29,7 +29,7 @@ function commitOf(root, sources) {
 
 /** Null if git is missing or fails. */
 function git(root, ...args) {
-  // In a hook, GIT_DIR and others name the repository that the hook runs for.
+  // In a git hook, GIT_DIR and similar variables point to the hook's repository.
   const environment = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('GIT_')));
   const { status, stdout } = spawnSync('git', args, {
     cwd: root,

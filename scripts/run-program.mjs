@@ -31,7 +31,7 @@ export function runProgram(node, args, environment, watchesUs = false) {
       process.exitCode = code;
       return;
     }
-    // The first process of a container cannot kill itself with a signal, so it needs an exit code.
+    // PID 1 in a container cannot kill itself with a signal, so it needs an exit code.
     process.exitCode = 128 + constants.signals[signal];
     process.removeAllListeners(signal);
     process.kill(process.pid, signal);

@@ -19,7 +19,7 @@ export const pinnedNode = path.join(binaries, 'node');
 export const environment = {
   ...process.env,
   PATH: `${binaries}${path.delimiter}${process.env.PATH ?? ''}`,
-  // Sharing compiled code between processes saves about a third of the CPU time of a start.
+  // Sharing compiled code between processes saves about a third of the startup CPU time.
   NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(root, 'node_modules', '.cache', 'compiled'),
 };
 

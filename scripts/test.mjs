@@ -16,7 +16,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 const LONG_PROPERTY_FACTOR = 5;
 
 const SLOWEST_FILES_SHOWN = 10;
-/** Leaves a background stage about a tenth of a busy core: little enough for tests with deadlines, and enough not to time out. */
+/** Gives a background stage about a tenth of a busy core, so that it neither delays tests with deadlines nor times out. */
 const BACKGROUND_NICENESS = 10;
 
 /** A stage that takes longer is stuck, for example in a busy loop, which a test's own timeout cannot interrupt. */
@@ -75,7 +75,7 @@ const check = (name, command, ...args) => ({
   run: async (lane) => ((await run(command, args, lane)) === 0 ? { passed: 1, failed: 0 } : { passed: 0, failed: 1 }),
 });
 
-/** Sums up a vitest report. A file that could not be loaded counts as one failure, and so does a run that failed without a failed test. */
+/** Totals a vitest report. A file that could not be loaded counts as one failure, as does a failed run with no failed test. */
 export function tally(report, exitCode) {
   if (report === null) return { passed: 0, failed: 1 };
   const brokenFiles = report.testResults.filter(
@@ -135,12 +135,12 @@ const format = check('format', 'oxfmt', '--check');
 const typeCheck = check('type check', pinnedNode, 'node_modules/typescript-7/bin/tsc');
 
 const LONG = ['--config', 'vitest.config.long.ts'];
-/** Long tests that only compute, so that a busy machine cannot change their result. */
+/** Long tests that are purely computational, so load cannot change their result. */
 const COMPUTING = ['libs/', 'test/mutants/', 'test/simulation/', 'test/costs/growth'];
 
 /**
- * The lanes of each suite run side by side after the build, and the stages of one lane run in order. Background lanes use the CPU time
- * that tests with real processes leave while they wait.
+ * After the build, a suite's lanes run in parallel, and each lane's stages run in order. Background lanes use the CPU time that
+ * is idle while tests with real processes wait.
  * @type {Record<string, { stages: Stage[], isBackground?: boolean }[]>}
  */
 const SUITES = {

@@ -14,21 +14,21 @@ const root = path.dirname(path.dirname(fileURLToPath(import.meta.url)));
 const isClone = existsSync(path.join(root, 'scripts/clone.mjs'));
 const args = process.argv.slice(2);
 
-/** A production process runs without the command line in between, which would cost memory for as long as it runs. */
+/** Production processes bypass apps/cli, which would use memory for as long as they run. */
 const PROCESSES = { store: 'favorites-service/main', gateway: 'gateway/main' };
 
 /** Returns the Node to run with, and its environment. */
 async function prepare() {
   if (isClone) return (await import('./clone.mjs')).prepareClone(args);
   const cache = cacheDirectory(process.env);
-  // Sharing compiled code between processes saves about a third of the CPU time of a start.
+  // Sharing compiled code between processes saves about a third of the startup CPU time.
   const NODE_COMPILE_CACHE = process.env.NODE_COMPILE_CACHE ?? path.join(cache, 'compiled');
   return { node: await fetchPinnedNode(cache), environment: { ...process.env, TRIPTYCH_CACHE: cache, NODE_COMPILE_CACHE } };
 }
 
 await reportSetupErrors(async () => {
   requireSupportedNode();
-  // The version and the list of commands must not wait for the download of Node.
+  // Printing the version or the help must not wait for Node to download.
   const only = args.length <= 1 ? (args[0] ?? 'help') : null;
   const read = (file) => readFileSync(path.join(root, file), 'utf8');
   if (['--version', '-v'].includes(only)) return console.log(JSON.parse(read('package.json')).version);

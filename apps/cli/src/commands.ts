@@ -22,7 +22,7 @@ import type { Context } from './context.js';
 
 type CommandFactory = (context: Context) => CommandUnknownOpts;
 
-/** By the heading under which the help lists them. */
+/** The commands, grouped by their heading in the help. */
 export const COMMANDS: Readonly<Record<string, readonly CommandFactory[]>> = {
   'Local cluster': [start, status, processCommand, token, upgrade, tls, members, settings],
 

@@ -7,7 +7,7 @@ export interface Context {
   readonly output: Output;
   /** The directory of the running build, which contains `apps/` and `build.json`. */
   readonly build: string;
-  /** A command sets this to 1 if it did less than it was asked, or its verdict is negative. To fail with a message, it throws. */
+  /** A command sets this to 1 if its work is incomplete or its verdict is negative. To fail with a message, it throws. */
   exitCode: number;
   /** Gives the process the lowest CPU priority. Absent if the command does not own its process. */
   readonly lowerPriority?: () => void;

@@ -10,7 +10,7 @@ import { systemClock } from '@app/time';
 import type { Context } from './context.js';
 import { dataOption } from './options.js';
 
-/** Time to withdraw reports, and for a cutover to release the writes that it holds. After that, the gateways recover by themselves. */
+/** Time allowed to withdraw reports and release writes held for a cutover. After that, the gateways recover by themselves. */
 const CLEAN_UP_MS = 3_000;
 
 export const pacedCommand = (name: string) =>

@@ -1,13 +1,14 @@
 /**
- * Closes the connections that the driver (4.10) loses track of. When it has no connection to any node, its control connection starts again
- * from the contact points, with code that was written for the first start. That code leaks in three ways:
+ * Closes the connections that the driver (4.10) leaks. When all nodes are disconnected, its control connection restarts from the
+ * contact points, using code that was written for the first start. That code leaks in three ways:
  *
- * - It replaces the Host of the node that answers. The old Host still reconnects, and not even `shutdown` closes its connection.
- * - The new connection is watched twice. The next outage then starts two reconnections, which can overwrite each other's connection.
+ * - It replaces the Host of the node that responds. The old Host still reconnects, and not even `shutdown` closes its connection.
+ * - The new connection is watched twice. The next outage then starts two reconnections, which can overwrite each other's
+ *   connection.
  * - It drops a connection without closing it if the node fails a query, or if the client is shut down meanwhile.
  *
- * The driver has no option for this, so its private methods are wrapped. Turning the restart off would be simpler, but only the restart
- * looks up the names of the contact points again, which finds nodes that came back at other addresses.
+ * The driver has no option for this, so its private methods are wrapped. Disabling the restart would be simpler, but only the
+ * restart resolves the contact points again, and so finds nodes whose addresses have changed.
  */
 import type { Client, Host } from 'cassandra-driver';
 

@@ -231,7 +231,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  /** Serializes the adds that count a list's items, so that each one sees the adds before it. */
+  /** Serializes adds that need an exact item count, so that each sees the earlier ones. */
   #inTurn<T>(isCounting: boolean, { table, row }: RowKey, context: CallContext, work: () => Observable<T>): Observable<T> {
     return isCounting ? this.#countingAdds.take(`${table}/${row}`, this.#leftMs(context), readTimeout, work) : work();
   }

@@ -23,7 +23,7 @@ export interface WriteInputs {
    */
   readonly overrides: number;
   readonly nowMs: number;
-  /** The date for a new item, which a copy sets to preserve the original date. Default: now. */
+  /** The date for a new item. A migration sets it to keep the original date. Default: now. */
   readonly writtenAtMs?: number | undefined;
   readonly mark: string;
   /** The positions of all items, if `needsPlaces` returned true. */

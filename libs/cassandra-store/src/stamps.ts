@@ -1,6 +1,6 @@
 import type { Clock } from '@app/time';
 
-/** Exceeds the number of concurrent writes, and amounts to only 10 ms. */
+/** Exceeds the number of concurrent writes, yet is only 10 ms. */
 const OFFSET_MAX = 10_000;
 
 /**

@@ -66,7 +66,7 @@ export interface BuildsRecord {
   readonly before: { readonly release: string; readonly features: readonly string[] } | null;
   /** The zone that is being upgraded, or at which an upgrade failed or was interrupted. */
   readonly unfinished: string | null;
-  /** Set until the cluster has been ready once with `release`, which may be broken. */
+  /** Set until the cluster first becomes ready on `release`, which may be broken. */
   readonly untried?: true;
 }
 

@@ -19,7 +19,7 @@ export interface ActionOutcome {
   readonly text: string;
 }
 
-/** Control over the processes of a cluster, which a `ClusterConnection` does not give. */
+/** Controls a cluster's processes, which a `ClusterConnection` cannot do. */
 export interface ProcessControl {
   /** The current state of every process. */
   readonly processes: readonly ProcessRecord[];

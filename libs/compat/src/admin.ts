@@ -1,4 +1,4 @@
-/** `@app/admin`: the names that it exported before it was split. New code imports the libraries below. */
+/** The exports of `@app/admin` from before it was split. New code should import the libraries below. */
 export {
   ADMIN,
   ADMIN_HOST,

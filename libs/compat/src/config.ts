@@ -1,4 +1,4 @@
-/** `@app/config`: the names that it exported before it was split. New code imports the libraries below. */
+/** The exports of `@app/config` from before it was split. New code should import the libraries below. */
 export {
   type ClusterConfiguration,
   gatewayConfiguration,

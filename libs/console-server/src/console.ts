@@ -19,7 +19,7 @@ export interface ConsoleOptions {
   readonly address: { readonly host: string; readonly port: number };
   /** The directory of the console page. */
   readonly directory: string;
-  /** The directory of the TV page, or null not to serve it. */
+  /** The directory of the TV page, or null to disable it. */
   readonly tvDirectory: string | null;
   readonly warn: (line: string) => void;
 }

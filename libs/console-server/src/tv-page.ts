@@ -19,7 +19,7 @@ export const TV_PATH = '/tv';
 export function tvPages(directory: string, processes: readonly ProcessRecord[], hasAuth = false): AdminPage[] {
   const file = path.join(directory, 'index.html');
   if (!existsSync(file))
-    throw new CommandError(`the TV's page is not built (${file} does not exist): run npm run build, or start with --console off`);
+    throw new CommandError(`the TV page is not built (${file} does not exist): run npm run build, or start with --console off`);
   const gateways = processes
     .filter(({ role }) => role === 'gateway')
     .map(({ host, port, zone }) => ({ url: `http://${host}:${port}`, zone }));

@@ -121,7 +121,7 @@ export class ZoneFaults {
   }
 }
 
-/** A cut holds back all traffic in and out of the zone, as TCP would. A slow zone delays everything else that it sends. */
+/** A cut stalls all traffic in and out of the zone, as TCP would. A slow zone delays its remaining outgoing traffic. */
 function rulesFor(process: ProcessRecord, peers: readonly ProcessRecord[], faults: ReadonlyMap<string, ZoneFault>): LinkRule[] {
   const isCutBy = (zone: string, peer: ProcessRecord) => (process.zone === zone) !== (peer.zone === zone);
   // The first rule for a peer wins, so a slow zone gets no rule for peers that are cut off.

@@ -30,8 +30,8 @@ export interface ListEngine extends MigrationSide {
 }
 
 /**
- * Recognizes each engine's data in what devices send back: session and retry data by the first byte, and positions by the first
- * letter.
+ * Identifies which engine produced the data that a device sends back: session and retry data by the first byte, positions by the
+ * first letter.
  */
 export const MADE_BY: Readonly<Record<'triptych' | 'cassandra', Pick<MigrationSide, 'made' | 'madePosition'>>> = {
   triptych: { made: ([first]) => first === 1, madePosition: (position) => /^[H-T]/.test(position) },

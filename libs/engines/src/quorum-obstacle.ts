@@ -1,7 +1,7 @@
 /**
- * Decides from the gateway's own connections whether enough of the store is reachable. Used for readiness, so it errs on the side of
- * serving: the gateway stays ready while any row may have a quorum, and requests for other rows fail individually. A connection being
- * re-established counts as down, because it flickers while its node is down.
+ * Decides from the gateway's own connections whether enough of the store is reachable. Used for readiness, so it errs on the side
+ * of serving: the gateway stays ready while any row may have a quorum, and requests for other rows fail individually. A
+ * reconnecting connection counts as down, because it flaps while its node is down.
  */
 import { type NodeId, TriptychError, type ZoneId } from '@app/contracts';
 

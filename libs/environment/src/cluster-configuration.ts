@@ -72,7 +72,7 @@ export const clusterSchema = z
       read.TRIPTYCH_RESTORE === undefined ? undefined : { backup: read.TRIPTYCH_RESTORE, atMs: read.TRIPTYCH_RESTORE_AT ?? null },
     /** The key file of an encrypted backup. */
     backupKey: read.TRIPTYCH_BACKUP_KEY,
-    /** The failure that the cluster must survive. Default: the largest that the layout allows. */
+    /** The failure that the cluster must survive. Default: the worst that the layout can survive. */
     survive: read.TRIPTYCH_SURVIVE,
     faults: read.TRIPTYCH_FAULTS === 'on',
     console: read.TRIPTYCH_CONSOLE === 'on',
@@ -119,7 +119,7 @@ export const START_FLAGS: Readonly<Record<string, StartFlag>> = {
   survive: {
     variable: 'TRIPTYCH_SURVIVE',
     value: 'zone|node|nothing',
-    help: 'the failure that the cluster must survive (default: the largest that the layout allows)',
+    help: 'the failure that the cluster must survive (default: the worst that the layout can survive)',
   },
   faults: { variable: 'TRIPTYCH_FAULTS', help: 'allow fault injection by a drill or from the console' },
   console: { variable: 'TRIPTYCH_CONSOLE', value: 'on|off', help: 'serve the console and the TV page (default: on)' },

@@ -7,7 +7,7 @@ import type { CassandraOptions } from './cassandra/local-cassandra.js';
 import type { ClusterLayout } from './plan/cluster-plan.js';
 import type { Entries } from './supervisor/entries.js';
 
-/** Loads initial data. The start waits for it, and fails if it rejects. `signal` is aborted if the start is interrupted. */
+/** Loads initial data. Startup waits for it, and fails if it rejects. `signal` is aborted if startup is interrupted. */
 export type DataLoader = (
   cluster: ClusterAuth & { readonly connection: ClusterConnection },
   signal: AbortSignal,
@@ -19,7 +19,7 @@ export interface ClusterOptions extends ClusterLayout {
   readonly dataDirectory: string;
   /** Deletes the existing cluster first. */
   readonly fresh?: boolean;
-  /** The failure that a new cluster must survive. Default: the largest that the layout allows. */
+  /** The failure that a new cluster must survive. Default: the worst that the layout can survive. */
   readonly survive?: Survival | undefined;
   /** Default: as in the last run, or off. */
   readonly tls?: TlsMode | undefined;
@@ -44,7 +44,7 @@ export interface ClusterOptions extends ClusterLayout {
   readonly load?: DataLoader;
   /** Default: discard all output. */
   readonly output?: Output;
-  /** How long a process may take to listen, and the gateways may go without progress towards readiness. Default: 120,000. */
+  /** The timeout for a process to listen, and for gateways that make no progress towards readiness. Default: 120,000. */
   readonly startTimeoutMs?: number;
   /** How long a process may take to stop before it is killed. Default: 15,000. */
   readonly stopTimeoutMs?: number;

@@ -82,7 +82,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   const gateway = layout.plan.processes.find(({ role }) => role === 'gateway')!;
   const connection: ClusterConnection = {
     ...connectCluster(dataDirectory, auth.environment),
-    // Without the variables of a migration, so that the catalog is loaded into the store nodes.
+    // Omits the migration variables, so that the catalog is loaded into the store nodes.
     variables: () => variablesOf(gateway, layout.plan),
     status: async () => status(),
   };

@@ -38,7 +38,7 @@ export const pacedPorts = ({
   concurrency: pace.workers,
 });
 
-/** Hides the rows that describe one store, which must be neither copied nor compared. */
+/** Hides the rows that are specific to one store, which must not be copied or compared. */
 export const withoutLocalRows = (store: ListSource): ListSource => ({
   list: (request, call) => store.list(request, call),
   scan: (request, call) =>

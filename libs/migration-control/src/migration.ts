@@ -128,7 +128,7 @@ export class Migration {
       });
     }
     this.ports.signal.throwIfAborted();
-    // Record "off" before the change and "on" after it. If this command is killed, the record then never overstates the standby.
+    // Record "off" before the change and "on" after it, so that a killed command never leaves dual writes falsely recorded as on.
     if (!writesBoth) this.connection.record({ writesBoth });
     await this.#run(this.#changes.apply({ writesBoth }));
     this.connection.record({ writesBoth });

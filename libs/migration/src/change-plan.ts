@@ -27,7 +27,7 @@ export class GatewaysBehind extends Error {
 }
 
 const POLL_INTERVAL_MS = 30;
-/** The timeout of a step while writes are held. It must be well below the 2 seconds for which devices wait. */
+/** The step timeout while writes are held. It must be well below the 2 seconds that devices wait. */
 const HELD_STEP_MS = 500;
 
 export class PlanChanges {

@@ -84,7 +84,7 @@ function makeEqual(
 ): Observable<null> {
   return forkJoin([readItem(source, key, context), readItem(target, key, context)]).pipe(
     concatMap(([wanted, found]) => {
-      // Eventually ignore the date, because a store replaces dates that are far in its future.
+      // Eventually ignore the date, because a store replaces dates that are far ahead of its clock.
       if (isSame(wanted, found, rewrites > 1)) return of(null);
       return replace(target, key, wanted, rewrites === 0, context).pipe(
         concatMap(() => makeEqual(source, target, key, context, rewrites + 1)),

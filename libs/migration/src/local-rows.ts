@@ -1,4 +1,4 @@
-/** Rows that describe a single store, and are never copied to the other. */
+/** Rows that are specific to one store, and are never copied to the other. */
 import type { RowKey } from '@app/contracts';
 import { REPORTS } from './gateway-reports.js';
 

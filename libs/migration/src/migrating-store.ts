@@ -28,7 +28,7 @@ export interface MigratingStorePorts extends Pick<MigrationPorts, 'sides'> {
   readonly isReporting?: boolean;
 }
 
-/** A command releases held writes within a second. If it has died, a gateway releases them after this time. */
+/** A command releases held writes within a second. If the command dies, a gateway does so after this time. */
 const HELD_MAX_MS = 3_000;
 
 export class MigratingStore {

@@ -42,8 +42,8 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
     compareLists(ports, key).pipe(
       concatMap((difference) => {
         const found = first ?? difference;
-        // A store always replaces dates that are far in its future, so rewriting them does not help. Each such item accounts for
-        // two steps.
+        // A store always replaces dates far ahead of its clock, so rewriting them does not help. Each such item accounts for two
+        // steps.
         const isEqual = difference.steps.length === (number > DATES_PASSES ? 2 * difference.redated.length : 0);
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
         return applySteps(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));

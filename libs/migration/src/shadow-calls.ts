@@ -55,7 +55,7 @@ export class ShadowCalls {
     return this.#writesByPlan.areSettled;
   }
 
-  /** @param left the item in the serving store after the write */
+  /** @param left the item's state in the serving store after the write */
   write({ table, row, item, operation }: WriteRequest, left: Item | null): void {
     const request = { table, row, item, operation, level: 'QUORUM', ...(left && { writtenAtMs: left.writtenAtMs }) } as const;
     this.#repeatWrite(request, (store) => writeUntilCertain(store, request, () => this.#context()));

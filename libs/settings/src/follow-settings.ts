@@ -40,7 +40,7 @@ export function followSettings(settings: LiveSettings, { store, clock }: FollowS
   );
 }
 
-/** Reads from a quorum, and completes once all previously acknowledged changes are known. Fails like a store read. */
+/** Reads from a quorum, and completes once all previously acknowledged changes are known. Fails with any read error. */
 export function readSettings(
   settings: Pick<LiveSettings, 'take'>,
   { store, clock }: { readonly store: Pick<ListStore, 'list'>; readonly clock: Clock },

@@ -24,7 +24,7 @@ export function keyFileOf(flag: string | undefined, { environment }: Context): s
   return environment['TRIPTYCH_BACKUP_KEY'] ? localPath(environment['TRIPTYCH_BACKUP_KEY'], 'TRIPTYCH_BACKUP_KEY') : null;
 }
 
-/** Leaves the key variable to `keyFileOf`, which ignores it if the flag is given. */
+/** Omits TRIPTYCH_BACKUP_KEY, which only `keyFileOf` reads, and only without --key-file. */
 export const clusterOf = (data: string | undefined, { environment }: Context): ClusterConnection =>
   connectCluster(data, { ...environment, TRIPTYCH_BACKUP_KEY: undefined });
 

@@ -26,7 +26,7 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
     )
     .enablePositionalOptions()
     .argument('[drills...]', `one drill (default: zone-kill), or several with --all: ${DRILL_NAMES.join(', ')}`)
-    .option('--all', 'run every drill, or the named ones, as with --brief, and print a summary')
+    .option('--all', 'run every drill, or the named ones, and print a summary; implies --brief')
     .option('--script <file>', 'inject the faults of this JSON timeline instead of a named drill')
     .option('--slo <file>', 'use the goals in this JSON file instead of the default goals')
     .option('--peak', "only measure the cluster's peak throughput")

@@ -14,7 +14,7 @@ export const exportCommand = (context: Context) =>
     .addOption(fromOption())
     .addOption(atOption())
     .addOption(keyFileOption())
-    // Earlier releases accepted it, although an export does not use a cluster.
+    // Earlier releases accepted --data, although an export uses no cluster.
     .addOption(dataOption().hideHelp())
     .action((table, { from, at = null, keyFile }) => {
       context.failOnOutputError?.('the export is incomplete');

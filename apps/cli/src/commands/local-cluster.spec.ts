@@ -46,7 +46,7 @@ describe('the command line', () => {
   it('rejects an unknown target and lists the known ones', async () => {
     await cluster({}, { zones: 1 });
     expect((await command('process', 'kill', 'zone-x')).code).toMatch(
-      /^there is no "zone-x": choose one of zone-a, round-robin, /,
+      /^there is no zone, role or process "zone-x": choose one of zone-a, round-robin, /,
     );
   });
 
@@ -118,7 +118,7 @@ describe('the command line', () => {
     expect([one.hasAuth, one.hasIdentityProvider]).toEqual([false, true]);
     expect(said).toContainEqual(
       expect.stringMatching(
-        /^warning: gateways accept only tokens from the identity provider in TRIPTYCH_AUTH_KEYS: there is no TV, .* use npx triptych start --auth$/,
+        /^warning: gateways accept only tokens from the identity provider in TRIPTYCH_AUTH_KEYS: the TV page is disabled, .* use npx triptych start --auth$/,
       ),
     );
     expect((await command('token', 'ann')).code).toBe(

@@ -40,7 +40,7 @@ export interface Responses<T> {
 }
 
 const RING_TIMEOUT_MS = 3_000;
-/** A local cluster has at most this many zones, and nodes per zone. The recorded layout is the default for a local restore. */
+/** The maximum zones, and nodes per zone, of a local cluster. The recorded layout is the default for a local restore. */
 const LAYOUT_MAX = 9;
 
 /**

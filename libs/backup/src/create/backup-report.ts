@@ -21,7 +21,7 @@ export interface BackupState {
 /** Keyed by location. */
 export type BackupReport = Readonly<Record<string, BackupState>>;
 
-/** A continuous backup is behind after this many intervals, which leaves a run time to copy. */
+/** A continuous backup is behind after this many intervals; the margin allows for copying. */
 const GRACE = 1.5;
 
 /** Returns an empty report if no backup has run yet. */

@@ -25,7 +25,7 @@ export interface ContinuousRequest extends BackupRequest {
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 30_000;
 
-/** Returns when to start the next run. It must end within `everyMs` of the last run's start, even if it takes twice as long. */
+/** Schedules the next run to end within `everyMs` of the last run's start, even if it takes twice as long as that run. */
 export const nextStartMs = (startedMs: number, endedMs: number, everyMs: number): number =>
   Math.max(endedMs, startedMs + everyMs - 2 * (endedMs - startedMs));
 

@@ -10,7 +10,7 @@ import type { ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
 import type { MarkedNode } from './mark-nodes.js';
 
-/** A longer chain is replaced, because a restore would have to open too many files. */
+/** A chain with more files is replaced, because a restore would have to open too many. */
 const FILES_MAX = 2_000;
 
 export interface NodeToCopy extends MarkedNode {

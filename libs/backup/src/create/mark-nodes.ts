@@ -74,7 +74,7 @@ async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: numbe
     else standings.set(node, standing);
   }
   const ready = [...nodes.byNode].filter(([node]) => standings.has(node));
-  // A node of an earlier release reports its standing only in response to the mark.
+  // A node of an earlier release reports its status only in response to the mark.
   if (known().size < standings.size) return { byNode: new Map(ready), absences };
   const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
   return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences };

@@ -199,8 +199,8 @@ export class Backup {
     if (expiry === null) return 0;
     const { pruned, kept } = expiry;
     await this.#removeFolders([...unusedFolders(pointsOf(pruned), pointsOf(kept)), ...(await this.#orphans(expiry))]);
-    // Restore points name the folders, so they are removed last. Until the oldest retained restore point lists all files, the
-    // damaged restore points before it must stay, or their files could not be found.
+    // Restore points are removed last, because they name the folders. Damaged ones must remain until the oldest retained restore
+    // point lists all files, or their files could not be found.
     if (kept[0]!.point.isOldest === true) await this.files.removeBefore(kept[0]!.number);
     this.#expiry = null;
     return pruned.length;
@@ -229,7 +229,7 @@ export class Backup {
 
   /** Folders that no restore point names, left by nodes that were lost while being copied. The folders may not exist. */
   async #orphans({ pruned, kept, isWholeBackup }: Expiry): Promise<string[]> {
-    // A folder is named after its node and the run that began it, so only that run can have made it a chain.
+    // A folder is named after its node and the run that began it, so only that run can have recorded it.
     const begunBy = ({ number, point }: NumberedPoint): string[] => {
       const used = foldersOf([point]);
       return point.members.map(({ node }) => `${node}-${digitsOf(number)}`).filter((folder) => !used.has(folder));

@@ -18,7 +18,7 @@ export interface Expiry {
   readonly pruned: readonly NumberedPoint[];
   /** The oldest retained restore points, at least one. They name every folder of `pruned` that is still in use. */
   readonly kept: readonly NumberedPoint[];
-  /** Whether the first of `kept` has taken over files of `pruned`, and must be written. */
+  /** Whether the first of `kept` has inherited files from `pruned`, and must be rewritten. */
   readonly isRewritten: boolean;
   /** Whether `pruned` and `kept` together include every restore point, and none is damaged. */
   readonly isWholeBackup: boolean;
@@ -73,7 +73,7 @@ function expiryOf(all: readonly NumberedPoint[], sinceMs: number): Omit<Expiry, 
 }
 
 /**
- * Returns the nodes that appear in none of the retained restore points read so far, but whose last chain has files that no pruned
+ * Returns the nodes that are absent from the retained restore points read so far, but whose last chain has files that no pruned
  * restore point lists.
  */
 async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omit<Expiry, 'isWholeBackup'>): Promise<string[]> {

@@ -25,7 +25,7 @@ const chainPart = z.object({
   chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
-  /** The chain can reproduce the node as of any time after this batch. */
+  /** The chain can restore the node's state at any time after this batch. */
   sinceLsn: z.int(),
   /** Whether the node had every write that it had acknowledged. If not, other nodes must have the mark too. */
   isComplete: z.boolean(),
@@ -43,7 +43,7 @@ const restorePointSchema = z.object({
   format: z.literal(FORMAT),
   clusterId: name,
   release: z.string().nullable(),
-  /** `sentAtMs` is by the clock of the host that made the backup. */
+  /** `sentAtMs` uses the clock of the host that made the backup. */
   mark: z.object({ id: z.string(), sentAtMs: z.int() }),
   zones: z.int().min(1),
   nodesPerZone: z.int().min(1),
@@ -72,7 +72,7 @@ const encryptedSchema = z.object({
   moment: z.string(),
 });
 
-/** The file of a restore point is unreadable, rather than in need of another key or release. */
+/** A restore point file is corrupt, as opposed to needing another key or release. */
 export class RestorePointDamaged extends CommandError {}
 
 export type ChainPart = Readonly<z.infer<typeof chainPart>>;
@@ -80,11 +80,11 @@ export type RestorePoint = Readonly<z.infer<typeof restorePointSchema>>;
 
 export const timeOf = (ms: number): string => new Date(ms).toISOString();
 
-/** Whether the chain of `part` can also reproduce the node as it was at the mark of an earlier part. */
+/** Whether the chain of `part` can also restore the node's state at the mark of an earlier part. */
 export const goesBackTo = ({ directory, sinceLsn }: ChainPart, earlier: ChainPart | undefined): boolean =>
   earlier?.directory === directory && sinceLsn < earlier.markLsn;
 
-/** Returns a check that gives null if some nodes together have every acknowledged write, and the missing replicas otherwise. */
+/** Returns a function that lists the missing replicas, or returns null if the given nodes have every acknowledged write. */
 export function missingReplicas(ring: { readonly members: readonly RingMember[]; readonly replicationFactor: number }) {
   const { sets } = replicaSets(ringOf(ring.members, ring.replicationFactor));
   return (nodes: readonly { readonly node: string }[]) => missingFor(sets, new Set(nodes.map(({ node }) => node)));

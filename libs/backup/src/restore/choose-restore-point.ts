@@ -14,7 +14,7 @@ import { readerOf } from '../storage/storage-at.js';
 
 export interface Choice {
   readonly point: RestorePoint;
-  /** By the clock of the host that made the backup. */
+  /** On the clock of the host that made the backup. */
   readonly atMs: number;
   readonly chains: readonly ArchivedChain[];
   /** Whether the remaining chains have every acknowledged write if these folders are skipped. */
@@ -41,7 +41,7 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
 export interface BackupSource {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly backup: string;
-  /** In ms since 1970, by the clock of the host that made the backup; null for the latest restore point. */
+  /** In ms since 1970, on the clock of the host that made the backup; null for the latest restore point. */
   readonly atMs: number | null;
   /** Null or absent if the backup is not encrypted. */
   readonly keyFile?: string | null;
@@ -98,7 +98,7 @@ function placed<Chain extends ChainFiles>(files: BackupReader, chain: Chain, scr
   return { ...chain, folder, fetch };
 }
 
-/** A time this soon after a restore point selects that restore point. */
+/** A time within this interval after a restore point selects that point. */
 const SAME_MS = 1_000;
 
 /**
@@ -189,8 +189,8 @@ function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | 
 }
 
 /**
- * Returns the pairs of consecutive restore points that can enclose a time; the last restore point is paired with undefined. There
- * are several pairs if the clock went backwards. How far it had advanced by then is unknown, but at most to the next restore
+ * Returns the pairs of consecutive restore points that may enclose a time; the last one is paired with undefined. If the clock
+ * went backwards, there are several pairs. The time it reached before the jump is unknown, but is bounded by the next restore
  * point that is later than the first of the pair.
  */
 function pairsAround(points: readonly RestorePoint[], atMs: number): Pair[] {

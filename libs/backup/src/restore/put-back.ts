@@ -1,5 +1,5 @@
 /**
- * Puts items from a backup back into a running cluster, even if they were removed since. This serves `triptych restore` with
+ * Restores items from a backup into a running cluster, even if they were removed since. Used by `triptych restore` with
  * --undo-removals, --user, or --table --with-removed.
  *
  * It makes ordinary writes, and never removes or overwrites anything. Each missing item is added with its original date, at its

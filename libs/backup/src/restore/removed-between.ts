@@ -93,7 +93,7 @@ async function searchLogs(
   return firstGap(points, from, to, unreadable);
 }
 
-/** Describes the first period between two restore points for which the backup has the whole log of too few nodes. */
+/** Describes the first period between two restore points in which too few nodes have a complete log in the backup. */
 function firstGap(points: readonly RestorePoint[], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
   const lastParts = new Map<string, ChainPart>();
   for (const [index, point] of points.slice(0, to + 1).entries()) {

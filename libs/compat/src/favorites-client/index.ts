@@ -1,6 +1,6 @@
 /**
- * The former name of @app/store-client and of the port that it implements, kept so that code written against it keeps working. New
- * code imports @app/store-client and @app/list-store.
+ * The former name of @app/store-client and the port that it implements, kept for backward compatibility. New code should import
+ * @app/store-client and @app/list-store.
  */
 export * from '@app/list-store';
 export * from '@app/store-client';

@@ -1,5 +1,5 @@
 import type { ListStore as AnyListStore } from '@app/list-store';
 import type { ReplicatedListStore } from '@app/store-client';
 
-/** The port as it was when there was one engine: its replies always say which replicas answered. */
+/** The original single-engine port, whose responses always list the replicas that responded. */
 export type ListStore = Pick<ReplicatedListStore, keyof AnyListStore>;

@@ -1,7 +1,7 @@
 import { type SealSecret, SessionToken as TokenOfAnyStore } from '@app/list-store';
 import { causalSessionMemory } from '@app/store-client';
 
-/** A session token as it was when there was one engine. */
+/** The original single-engine session token. */
 export type SessionToken = TokenOfAnyStore;
 export const SessionToken = {
   EMPTY: TokenOfAnyStore.begin(causalSessionMemory),

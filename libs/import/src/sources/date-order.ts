@@ -62,7 +62,7 @@ export function readDate(text: string, { dates, possibleOrders = DAY_ORDERS }: O
 
 const partOf = (order: DayOrder): string => `the ${order.replace('-first', '')}`;
 
-/** Returns whether a value in an unknown column is probably a date. Numbers with fewer than 8 digits are not treated as dates. */
+/** Returns whether a value in an unknown column is probably a date. Numbers with fewer than 8 digits do not count. */
 export function looksLikeDate(value: string): boolean {
   const text = value.trim();
   if (!/\d\d/.test(text) || /^\d{1,7}(?:[.,]\d+)?$/.test(text)) return false;

@@ -33,8 +33,8 @@ export interface RecordOptions extends OrderOptions {
   /** Whether to accept ids that look like placeholders or reformatted numbers. */
   readonly exactIds?: boolean | undefined;
   /**
-   * The current time, in ms since 1970. A live source passes a function, so that films added during a long import are not in the
-   * future.
+   * The current time, in ms since 1970. A live source passes a function, so that films added during a long import are not
+   * rejected as future-dated.
    */
   readonly nowMs: number | (() => number);
 }
@@ -85,7 +85,8 @@ export function recordOf(texts: FieldTexts, line: number, options: RecordOptions
 
 function idOf(what: 'user' | 'film', id: string | undefined, { exactIds }: RecordOptions): string {
   if (id === undefined || id === '') throw new SourceError(`no ${what}`);
-  if (!exactIds && NOTHING.test(id)) throw new SourceError(`no ${what}, but ${quoted(id)} (if this is an id, use --exact-ids)`);
+  if (!exactIds && NOTHING.test(id))
+    throw new SourceError(`no ${what}: ${quoted(id)} looks like a placeholder (if it is an id, use --exact-ids)`);
   if (!ID_PATTERN.test(id)) {
     const isRounded = /^\d[.,]\d+e\+\d+$/i.test(id);
     const cause = isRounded

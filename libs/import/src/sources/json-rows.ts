@@ -26,7 +26,7 @@ export function jsonTable(file: TextFile, options: TableOptions): FieldRows {
   };
 }
 
-/** Describes a key from `--column` that no object has had so far, or returns null if there is none. */
+/** Describes a `--column` key that has not appeared in any object yet, or returns null if there is none. */
 export function missingKey(named: NamedColumns, readers: readonly ObjectShapes[]): string | null {
   const missing = Object.entries(named).find(([, name]) => !readers.some(({ matched }) => matched.has(name)));
   return missing === undefined ? null : `the key ${quoted(missing[1])} of --column ${missing[0]}`;

@@ -1,6 +1,6 @@
 /**
  * Reads a source that devices are still using and whose lists have no versions: Redis, or an existing Cassandra table. Each round
- * enumerates all users and reads their lists to detect changes. A list disappears with its last film, so a user who was seen
+ * enumerates all users and reads their lists to detect changes. Removing the last film deletes a list, so a user who was seen
  * earlier is reported with an empty list, which removes that film from the target too.
  *
  * A server that has lost its data looks as if every user had removed every film. A round therefore fails if more than half of the

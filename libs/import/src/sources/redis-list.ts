@@ -40,7 +40,7 @@ export class RedisLists {
     this.#values = new ObjectShapes({ ...options.columns, user: USER, film: FILM });
   }
 
-  /** Describes a key from `--column` that no entry has had so far, or is null if there is none. */
+  /** Describes a `--column` key that has not appeared in any entry yet; null if there is none. */
   get missingKey(): string | null {
     return missingKey(this.options.columns ?? {}, [this.#members, this.#values]);
   }

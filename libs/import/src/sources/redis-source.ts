@@ -1,6 +1,6 @@
 /**
- * Reads lists from Redis. It never writes, and avoids commands that block the server, such as KEYS. Redis deletes a key with its
- * last film.
+ * Reads lists from Redis. It never writes, and avoids blocking commands such as KEYS. Redis deletes a key when its last film is
+ * removed.
  */
 import { type Item, ID_PATTERN, TriptychError } from '@app/contracts';
 import type { Redis } from 'ioredis';

@@ -17,7 +17,10 @@ export interface ClusterAuth {
 
 const KEYS_VARIABLE = 'TRIPTYCH_AUTH_KEYS';
 
-/** @param isWanted whether to issue tokens. By default, a cluster that has ever issued them continues to do so, so that forgetting `--auth` does not open it. */
+/**
+ * @param isWanted whether to issue tokens. Defaults to true if the cluster has ever issued them, so that omitting `--auth` does
+ *   not disable access control.
+ */
 export async function openAuth(
   { path, clusterId }: { readonly path: string; readonly clusterId: string },
   environment: Environment,
@@ -34,7 +37,9 @@ export async function openAuth(
   const provider = `the identity provider in ${KEYS_VARIABLE}`;
   const remedy = `To have the cluster issue tokens, use ${commandTo('start', '--auth')}`;
   if (hasKeys)
-    warn(`warning: gateways accept only tokens from ${provider}: there is no TV, and the console cannot change lists. ${remedy}`);
+    warn(
+      `warning: gateways accept only tokens from ${provider}: the TV page is disabled, and the console cannot change lists. ${remedy}`,
+    );
   const reason = hasKeys
     ? `this cluster accepts tokens from ${provider}, and issues none`
     : `this cluster does not require tokens. ${remedy}`;

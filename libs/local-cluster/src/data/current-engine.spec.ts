@@ -40,7 +40,7 @@ describe('after a migration', () => {
   it('to Cassandra, refuses the store nodes with the command that works, also after starts that work', async () => {
     await migrated('triptych', { writesBoth: false });
     const line =
-      `${stubs.directory} contains a cluster whose current lists are in cassandra. Since a migration, triptych does not get all writes and would serve outdated lists: ` +
+      `${stubs.directory} contains a cluster whose current lists are in cassandra. Because of a migration, triptych no longer receives all writes and would serve outdated lists: ` +
       `start it with npx triptych start --engine cassandra --contact-points 127.0.0.1:9042 --data ${stubs.directory}`;
     expect(await refusal(TRIPTYCH)).toBe(line);
     expect(await run(both('triptych'))).toEqual([]);

@@ -34,17 +34,17 @@ function startCommand(directory: string, engine: Engine, contactPoints: readonly
   );
 }
 
-/** Returns why this start would serve outdated lists, with the correct command. Returns null if no problem is known. */
+/** Returns why this start would serve outdated lists and which command to use instead, or null if no problem is known. */
 export function engineProblem(directory: string, engines: EnginesRecord | null, requested: RequestedEngines): string | null {
   if (engines === null || requested.migration !== undefined) return null;
   const { serving, writesBoth, contactPoints } = engines;
   const engine = engineOf(requested);
   const advice = `start it with ${startCommand(directory, serving, contactPoints)}`;
   if (engine !== serving && !writesBoth) {
-    return `${directory} contains a cluster whose current lists are in ${serving}. Since a migration, ${engine} does not get all writes and would serve outdated lists: ${advice}`;
+    return `${directory} contains a cluster whose current lists are in ${serving}. Because of a migration, ${engine} no longer receives all writes and would serve outdated lists: ${advice}`;
   }
   if (requested.cassandra?.contactPoints === null) {
-    return `${directory} contains a cluster that was migrated with the Cassandra at ${textOfAddresses(contactPoints)}. A local Cassandra does not have its current lists: ${advice}`;
+    return `${directory} contains a cluster that was migrated to or from the Cassandra cluster at ${textOfAddresses(contactPoints)}. A local Cassandra does not have its current lists: ${advice}`;
   }
   return null;
 }

@@ -17,7 +17,7 @@ export interface ClusterIdentity {
   readonly adminTokenFile: string;
 }
 
-/** The variables of `triptych start` that processes must not inherit, because some have a different meaning there. */
+/** The variables of `triptych start`. Processes must not inherit them, because they interpret some differently. */
 const START_VARIABLES = Object.values(START_FLAGS).flatMap(({ variable }) => (variable === 'TRIPTYCH_FAULTS' ? [] : variable));
 
 export function environmentOf(

@@ -1,4 +1,4 @@
-/** The steps of a start that precede the first process: opening the data directory, and planning the processes and their ports. */
+/** The startup steps before any process runs: opening the data directory, and planning the processes and their ports. */
 import { CommandError } from '@app/terminal';
 import { withCassandra } from '../cassandra/local-cassandra.js';
 import type { ClusterOptions } from '../cluster-options.js';

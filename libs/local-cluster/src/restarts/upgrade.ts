@@ -17,7 +17,7 @@ export interface UpgradeHost {
 export function buildsAtStart(release: string, previous: ClusterRecord | null): BuildsRecord {
   const last = previous?.builds;
   const hasServed = last !== undefined && !last.untried && last.unfinished === null && allRun(previous!.processes, last.release);
-  // The features of the last run are unknown, so any active feature must be assumed to be too new for its release.
+  // The last run's features are unknown, so assume that its release supports no active feature.
   const before = hasServed && last.release !== release ? { release: last.release, features: [] } : (last?.before ?? null);
   const untried = !hasServed || last.release !== release;
   return { release, before: before?.release === release ? null : before, unfinished: null, ...(untried && { untried }) };

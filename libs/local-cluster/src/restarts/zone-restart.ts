@@ -14,7 +14,7 @@ export interface RestartContext {
   /** How long a zone may take to serve fully again. */
   readonly returnTimeoutMs: number;
   readonly output: Output;
-  /** Interrupts the operation. A zone that is down at that moment is still started. */
+  /** Interrupts the operation. A zone that is already down is still restarted. */
   readonly signal: AbortSignal;
 }
 

@@ -22,7 +22,7 @@ export class Lifecycle {
     this.#cleanups.unshift(cleanup);
   }
 
-  /** Runs a step of the start, and stops the cluster if the step fails. */
+  /** Runs a startup step, and stops the cluster if the step fails. */
   async orStop<T>(step: () => Promise<T>): Promise<T> {
     try {
       return await step();
@@ -45,7 +45,7 @@ export class Lifecycle {
       throw new CommandError(`the cluster is ${this.#phase === 'starting' ? 'still starting' : 'stopping'}`);
   }
 
-  /** Fails the start if the process has exited. Once the cluster is ready, exits and restarts are only reported. */
+  /** Aborts startup if the process has exited. Once the cluster is ready, exits and restarts are only reported. */
   processChanged({ plan: { name }, state, exitReason, launch: { logFile } }: SupervisedProcess): void {
     if (state === 'running' && this.#exited.delete(name)) this.print(`${name} is running again`);
     if (state !== 'exited' || this.#phase === 'stopping') return;

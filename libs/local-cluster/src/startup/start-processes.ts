@@ -9,7 +9,7 @@ import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 export interface ClusterStart {
   readonly children: readonly SupervisedProcess[];
   readonly connection: AdminConnection;
-  /** How long a process may take to listen, and the gateways may go without progress. */
+  /** The timeout for a process to listen, and for gateways that make no progress. */
   readonly timeoutMs: number;
   /** Runs when the store nodes listen. */
   readonly beforeGateways: () => Promise<void>;
@@ -39,7 +39,7 @@ export async function startProcesses(start: ClusterStart): Promise<void> {
   await waitForGateways(start, progress).finally(progress.end);
 }
 
-/** After a restore, the store nodes may compare their rows for a long time. The timeout therefore restarts whenever they progress. */
+/** After a restore, the store nodes may take a long time to compare their rows, so any progress resets the timeout. */
 async function waitForGateways({ children, connection, timeoutMs, signal }: ClusterStart, progress: Progress): Promise<void> {
   let waiting = children.map(({ record }) => record).filter(({ role }) => role === 'gateway');
   let deadlineMs = performance.now() + timeoutMs;

@@ -79,7 +79,7 @@ export class SupervisedProcess {
     // Normal priority is deliberate: peers and clients connect early, and would wait for a process that gets no CPU time.
     const child = spawn(process.execPath, [this.launch.entry], {
       env: this.launch.environment,
-      // A separate session keeps Ctrl-C from the process, so that the supervisor controls the order of shutdown.
+      // A separate session shields the process from Ctrl-C, so that the supervisor controls the shutdown order.
       detached: true,
       stdio: ['ignore', log, log, 'ipc'],
     });

@@ -19,7 +19,7 @@ it.each([
 
 it.each(['zone-c', 'a', '', 'null', '__proto__'])('%j is unknown, and the refusal lists the possible targets', (target) => {
   expect(() => names(target)).toThrow(
-    `there is no ${JSON.stringify(target)}: choose one of zone-a, zone-b, round-robin, gateway, store, ` +
+    `there is no zone, role or process ${JSON.stringify(target)}: choose one of zone-a, zone-b, round-robin, gateway, store, ` +
       'gateway-a, gateway-b, a1, a2, b1, b2',
   );
 });

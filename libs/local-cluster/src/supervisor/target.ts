@@ -9,5 +9,5 @@ export function processesOf<T extends Pick<PlannedProcess, 'name' | 'role' | 'zo
   const found = all.filter(({ name, role, zone }) => target === name || target === role || target === zone);
   if (found.length > 0) return found;
   const targets = new Set((['zone', 'role', 'name'] as const).flatMap((key) => all.flatMap((process) => process[key] ?? [])));
-  throw new CommandError(`there is no ${JSON.stringify(target)}: choose one of ${[...targets].join(', ')}`);
+  throw new CommandError(`there is no zone, role or process ${JSON.stringify(target)}: choose one of ${[...targets].join(', ')}`);
 }

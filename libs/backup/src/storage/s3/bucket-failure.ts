@@ -13,7 +13,7 @@ export interface FailureDetails {
   readonly status?: number | undefined;
   /** An S3 error code such as AccessDenied, or a Node error code such as ECONNRESET. */
   readonly code?: string | undefined;
-  /** The region of the bucket, if the server rejected the request for naming another one. */
+  /** The bucket's region, if the server rejected the request for using the wrong region. */
   readonly region?: string | undefined;
   /** Whether the SDK has adopted the server's time because of this failure. */
   readonly isClockCorrected?: boolean | undefined;

@@ -86,7 +86,7 @@ export class SdkBucket {
         return true;
       } catch (error) {
         const { details, isNotImplemented, message } = error as BucketFailure;
-        // With the same content, an earlier attempt succeeded and only its response was lost.
+        // Identical content means that an earlier attempt succeeded, but its response was lost.
         if (details.status === 412) return (await this.get(key))?.equals(bytes) === true;
         if (!isNotImplemented && !(details.status === 400 && /If-None-Match/i.test(message))) throw error;
         this.#hasConditionalWrites = false;
