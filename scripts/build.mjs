@@ -1,5 +1,5 @@
 /**
- * Builds groups of programs (programs.mjs) into dist/ unless they are up to date; `npm run build` builds all groups. Sources are
+ * Builds groups of programs (programs.mjs) into dist/ unless they are up to date; `npm run build [GROUP...]` defaults to all. Sources are
  * compared by content, because a checkout changes their dates. A failed build leaves dist/ unchanged.
  */
 import { spawn } from 'node:child_process';
@@ -117,5 +117,6 @@ export async function ensureBuilt(groups = Object.keys(PROGRAMS)) {
 }
 
 if (process.argv[1] === fileURLToPath(import.meta.url)) {
-  await reportSetupErrors(() => (process.argv[2] === '--now' ? build(process.argv.slice(3)) : ensureBuilt()));
+  const args = process.argv.slice(2);
+  await reportSetupErrors(() => (args[0] === '--now' ? build(args.slice(1)) : ensureBuilt(args.length > 0 ? args : undefined)));
 }

@@ -1,6 +1,6 @@
 /**
  * Runs a test suite: `npm test`, `npm run test:long` or `npm run sim:mutants`. Every stage runs, even if another one fails. The summary lists
- * the slowest files, the time of each stage, each failure, and `N passed, N failed`. Lint, format, type check and build count as one test each.
+ * the slowest files, the time of each stage, each failure, and `N passed, N failed`. The build, lint and format stages count as one test each.
  */
 import { spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -8,6 +8,7 @@ import { setPriority, tmpdir } from 'node:os';
 import path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { stripVTControlCharacters } from 'node:util';
+import { PROGRAMS } from './programs.mjs';
 import { SetupError } from './setup-error.mjs';
 import { environment, pinnedNode, root, setUp } from './setup.mjs';
 
@@ -129,10 +130,12 @@ const PROPERTY_FOLDERS = [
   'libs/circuit/src',
   'libs/wire/src/frame',
 ];
-const build = check('build', pinnedNode, 'scripts/build.mjs');
-const lint = check('lint', 'oxlint', '--type-aware', 'apps', 'libs', 'test', 'bench', 'examples', 'scripts');
+/** Only long tests run the bench. */
+const groupsToBuild = Object.keys(PROGRAMS).filter((group) => group !== 'bench' || process.argv[2] === 'long');
+const build = check('build', pinnedNode, 'scripts/build.mjs', ...groupsToBuild);
+/** The linter needs the types anyway, so it reports type errors too, which saves a separate run of the compiler. */
+const lint = check('lint and type check', 'oxlint', '--type-aware', '--type-check');
 const format = check('format', 'oxfmt', '--check');
-const typeCheck = check('type check', pinnedNode, 'node_modules/typescript-7/bin/tsc');
 
 const LONG = ['--config', 'vitest.config.long.ts'];
 /** Long tests that are purely computational, so load cannot change their result. */
@@ -147,7 +150,7 @@ const SUITES = {
   short: [
     { stages: [tests('unit tests', [])] },
     { stages: [tests('end-to-end tests', ['--config', 'vitest.config.e2e.ts'])] },
-    { stages: [lint, format, typeCheck], isBackground: true },
+    { stages: [lint, format], isBackground: true },
   ],
   long: [
     { stages: [tests('long tests with real processes', [...LONG, ...COMPUTING.map((prefix) => `--exclude=${prefix}*{,/**}`)])] },
