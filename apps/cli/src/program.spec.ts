@@ -28,6 +28,8 @@ it.each([
   ['members remvoe a1', "unknown command 'remvoe'", 'remove'],
   ['status --jsno', "unknown option '--jsno'", '--json'],
   ['cluster status --jsno', "unknown option '--jsno'", '--json'],
+  ['backup --too x', "unknown option '--too'", '--to'],
+  ['help stats', "unknown command 'stats'", 'status'],
   ['migrate chek', "unknown command 'chek'", 'check'],
   ['start --zone 3', "unknown option '--zone'", '--zones'],
 ])('names the mistake in `triptych %s`, suggests a correction, and exits with 2', async (line, mistake, suggestion) => {
@@ -35,6 +37,14 @@ it.each([
   expect({ code, lines }).toEqual({ code: 2, lines: [] });
   expect(errors.join('\n')).toContain(`triptych: ${mistake}`);
   expect(errors.join('\n')).toMatch(new RegExp(`Did you mean .*${suggestion}`));
+});
+
+it('exits with 2 if a required option is missing', async () => {
+  expect(await triptych(['backup'])).toEqual({ code: 2, lines: [], errors: ['triptych: --to <dir> is required'] });
+});
+
+it('shows the help of a subcommand for `help members add`', async () => {
+  expect((await triptych(['help', 'members', 'add'])).lines[0]).toMatch(/^Usage: triptych members add /);
 });
 
 it('exits with 1 if a valid command fails', async () => {

@@ -29,8 +29,15 @@ function configure(command: CommandUnknownOpts, context: Context): void {
     .configureOutput({
       writeOut: (text) => print(text.trimEnd()),
       writeErr: (text) => warn(text.trimEnd()),
-      outputError: (text, write) => write(text.replace(/^error:/, 'triptych:')),
+      outputError: (text, write) => write(text.replace(/^error:/, 'triptych:').replace('command-argument value ', '')),
     });
+  // Commander reports a missing option before a mistyped one, which hides the cause of `backup --too DIR`. Check it afterwards.
+  for (const option of command.options.filter(({ mandatory }) => mandatory)) {
+    option.makeOptionMandatory(false).description += ' (required)';
+    command.hook('preAction', () => {
+      if (command.getOptionValue(option.attributeName()) === undefined) throw new UsageError(`${option.flags} is required`);
+    });
+  }
   for (const subcommand of command.commands) configure(subcommand, context);
 }
 
@@ -41,7 +48,12 @@ function configure(command: CommandUnknownOpts, context: Context): void {
 export async function runCommand(args: readonly string[], ports: Omit<Context, 'exitCode'>): Promise<number> {
   const context: Context = { ...ports, environment: environmentFor(args, ports.environment), exitCode: 0 };
   try {
-    await programOf(context).parseAsync(withoutAliases(args), { from: 'user' });
+    const current = withoutAliases(args);
+    // Commander's own help command ignores subcommands, and does not name an unknown command.
+    const isHelp = current[0] === 'help' && current.length > 1;
+    const program = programOf(context);
+    const isKnown = program.commands.some((command) => command.name() === current[1]);
+    await program.parseAsync(isHelp ? [...current.slice(1), ...(isKnown ? ['--help'] : [])] : current, { from: 'user' });
     return context.exitCode;
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;

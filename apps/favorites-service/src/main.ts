@@ -5,7 +5,13 @@ import { adminToken } from '@app/admin-api';
 import { saveMemoryWhenIdle, tuneV8, releaseIn } from '@app/runtime';
 import { SummarizedLog, createLogger } from '@app/logging';
 import { answerHelp, usageOfProcess } from '@app/terminal';
-import { ConfigurationError, PROCESS_VARIABLES, storeConfiguration, type StoreConfiguration } from '@app/environment';
+import {
+  ConfigurationError,
+  ConfigurationError,
+  PROCESS_VARIABLES,
+  storeConfiguration,
+  type StoreConfiguration,
+} from '@app/environment';
 import { tracingOf } from '@app/tracing';
 import { checkLayout, initialMembership, imbalancesOf } from '@app/store';
 import { FullableDisk, openOrSetAside, type LmdbEngineOptions } from '@app/store/adapters';
@@ -104,5 +110,5 @@ async function main(): Promise<void> {
 
 main().catch((error: unknown) => {
   process.stderr.write(`${startFailure(error, configuration)}\n`);
-  process.exit(1);
+  process.exit(error instanceof ConfigurationError ? 2 : 1);
 });

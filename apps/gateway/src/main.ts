@@ -30,5 +30,5 @@ main().catch((error: unknown) => {
     error instanceof ConfigurationError || (error instanceof Error && ('syscall' in error || error.name === 'Error'));
   const text = error instanceof Error ? (isFixable ? error.message : error.stack) : String(error);
   process.stderr.write(`${text}\n`);
-  process.exit(1);
+  process.exit(error instanceof ConfigurationError ? 2 : 1);
 });

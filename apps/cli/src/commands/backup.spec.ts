@@ -103,7 +103,7 @@ describe('the backup commands', () => {
 
   const [early, late] = ['2026-12-24T18:00Z', '2026-12-24T19:00Z'];
   it.each([
-    ['backup', {}, /required option '--to/],
+    ['backup', {}, /--to <dir> is required/],
     ['backup a1 --to x', {}, /too many arguments/],
     [
       'backup --to x',
@@ -119,7 +119,7 @@ describe('the backup commands', () => {
     ['backup --to x --keep long', {}, /--keep is "long": expected a duration/],
     ['backup --to x --every 1s', {}, /--every is "1s": expected at least 5s/],
     ['backup --to x --key-file=', {}, /--key-file is "": expected a local path/],
-    ['export favorites', {}, /required option '--from/],
+    ['export favorites', {}, /--from <dir> is required/],
     ['export --from x', {}, /missing required argument 'table'/],
     ['export films --from x', {}, /there is no table "films": choose one of favorites, catalog/],
     ['restore --from x --key-file s3://films/key', {}, /--key-file is "s3:..films.key": expected a local path, not a URL/],

@@ -18,7 +18,7 @@ export interface SortedRows {
 }
 
 const MEANINGS: Readonly<Record<DayOrder, string>> = {
-  'day-first': '1/2/2024 means 1 February',
+  'day-first': 'dates with dots are read day first: 1.2.2024 means 1 February',
   'month-first': '1/2/2024 means 2 January',
   'year-first': '24/01/02 means 2 January 2024',
 };
@@ -90,7 +90,7 @@ class RowSorter implements SortedRows {
     if (this.#recordOptions.dates !== undefined || this.#recordOptions.possibleOrders !== undefined || !dependsOnOrder(date))
       return;
     let possibleOrders: readonly DayOrder[] = DAY_ORDERS;
-    if (isDotted(date)) this.#meaning = '1.2.2024 means 1 February';
+    if (isDotted(date)) this.#meaning = 'dates with dots are read day first: 1.2.2024 means 1 February';
     for await (const row of this.rows.rows()) {
       const text = bare(row.texts.date ?? '');
       const left = dependsOnOrder(text)

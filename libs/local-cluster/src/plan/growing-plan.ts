@@ -15,7 +15,10 @@ export class GrowingPlan {
   /** @throws CommandError if there is no such zone, or the new node's ports are in use */
   async addStore(zone: string): Promise<PlannedProcess> {
     const gateway = this.plan.processes.find((one) => one.role === 'gateway' && one.zone === zone);
-    if (!gateway?.zone) throw new CommandError(`there is no zone ${JSON.stringify(zone)}`);
+    if (!gateway?.zone) {
+      const zones = new Set(this.plan.processes.flatMap((one) => one.zone ?? []));
+      throw new CommandError(`there is no zone ${JSON.stringify(zone)}: expected one of ${[...zones].join(', ')}`);
+    }
     const name = nextNameIn(gateway.zone, this.plan.layout, this.changes);
     const changes = { ...this.changes, added: [...this.changes.added, { name, zone: gateway.zone }] };
     const plan = this.#planWith(changes);
