@@ -5,13 +5,7 @@ import { adminToken } from '@app/admin-api';
 import { saveMemoryWhenIdle, tuneV8, releaseIn } from '@app/runtime';
 import { SummarizedLog, createLogger } from '@app/logging';
 import { answerHelp, usageOfProcess } from '@app/terminal';
-import {
-  ConfigurationError,
-  ConfigurationError,
-  PROCESS_VARIABLES,
-  storeConfiguration,
-  type StoreConfiguration,
-} from '@app/environment';
+import { ConfigurationError, PROCESS_VARIABLES, storeConfiguration, type StoreConfiguration } from '@app/environment';
 import { tracingOf } from '@app/tracing';
 import { checkLayout, initialMembership, imbalancesOf } from '@app/store';
 import { FullableDisk, openOrSetAside, type LmdbEngineOptions } from '@app/store/adapters';
