@@ -40,6 +40,6 @@ describe('docs/extend/endpoints.md', () => {
     const policies = textOf('apps/gateway/src/services/dependencies.ts');
     for (const deadline of ['75 ms', '135 ms', '240 ms']) expect(guide).toContain(`| ${deadline} |`);
     for (const timeout of [120, 70]) expect(policies).toContain(`timeoutMs: ${timeout}`);
-    expect(guide).toContain('(70 ms for rows, 120 for lookups)');
+    expect(guide).toContain('(70 ms for rows, 120 ms for lookups)');
   });
 });
