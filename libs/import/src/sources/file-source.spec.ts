@@ -217,7 +217,7 @@ describe('a file is rejected, with the place and what helps:', () => {
     [
       'bookmarks without known seconds',
       'user,film,position\nann,a,75\n',
-      /line 2: no seconds: name their column with --column seconds=NAME$/,
+      /line 2: no seconds column was found: specify it with --column seconds=NAME$/,
       { table: 'bookmarks' },
     ],
     ['a rating without stars', 'user,film,stars\nann,a,\n', /line 2: no stars$/, { table: 'ratings' }],

@@ -137,7 +137,9 @@ function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string |
   const [what, kind] = table === 'bookmarks' ? (['seconds', BOOKMARKS] as const) : (['stars', RATINGS] as const);
   const text = given(texts[what]);
   if (text === undefined)
-    throw new SourceError(`no ${what}${texts[what] === undefined ? `: name their column with --column ${what}=NAME` : ''}`);
+    throw new SourceError(
+      texts[what] === undefined ? `no ${what} column was found: specify it with --column ${what}=NAME` : `no ${what}`,
+    );
   const clock = what === 'seconds' ? CLOCK.exec(text) : null;
   const number =
     clock === null ? numberIn(what, text, decimal) : Number(clock[1]) * 3_600 + Number(clock[2]) * 60 + Number(clock[3]);
@@ -145,7 +147,7 @@ function valueOf(texts: FieldTexts, { table, decimal }: RecordOptions): string |
   const value = what === 'seconds' ? Math.floor(number) : number;
   if (Number.isInteger(value) && value >= kind.min && value <= kind.max) return value;
   throw new SourceError(
-    `${what}: ${quoted(text)} is not ${what === 'stars' ? 'a whole number ' : ''}from ${kind.min} to ${kind.max}`,
+    `${what}: ${quoted(text)} is not a ${what === 'stars' ? 'whole ' : ''}number from ${kind.min} to ${kind.max}`,
   );
 }
 

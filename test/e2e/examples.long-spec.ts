@@ -10,8 +10,8 @@ const root = path.resolve(import.meta.dirname, '../..');
 
 it('`npm run example` starts a store node, writes an item, reads it back and ends', async () => {
   const { stdout, stderr } = await promisify(execFile)('npm', ['run', '--silent', 'example'], { cwd: root, timeout: 100_000 });
-  expect(stdout.replace(/^Building .*\n/, '')).toBe('wrote milk: two litres\nread milk: two litres\n');
-  expect(stderr).toBe('');
+  expect(stdout).toBe('wrote milk: two litres\nread milk: two litres\n');
+  expect(stderr.replace(/^Building .*\n/, '')).toBe('');
 });
 
 async function freePort(): Promise<number> {
