@@ -27,7 +27,10 @@ export interface Disk {
   sync(name: string, settled: Settled): void;
   /** Removes a file, if it exists. It may reappear after a power loss. */
   remove(name: string, settled?: Settled): void;
-  /** Closes the directory. Operations in progress never settle; `released` runs once they have finished. Idempotent. */
+  /**
+   * Closes the directory. The callbacks of operations in progress are never called. `released` runs once those operations have
+   * finished. Idempotent.
+   */
   close(released?: () => void): void;
 }
 

@@ -15,7 +15,10 @@ export interface OrderedTable {
   scan(range: KeyRange, visit: (key: Uint8Array, value: Uint8Array) => boolean | void): void;
   /** Applies all mutations in order and atomically, or throws and applies none. Does not retain the given bytes. */
   apply(mutations: readonly Mutation[]): void;
-  /** Closes the table, making it durable for `openLive` with `lsn` as its last batch. If `lsn` is null, nothing is kept. */
+  /**
+   * Closes the table and makes it durable, with `lsn` as its last batch, so that `openLive(lsn)` can reopen it. If `lsn` is null,
+   * nothing is kept.
+   */
   close(lsn: number | null, settled: Settled): void;
 }
 

@@ -10,7 +10,10 @@ import type { Mutation, WriteBatch } from '../core/codec/log-record.js';
 
 export type { Mutation, WriteBatch };
 
-/** A write settles once it is on disk ('commit'), or once the OS has it ('periodic'; EngineSettings schedules the sync). */
+/**
+ * When a write settles. With 'commit', it must be on disk. With 'periodic', it only has to reach the OS, and is synced later as
+ * configured in EngineSettings.
+ */
 export type Durability = 'commit' | 'periodic';
 
 export interface StorageEngine {
@@ -44,16 +47,19 @@ export interface StorageEngine {
    */
   checkFiles(): Generator<number, readonly FileDamage[]>;
   /**
-   * Registers a handler for the keys of damaged records found during a checkpoint. That checkpoint fails, and so does every later
-   * one until the handler rewrites or deletes the records. Reads report damage to their callers instead. An engine without
-   * checkpoints can omit this method.
+   * Registers a handler that receives the keys of the damaged records that a checkpoint finds. That checkpoint fails, and so does
+   * every later one until the handler rewrites or deletes the records. Damage that a read finds is reported to the read's caller
+   * instead. An engine without checkpoints can omit this method.
    */
   onDamage?(repair: (keys: readonly Uint8Array[]) => void): void;
-  /** Takes a checkpoint now, so that recovery depends less on a checkpoint or log segment that was found damaged. */
+  /**
+   * Takes a checkpoint now. Call this after finding a damaged checkpoint or log segment, so that recovery depends less on that
+   * file.
+   */
   takeCheckpoint(): void;
   /**
-   * Closes the log's current segment for a backup. `closed` receives the file name once the file is immutable, and is not called
-   * if the engine fails first. Call this only after a write, because an empty log has no segment.
+   * Closes the log's current segment for a backup. `closed` receives the file name once the file is immutable. If the engine
+   * fails before then, `closed` is never called. Call this method only after a write, because an empty log has no segment.
    */
   closeSegment(closed: (name: string) => void): void;
   /**
@@ -95,21 +101,30 @@ export interface FileDamage {
   readonly reason: string;
 }
 
-/** How the previous run ended, as determined on opening. This decides on which rows the node can still vote. */
+/**
+ * How the previous run ended, as determined when the engine is opened. The node uses this to decide which rows it can still vote
+ * on.
+ */
 export interface Recovery {
   /** The directory was empty: the node is new, or lost its disk. */
   readonly isNew: boolean;
   /** False after a crash, kill or power loss, and for a copied or new directory. Acknowledged writes may then be missing. */
   readonly cleanStop: boolean;
-  /** False if this is a copy of the directory last opened, or if it is on another device now. */
+  /** False if the directory has been copied, or moved to another device, since it was last opened. */
   readonly sameDirectory: boolean;
-  /** The last batch found. If peers have witnessed a higher number, this is an old disk. */
+  /** The LSN of the last batch found. If peers have witnessed a higher LSN, this is an old disk. */
   readonly durableLsn: number;
   readonly replayedBatches: number;
   /** Bytes truncated from the end of the last log segment because they did not form a complete group. */
   readonly tornBytes: number;
-  /** Recovery discarded complete batches after a gap, which `periodic` durability allows. Acknowledged writes may be missing. */
+  /**
+   * True if recovery found a gap in the log and discarded the complete batches after it. This is allowed with `periodic`
+   * durability. Acknowledged writes may be missing.
+   */
   readonly isCut: boolean;
-  /** Some tables were periodic since the last clean stop. They may lack acknowledged writes, whatever their setting now. */
+  /**
+   * True if some tables have used `periodic` durability since the last clean stop. Those tables may lack acknowledged writes,
+   * even if their setting has since changed.
+   */
   readonly wasPeriodic: boolean;
 }

@@ -11,7 +11,10 @@ export interface Stamped {
   readonly hlc: number;
 }
 
-/** `epoch` is the sender's epoch (KnownEpoch.mark). Row requests are served only within the same epoch (STORE_EPOCH_OLD). */
+/**
+ * `epoch` is the sender's membership epoch (KnownEpoch.mark). A row request fails with STORE_EPOCH_OLD unless the sender and the
+ * receiver are in the same epoch.
+ */
 export type PeerRequest = Stamped & { readonly epoch: number } & PeerMessage;
 export type PeerMessage =
   | (RowKey & RowRequestBody)
@@ -35,11 +38,14 @@ export type RowRequestBody =
   /** Stores an operation on behalf of an unresponsive replica (sloppy-quorum.ts). The receiver replies once it is durable. */
   | { readonly kind: 'keep'; readonly owner: NodeId; readonly delta: Uint8Array }
   | { readonly kind: 'digest' }
-  /** Requests the data that the receiver has and that a replica with this knowledge lacks. */
+  /** Requests the data that the sender lacks. `knowledge` describes what the sender already has. */
   | { readonly kind: 'pull'; readonly knowledge: Uint8Array }
   /** Merges a difference into the row. The receiver replies once it is durable. */
   | { readonly kind: 'push'; readonly difference: Uint8Array };
-/** Replays missed operations of any rows, encoded by hint-record.ts. The receiver replies once each is durable or has failed. */
+/**
+ * Replays operations that the receiver missed. They may belong to any rows, and are encoded by hint-record.ts. The receiver
+ * replies once each operation is durable or has failed.
+ */
 export type HintsRequestBody = { readonly kind: 'hints'; readonly hints: readonly Uint8Array[] };
 /** Anti-entropy requests, which cover all rows that both the receiver and `from` replicate. */
 export type TreeRequestBody =
@@ -111,7 +117,10 @@ export type PeerReplyBody =
       readonly rows: Uint8Array;
       readonly more: boolean;
     }
-  /** `claim` is the receiver's previous record of the sender. `isAmnesic` is true if the receiver may have lost such records. */
+  /**
+   * `claim` is what the responding node had recorded about the requesting node before this request. `isAmnesic` is true if the
+   * responding node may have lost such records.
+   */
   | { readonly kind: 'witnessed'; readonly claim: DirectoryClaim | null; readonly isAmnesic: boolean }
   | MemberReply;
 
@@ -138,6 +147,9 @@ export interface PeerTransport {
   call(to: NodeId, request: PeerRequest, context: CallContext): Observable<PeerReply>;
   /** Returns whether the connection state suggests that the node is down. Only a hint for choosing nodes to query. */
   isDown(node: NodeId): boolean;
-  /** Makes a non-member callable until the returned function is called. Omitted by transports that can call any node. */
+  /**
+   * Allows calls to a node that is not a member, until the returned function is called. A transport that can call any node omits
+   * this method.
+   */
   connectTo?(member: RingMember): Cancel;
 }

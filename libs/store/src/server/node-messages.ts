@@ -66,7 +66,10 @@ export function handleBackupMessages(server: Pick<WireServer, 'handle'>, backups
   });
 }
 
-/** Wraps a server so that the handlers registered through it reject backup processes, except for ring requests. */
+/**
+ * Wraps a server. Handlers that are registered through the wrapper reject requests from backup processes. Only the ring request
+ * is exempt.
+ */
 export function closedToBackups(server: Pick<WireServer, 'handle'>): Pick<WireServer, 'handle'> {
   const closed: Pick<WireServer, 'handle'> = {
     handle(pattern, handler, encode) {

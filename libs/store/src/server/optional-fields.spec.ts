@@ -1,4 +1,7 @@
-/** Optional fields of hot messages, through the real codecs, handlers and transports, between processes of both versions of the wire. */
+/**
+ * Tests the optional fields of hot-path messages with the real codecs, handlers and transports, between processes that use the
+ * old and the new protocol version.
+ */
 import {
   nodeId,
   PATTERNS,
@@ -57,7 +60,7 @@ afterEach(() => {
   for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-/** A node that notes what arrives, and answers with notes of its own. */
+/** Starts a node that records the `note` field of each request, and adds its own `note` to each reply. */
 async function served(maxVersion: number): Promise<{ heard: (string | undefined)[]; member: RingMember }> {
   const heard: (string | undefined)[] = [];
   const answer = <Reply>(request: object, reply: Reply) => {
@@ -98,7 +101,7 @@ it.each([
     const payload = encodeClientRequest(pattern, { ...ROW, ...request, ...NOTE }, client.version);
     return (decodeClientReply(pattern, await firstValueFrom(client.call(pattern, payload, contextOf()))) as Noted).note;
   };
-  // Encoded before there is a connection, so for the oldest version.
+  // The first request is encoded before the connection exists, so it uses the oldest protocol version.
   expect(await call(PATTERNS.list, { limit: 1 })).toBe(toClient);
   expect(heard.splice(0)).toEqual([undefined]);
   expect(await call(PATTERNS.list, { limit: 1 })).toBe(toClient);

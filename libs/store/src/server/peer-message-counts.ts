@@ -1,4 +1,7 @@
-/** Counts requests since startup by peer and kind, to show which nodes repair this one and whether a write arrived. */
+/**
+ * Counts the requests received since startup, by peer and kind. The counts show which nodes repair this node, and whether a write
+ * has arrived.
+ */
 import type { PeerRequest } from '../ports/transport.js';
 
 export class PeerMessageCounts {

@@ -1,6 +1,7 @@
 /**
- * Data directories that released versions wrote, one stopped and one killed, open whole. A release that changes the format adds its own under
- * test/releases/<commit>/data/; none is ever removed.
+ * Tests that data directories written by earlier releases open without data loss. Each release has one directory from a clean
+ * stop, and one from a killed node. A release that changes the format adds its own directories under
+ * test/releases/<commit>/data/. Directories are never removed.
  */
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -38,7 +39,7 @@ afterEach(async () => {
   copy = undefined;
 });
 
-/** A copy that passes for the original: a node recognizes its directory by the inode and age of its lock file. */
+/** Makes a copy that a node accepts as the original. A node recognizes its directory by the inode and age of the lock file. */
 function copyOf(source: string): string {
   const directory = mkdtempSync(path.join(tmpdir(), 'released-data-'));
   cpSync(source, directory, { recursive: true });

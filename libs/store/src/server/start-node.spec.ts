@@ -1,4 +1,4 @@
-/** Nodes as a program starts them, with real sockets and disks. */
+/** Starts nodes as an application would, with real sockets and disks. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -105,7 +105,8 @@ it('a client finds it by its address, and has to agree about the tables that bot
     { name: 'more', siblings: 'latest', maxItemsPerRow: 1 },
   ]);
   await vi.waitFor(() => expect(newer.ready()).toBe(true), 10_000);
-  // Another node may have the table, if this one is yet to be upgraded. But nobody has one that the client itself does not know.
+  // 'more' may exist on other nodes, because this node may not be upgraded yet. 'typo' is unknown even to the client, so no node
+  // can have it.
   const requests = [
     { table: 'more', code: 'STORE_TABLE_UNKNOWN' },
     { table: 'typo', code: 'REQUEST_INVALID' },
@@ -219,7 +220,7 @@ it('tells its peers how far its log is when it stops', async () => {
   const [a, b] = await Promise.all(members.map(({ zone }) => started({ zone, members })));
   const told = (): number => b!.peerMessages()['zone-a']?.['witness'] ?? 0;
   await write(a!, 'milk');
-  // It tells them once a second, so nothing is due at the stop.
+  // A node reports its position once a second. Wait for a report, so that no periodic report is due when the node stops.
   const before = told();
   await vi.waitFor(() => expect(told()).toBeGreaterThan(before), { timeout: 10_000, interval: 5 });
   await write(a!, 'bread');

@@ -82,8 +82,8 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
    */
   readonly members?: readonly ClusterMember[];
   /**
-   * The address to listen on. Defaults to this node's entry in `members`, or else to 127.0.0.1 and any free port, which is only
-   * suitable for a single node.
+   * The address to listen on. Defaults to this node's entry in `members`. Without such an entry, the node listens on 127.0.0.1
+   * and any free port, which is only suitable for a single-node cluster.
    */
   readonly host?: string;
   readonly port?: number;
@@ -93,7 +93,10 @@ export interface StartNodeOptions extends Partial<ClusterMember> {
   readonly release?: string;
   /** Number of copies of each row, fixed at bootstrap. Defaults to 3, or to the number of members if that is lower. */
   readonly replicationFactor?: number;
-  /** The loss that a quorum must survive, checked at startup and on membership changes. Defaults to 'nothing'. */
+  /**
+   * The loss (a zone, a node or nothing) after which every row must still have a quorum. It is checked at startup and on
+   * membership changes. Defaults to 'nothing'.
+   */
   readonly survive?: Survival;
   /** An engine that the caller has already opened, for example with custom settings or by `openOrSetAside`. `stop` closes it. */
   readonly opened?: { readonly engine: StorageEngine; readonly recovery: Recovery };
@@ -178,7 +181,7 @@ export async function startNode(options: StartNodeOptions): Promise<RunningNode>
     view: new ClusterView(own ?? self, clusterId, replicationFactor, options.members === undefined ? [address] : members),
     founding: own === undefined ? null : initialMembership(members, replicationFactor, survive),
     seeds: members.map((member) => member.node),
-    // A configured address overrides the one that a node had when it joined.
+    // A node's configured address overrides the address that was recorded when the node joined.
     onMembers: (all) => transport.reach([...all, ...members]),
     engine,
     transport,

@@ -1,11 +1,12 @@
 /**
- * The requests that `triptych backup` sends to a remote store node, under the pattern `store.backup`. The node keeps a run's
- * files open, so it can still delete them as usual while they are copied.
+ * The requests that `triptych backup` sends to a remote store node, under the pattern `store.backup`. The node holds the files of
+ * a backup run open. It can therefore delete them as usual without interrupting the copy. A mark is a log record that defines a
+ * restore point (mark.ts).
  *
  *     begin      holds the node's checkpoints open; sent before the mark
- *     standing   reports whether a mark would count, without writing one
- *     mark       writes a mark to the log, and holds the closed segments up to the mark
- *     read       returns a chunk of a file (shorter at its end), or null if the backup's copy is identical
+ *     standing   reports whether a mark would count towards a restore point, without writing one
+ *     mark       writes a mark to the log, and holds open the closed segments up to the mark
+ *     read       returns a chunk of a file (the last may be shorter), or null if the backup already has that chunk
  *     completed  records that the backup is complete up to the mark
  *     end        releases the files
  *
@@ -44,7 +45,10 @@ export interface BegunBackup {
 
 /** The node state that determines whether the node's copy counts towards a restore point. */
 export interface BackupStanding {
-  /** False while the node cannot vote on some of the rows that it replicates under `members`: it may lack acknowledged writes. */
+  /**
+   * False while the node may lack acknowledged writes, and so cannot vote, on some of its rows. Its rows are those that `members`
+   * assigns to it.
+   */
   readonly isComplete: boolean;
   readonly epoch: number;
   readonly phase: 'unknown' | 'stable' | 'joint';

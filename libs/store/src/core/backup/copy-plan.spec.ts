@@ -32,7 +32,7 @@ it('[B1] begins anew after a gap or once the chain is far too long, and refuses 
   expect(planCopy({ throughLsn: 29, markLsn: 28, sizeBytes: MB, isOld: true }, { ...offer, checkpoints: [] })?.beginsChain).toBe(
     false,
   );
-  // A chain that began after the last mark could not be cut between that mark and the next one.
+  // A new chain would start after the last mark, so the times between that mark and the next could not be restored.
   expect(planCopy({ throughLsn: 29, markLsn: 26, sizeBytes: 900 * MB }, offer)?.beginsChain).toBe(false);
   expect(planCopy(null, { checkpoints: [checkpoint], segments: segments(30) })).toBeNull();
   expect(planCopy(null, { checkpoints: [], segments: segments(10) })).toBeNull();

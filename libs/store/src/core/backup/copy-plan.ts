@@ -2,10 +2,11 @@
  * Decides which of a node's files to copy. A backup keeps a **chain** for each node: a checkpoint followed by an unbroken
  * sequence of log segments. Each incremental backup appends the new segments.
  *
- * A new chain is required if the node has trimmed segments that the old chain lacks, or if its disk was replaced. A new chain is
- * also started if the old one exceeds the retention period, or is much longer than a new one would be, since a restore replays
- * the whole chain. In these two cases the new chain starts before the last mark, so that times between that mark and the next
- * remain restorable (time-cut.ts).
+ * A new chain is required if the node has trimmed segments that the old chain lacks, or if the node's disk was replaced.
+ *
+ * A chain is also replaced if it is older than the retention period, or if it is much larger than a new chain would be (a restore
+ * replays the whole chain). In these two cases, the new chain starts before the last mark (mark.ts), so that the times between
+ * that mark and the next remain restorable (time-cut.ts).
  */
 export interface OfferedCheckpoint {
   readonly name: string;
@@ -44,12 +45,17 @@ export interface CopyPlan {
   readonly names: readonly string[];
 }
 
-/** Maximum size of a chain, as a multiple of a new one. With this value, backups write at most 1.5 times as much as the log. */
+/**
+ * Maximum size of a chain, as a multiple of the size of a new chain. With this value, backups write at most 1.5 times as many
+ * bytes as the log does.
+ */
 const CHAIN_LENGTH_MAX = 3;
 /** A chain below this size replays in seconds, so its length is no reason to replace it. */
 const SHORT_CHAIN_BYTES = 256 * 1024 * 1024;
 
-/** Plans a copy that continues `chain`, if any. Returns null if the node trimmed its log while it was being listed. */
+/**
+ * Plans a copy that continues `chain` if possible. Returns null if the node trimmed its log while its files were being listed.
+ */
 export function planCopy(chain: ChainState | null, { checkpoints, segments }: Offer): CopyPlan | null {
   const next = chain === null ? -1 : segments.findIndex(({ firstLsn }) => firstLsn === chain.throughLsn + 1);
   if (chain !== null && next >= 0) {

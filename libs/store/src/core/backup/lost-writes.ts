@@ -1,10 +1,12 @@
 /**
- * Compares a row of a running cluster with the same row in a backup, to find the adds and removals that the cluster has lost. A
- * removal leaves no record, but can be inferred: the backup's causal context covers the item's dots, yet the backup no longer
- * holds the item. A dot that the backup has never seen was written later, so its item is left unchanged.
+ * Compares a row of a running cluster with the same row in a backup, to find the adds and removals that the cluster has lost.
  *
- * Contexts do not record which item a dot belongs to, so they cannot show whether a lost item was removed after the loss. Such an
- * item is marked as doubtful.
+ * A removal leaves no record, but it can be inferred. If the backup's causal context covers an item's dots (operation ids, see
+ * dot.ts) but the backup no longer holds the item, the item was removed. If the backup has never seen one of the dots, the item
+ * was written after the backup, and is left unchanged.
+ *
+ * A context does not record which item a dot belongs to. It therefore cannot show whether a user removed an item after the
+ * cluster had lost it. An item for which this is possible is marked as doubtful.
  */
 import type { CausalContext } from '../causality/causal-context.js';
 import { sameDot, type Dot } from '../causality/dot.js';
@@ -13,7 +15,7 @@ import { hasSeen, type RowKnowledge } from '../row/causal-map.js';
 import { decodeDelta, encodeDelta, isCell, type LiveDelta } from '../row/delta.js';
 
 export interface ItemRepair {
-  /** Encoded deltas to commit again. Replicas that have seen their removal ignore them. */
+  /** Encoded deltas to commit again. A replica ignores a delta if it has already seen a removal that supersedes the delta. */
   readonly writes: readonly Uint8Array[];
   /** Whether to remove the cluster's versions of the item after the writes. */
   readonly isOutdated: boolean;
@@ -47,12 +49,16 @@ export class LostWrites {
     if (cells.length === 0) return NOTHING;
     const writes = lost.map((delta) => encodeDelta(delta));
     if (this.backup.context.covers(this.#applied)) return { writes, isOutdated: false };
-    // If the cluster applied a version that a lost write superseded, the item was probably present until a later removal.
+    // Suppose that the cluster applied an older version, which a lost write superseded. The item then survived the loss, so it is
+    // probably absent now because it was removed later.
     const isProbablyRemoved = cells.some(({ supersedes }) => supersedes.some((dot) => this.#applied.has(dot)));
     return { writes: isProbablyRemoved ? [] : writes, isOutdated: false, isDoubtful: true };
   }
 
-  /** Returns the repair for an item that the cluster has. `removal`, prepared there, lists the item's live dots. */
+  /**
+   * Returns the repair for an item that the cluster has. `removal` is a removal of the item that the cluster has prepared but not
+   * committed. It lists the item's live dots.
+   */
   ofPresent(item: string, removal: Uint8Array): ItemRepair {
     const dots = decodeDelta(removal).supersedes;
     if (!dots.every((dot) => hasSeen(this.backup, dot))) return NOTHING;

@@ -1,12 +1,15 @@
 /**
- * Decides whether a cluster can be restored to a mark that some nodes missed. W of a row's N replicas acknowledge each write, so
- * if N - W + 1 replicas have the mark, at least one of them logged the write before the mark (row model, F9). With three zones,
- * one zone may be missing.
+ * Decides whether a cluster can be restored to a mark (mark.ts) that some nodes missed. Each write is acknowledged by W of its
+ * row's N replicas. If N - W + 1 replicas have the mark, the two groups overlap, so at least one replica logged the write before
+ * the mark (row model, F9). With three zones, one zone may miss the mark.
  */
 import type { NodeId } from '@app/contracts';
 import type { ReplicaSet } from '../ring/replica-sets.js';
 
-/** Returns the unmarked nodes of the first replica set that has too few marks, or null if every set has enough. */
+/**
+ * Finds the first replica set in which too few nodes have the mark, and returns the nodes that lack it. Returns null if there is
+ * no such set.
+ */
 export function missingFor(sets: readonly Pick<ReplicaSet, 'nodes'>[], marked: ReadonlySet<string>): readonly NodeId[] | null {
   for (const { nodes } of sets) {
     const missing = nodes.filter((node) => !marked.has(node));

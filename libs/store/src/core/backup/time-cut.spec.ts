@@ -5,7 +5,7 @@ const after = { id: 'after', sentAtMs: 10_000 };
 const before = { id: 'before', sentAtMs: 60_000 };
 const HOUR_MS = 3_600_000;
 
-/** Which groups are included, for a cut at 30 s. The node's clock is an hour ahead. */
+/** Returns whether each group is included in a cut at 30 s. The node's clock is an hour ahead. */
 function included(...groups: [wallMs: number, ...marks: { id: string; sentAtMs: number }[]][]): boolean[] {
   const cut = new TimeCut(after, before, 30_000);
   return groups.map(([wallMs, ...marks]) => cut.includes(HOUR_MS + wallMs, marks));

@@ -1,10 +1,11 @@
 /**
- * Finds the position in a node's log that corresponds to a time between two marks. Each group is stamped with the node's clock,
- * which may be off by an hour, but the marks carry the sender's time and so reveal the offset. If the offset is the same at both
- * marks and the clock never went backwards in between, the offset was constant and the cut is accurate to about a second.
+ * Finds the position in a node's log that corresponds to a time between two marks (mark.ts). Each group of log records is stamped
+ * with the node's clock, which may be off by an hour. The marks carry the sender's time, so they reveal the offset between the
+ * two clocks. If the offset is the same at both marks and the node's clock never went backwards in between, the offset was
+ * constant. The position is then accurate to about a second.
  *
- * Writing a mark every second would avoid this, but would cost each idle node a sync per second and require a sender that is
- * always running.
+ * Writing a mark every second would make this calculation unnecessary. However, it would cost each idle node a sync per second,
+ * and require a sender that is always running.
  */
 import { TriptychError } from '@app/contracts';
 import type { Mark } from './mark.js';

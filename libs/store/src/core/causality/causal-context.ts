@@ -1,7 +1,9 @@
 /**
- * The store's version vector: an immutable set of dots, stored as intervals per actor. A row's context is the set of operations
- * applied to it. A dot that was prepared but never committed leaves a gap, which costs one extra interval. The usual
- * representation, a highest contiguous counter plus individual dots, would grow with every dot after the gap (row model, C2).
+ * The store's version vector: an immutable set of dots (operation ids, see dot.ts), stored as intervals of counters per actor. A
+ * row's context is the set of operations applied to the row.
+ *
+ * A dot that was prepared but never committed leaves a gap, which costs one extra interval. The usual representation stores the
+ * highest contiguous counter plus individual dots, so it would grow with every dot after the gap (row model, C2).
  */
 import type { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -12,7 +14,10 @@ type Intervals = readonly number[];
 
 export class CausalContext {
   static readonly EMPTY = new CausalContext([], []);
-  /** The encoding, cached from its second use. Every reply contains the row's context, which grows with each restart. */
+  /**
+   * The encoded context, cached once it has been encoded twice. Caching pays because every reply contains the row's context, and
+   * the context grows with each node restart.
+   */
   #bytes: Uint8Array | null = null;
   #wasEncoded = false;
 
@@ -182,7 +187,7 @@ export class CausalContext {
         end = last + 1;
       }
       actors.push(actor);
-      ranges.push(intervals.slice()); // trim spare capacity: `push` allocates 17 slots, and headers are cached
+      ranges.push(intervals.slice()); // contexts are cached, so trim the spare capacity (`push` allocates 17 slots)
     }
     return new CausalContext(actors, ranges);
   }

@@ -1,11 +1,11 @@
 /**
- * A dot identifies one operation on one row: the actor that created it, and that actor's counter for the row. An actor is one run
- * of a node, identified by 16 random hex digits. Clients are never actors, so the number of actors is bounded by the replicas and
- * their restarts.
+ * A dot identifies one operation on one row. It consists of the actor that created the operation, and that actor's counter for
+ * the row. An actor is one run of a node, identified by 16 random hex digits. Clients are never actors, so the number of actors
+ * is bounded by the replicas and their restarts.
  *
  * An actor must never reuse a counter within a row (row model, F10). A node therefore picks a new actor on every start, and for
- * any row that it finds damaged. Keeping the old actor would save 12 bytes per restart and row, but PREPARE would have to make
- * each counter durable before responding, since a prepared delta may be committed hours later.
+ * any row that it finds damaged. Keeping the old actor would save 12 bytes per restart and row. However, PREPARE would then have
+ * to make each counter durable before responding, because a prepared delta may be committed hours later.
  * Source: Preguiça et al., Dotted Version Vectors (2012).
  */
 export type ActorId = string & { readonly __brand: 'ActorId' };

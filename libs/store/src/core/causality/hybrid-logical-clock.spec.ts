@@ -65,12 +65,12 @@ describe('a hybrid logical clock', () => {
     const mine = clock.next(NOW_MS);
     for (let round = 0; round < 3; round++)
       for (const peer of ['c1', 'c2']) expect(clock.observePeer(peer, peers, theirs(round), NOW_MS)).toBe(false);
-    expect(clock.observePeer('b1', peers, mine, NOW_MS)).toBe(true); // one zone has wrong clocks
+    expect(clock.observePeer('b1', peers, mine, NOW_MS)).toBe(true); // only zone c is ahead
     expect(clock.next(NOW_MS)).toBe(mine + 1);
     expect(clock.observePeer('b1', peers, theirs(7), NOW_MS)).toBe(true);
     expect(clock.next(NOW_MS)).toBe(theirs(8));
     expect(clock.observePeer('c1', peers, theirs(20), NOW_MS)).toBe(true);
-    expect(clock.observePeer('b1', peers, mine, NOW_MS)).toBe(true); // corrected: two are left
+    expect(clock.observePeer('b1', peers, mine, NOW_MS)).toBe(true); // b1 is corrected, so only two peers are ahead
     expect(clock.observePeer('c1', peers, theirs(30), NOW_MS)).toBe(false);
   });
 

@@ -57,7 +57,10 @@ export class HybridLogicalClock {
     return true;
   }
 
-  /** Like `observe`, for a peer's reply. Adopts even a reading that is too far ahead if most of `peers` are ahead. */
+  /**
+   * Like `observe`, for a peer's reply. If most of `peers` are too far ahead, the local clock is assumed to be slow, and the
+   * reading is adopted anyway.
+   */
   observePeer(peer: string, peers: readonly string[], remote: number, wallMs: number): boolean {
     const isAhead = Number.isSafeInteger(remote) && physicalMs(remote) > wallMs + this.maxAheadMs;
     if (!isAhead) this.#ahead.delete(peer);

@@ -1,9 +1,10 @@
 /**
- * The state of one row as seen by one session. The client carries it, so replicas keep no session state. A replica whose row
- * covers `context` can serve a SESSION read alone. A response at any other level must cover `context` too (row model, F19).
+ * The state of one row as seen by one session. The client carries this state, so replicas store nothing per session. A replica
+ * can serve a SESSION read alone if its copy of the row covers `context`. A response at any other level must cover `context` too
+ * (row model, F19).
  *
- * `context` never determines what a write supersedes, because that would remove items that others have added in the meantime
- * (C5). The session's next write to an item supersedes only the dots in `pending` (F14).
+ * `context` never determines what a write supersedes, because the write would then remove items that other clients have added in
+ * the meantime (C5). The only dots that the session contributes to its next write to an item are those in `pending` (F14).
  * Layout: format, flags (1: `isOnQuorum`; 2 and 4: `forgotten`), hlc, context, number of pending dots, each dot with its item.
  */
 import { ByteReader } from '../codec/byte-reader.js';
@@ -20,8 +21,9 @@ export interface SeenRow {
   /** The highest hybrid logical clock reading that the session has received, or 0. */
   readonly hlc: number;
   /**
-   * The session's writes whose outcome is unknown, oldest first. An add is preceded by the dots that it supersedes, unless a
-   * quorum has them, because a write that supersedes the add must supersede those dots too (superseded-dots.ts).
+   * The session's writes whose outcome is unknown, oldest first. Before each add, the list also holds the dots that the add
+   * supersedes, except those that a quorum already has. They are needed because a later write that supersedes the add must
+   * supersede them too (superseded-dots.ts).
    */
   readonly pending: readonly PendingDot[];
   /**
@@ -44,10 +46,14 @@ export const NOTHING_SEEN: SeenRow = {
   forgotten: 'nothing',
 };
 
-/** Updates the session after a read. `row` covers all that the session had seen, unless every replica lost part of it. */
+/**
+ * Updates the session after a read. `row` covers everything that the session had seen, unless all replicas have lost some of that
+ * data.
+ */
 export function seenAfterRead(seen: SeenRow, row: RowKnowledge, isOnQuorum: boolean, hlc: number): SeenRow {
   const unseen = seen.pending.filter(({ dot }) => !hasSeen(row, dot));
-  // A dot that only one replica has seen remains pending for as long as a write that may supersede it is pending.
+  // Without a quorum, only one replica may have seen a dot. The dot then remains pending while the same item has an unseen write,
+  // because that write may supersede it.
   const pending = isOnQuorum ? unseen : seen.pending.filter(({ item }) => unseen.some((other) => other.item === item));
   return {
     context: row.context,

@@ -7,7 +7,7 @@ import { ByteWriter } from './byte-writer.js';
 const isRefusal = (error: unknown): error is TriptychError =>
   error instanceof TriptychError && error.code === 'STORE_RECORD_CORRUPT';
 
-/** The offset in the error. Fails the test if there is no error, or another one. */
+/** Returns the offset that the decoding error reports. Fails the test if `read` succeeds or throws another kind of error. */
 function refusedAt(bytes: ArrayLike<number>, read: (reader: ByteReader) => unknown): number {
   try {
     read(new ByteReader(Uint8Array.from(bytes)));
@@ -94,7 +94,7 @@ describe('a reader of damaged bytes', () => {
     const bytes = fc.array(fc.oneof(fc.nat(255), fc.constantFrom(0, 1, 2, 0x80)), { maxLength: 24 });
     fc.assert(
       fc.property(bytes, fc.array(fc.constantFrom(...kinds), { maxLength: 8 }), (input, fields) => {
-        // The bytes are inside a larger array, so reading beyond either end would show.
+        // The bytes are inside a larger array, so the test would detect a read beyond either end.
         const around = new Uint8Array(input.length + 16).fill(0x61);
         around.set(input, 8);
         const reader = new ByteReader(around.subarray(8, 8 + input.length));

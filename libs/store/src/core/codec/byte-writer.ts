@@ -1,7 +1,10 @@
 /** Writes the binary disk and wire formats. Unlike with msgpack, equal values always have equal bytes and hashes. */
 import { assert, InvariantViolation, TriptychError } from '@app/contracts';
 
-/** HEX_VALUES maps character codes to digit values. A non-digit maps to NO_DIGIT, which pushes the byte out of range. */
+/**
+ * HEX_VALUES maps character codes to digit values. A non-digit maps to NO_DIGIT, which makes the computed byte exceed 0xff, so
+ * that one range check detects it.
+ */
 const NO_DIGIT = 256;
 const HEX_VALUES = new Uint16Array(128).fill(NO_DIGIT);
 for (let digit = 0; digit < 16; digit++) HEX_VALUES[digit.toString(16).charCodeAt(0)] = digit;

@@ -32,7 +32,7 @@ export function crc32(bytes: Uint8Array, seed = 0, start = 0, end = bytes.length
   return ~crc >>> 0;
 }
 
-/** Table n gives the effect of a byte on the checksum n bytes later. */
+/** Builds eight lookup tables. Table n gives a byte's contribution to the checksum when n more bytes follow it. */
 function slicingTables(): Table[] {
   const tables = Array.from({ length: 8 }, () => new Int32Array(256));
   for (let byte = 0; byte < 256; byte++) {

@@ -46,8 +46,8 @@ export const LATER_FIELDS = {
 };
 
 /**
- * Decoded byte arrays are views of the payload. Encoders take the connection's protocol version; without it, they omit the fields
- * that the oldest supported peer does not know.
+ * Decoded byte arrays are views of the payload. Encoders take the connection's protocol version. If no version is given, they
+ * write only the fields that the oldest supported peer knows.
  */
 export interface MessageCodec<Request, Reply> {
   /** @throws TriptychError REQUEST_INVALID on an unpaired surrogate, or a limit that is not a non-negative integer */

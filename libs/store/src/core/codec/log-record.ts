@@ -47,7 +47,9 @@ export interface Mutation {
   readonly value: Uint8Array | null;
 }
 
-/** @param lsn for a log segment, its first batch; for a checkpoint, the last batch that is complete in it */
+/**
+ * @param lsn for a log segment, the LSN of its first batch; for a checkpoint, the LSN of the last batch that it contains in full
+ */
 export function encodeFileHeader(kind: keyof typeof MAGIC, lsn: number): Uint8Array {
   const writer = new ByteWriter(FILE_HEADER_BYTES);
   writer.fixed(MAGIC[kind]);

@@ -20,7 +20,10 @@ import { ByteWriter } from './byte-writer.js';
 /** The first protocol version (WIRE_VERSION in libs/wire) whose readers accept optional fields. */
 const FIRST_VERSION = 4;
 
-/** The message with every optional field required, though possibly undefined, so that a decoder cannot omit one. */
+/**
+ * The message type with every optional key made mandatory, so that a decoder cannot forget one. The values may still be
+ * undefined.
+ */
 export type AllFields<Message> = { readonly [Field in keyof Required<Message>]: Message[Field] };
 
 interface OptionalField {
@@ -58,7 +61,7 @@ export class OptionalFields<Message extends object> {
     }
   }
 
-  /** Consumes the rest of the input, and returns `message` extended with the known fields that it contained. */
+  /** Reads the rest of the input as optional fields, and returns `message` with the known ones added. */
   read(reader: ByteReader, message: AllFields<Message>): AllFields<Message> {
     return reader.remaining === 0 ? message : { ...message, ...this.#readAll(reader) };
   }

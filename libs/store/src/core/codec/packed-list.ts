@@ -16,7 +16,10 @@ import { bufferViewOf, latin1Of } from './byte-views.js';
 
 const HEAD_BYTES = 12;
 const ITEM_BYTES = 16;
-/** V8 copies substrings up to this length. A longer one would keep its parent string alive, and names end up in caches. */
+/**
+ * V8 copies substrings up to this length. A longer substring would keep its parent string in memory, which matters because item
+ * names are cached.
+ */
 const COPIED_MAX_LENGTH = 12;
 
 const packed = new WeakMap<readonly Item[], Uint8Array>();
@@ -73,7 +76,10 @@ class DistinctValues {
   readonly all: Uint8Array[] = [];
   byteCount = 0;
   readonly #indexes = new Map<string, number>();
-  /** Fast path: neighbouring items usually have equal values, and in a small row those are the same object. */
+  /**
+   * The previous value, for a fast path. Neighbouring items usually have equal values, and in a small row equal values are the
+   * same object.
+   */
   #last: Uint8Array | null = null;
   #lastIndex = 0;
 

@@ -1,12 +1,14 @@
 /**
- * The storage format of a hint: a delta that a replica has not acknowledged, kept by the node that sent it.
+ * The storage format of a hint. When a replica does not acknowledge a delta, the sending node keeps the delta as a hint, to
+ * deliver later.
  *
  *     0 'hint' 0 target 0 hlc (8 bytes) actor (8 bytes) counter (8 bytes)   ->   format, table, row, delta
  *
- * Hints sort by timestamp, and a second hint for the same operation and target overwrites the first. Timestamp and dot together
- * are unique across rows, because an actor's clock never repeats a reading. The exception is a write that sets a value, whose
- * timestamp is derived from the value that it replaces. If two such hints get the same key, the second is dropped
- * (hint-queue.ts).
+ * Hints sort by timestamp, and a second hint for the same operation and target overwrites the first. The combination of timestamp
+ * and dot is unique across rows, because an actor's clock never repeats a reading.
+ *
+ * The exception is a write that sets a value. Its timestamp is derived from the timestamp of the value that it replaces, so hints
+ * for two rows can get the same key. The second hint is then dropped (hint-queue.ts).
  */
 import type { NodeId, RowKey } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';

@@ -7,16 +7,22 @@ export const STUCK_AFTER_MS = 60_000;
 export interface ChangeStatus {
   /** For example "b3 joins zone-b with weight 1". */
   readonly what: string;
-  /** Time since this node learned of the change or restarted, in ms. */
+  /** Time since this node learned of the change, or since its restart if that was later, in ms. */
   readonly runningForMs: number;
   /**
    * The nodes that still lack rows. They do not count towards a read quorum for those rows, so until they catch up, the cluster
    * tolerates one failure fewer than usual.
    */
   readonly waitingFor: readonly NodeId[];
-  /** Remaining time in ms, extrapolated from the progress so far. Null if there is none or the change is stuck. */
+  /**
+   * Remaining time in ms, extrapolated from the progress so far. Null if there has been no progress yet, or if the change is
+   * stuck.
+   */
   readonly estimatedLeftMs: number | null;
-  /** Longest time without progress among `waitingFor`, in ms. If all are done, the time since the last one finished. */
+  /**
+   * The longest time that any node in `waitingFor` has gone without progress, in ms. If all nodes are done, the time since the
+   * last one finished.
+   */
   readonly stalledForMs: number;
   readonly isStuck: boolean;
 }
@@ -39,7 +45,10 @@ export class ChangeProgress {
     this.#nodes = new Map(gaining.map((node) => [node, { slots: null, rowsPulled: 0, advancedAtMs: beganAtMs }]));
   }
 
-  /** @param rowsPulled total since the node started; shows progress on a large node, where one batch of slots takes minutes */
+  /**
+   * @param rowsPulled the total since the node started. It reveals progress on a large node, where `slotsLeft` can stay the same
+   *   for minutes while one batch of slots is fetched.
+   */
   report(node: NodeId, slotsLeft: number, rowsPulled: number, nowMs: number): void {
     const before = this.#nodes.get(node);
     if (before === undefined) return;

@@ -1,4 +1,7 @@
-/** The summary of an epoch that nodes gossip every second. The full member list is sent only to a node that is behind. */
+/**
+ * The summary of an epoch (one version of the membership). Nodes gossip it every second, and send the full member list only to a
+ * node that is behind.
+ */
 import type { NodeId } from '@app/contracts';
 
 export interface EpochDigest {

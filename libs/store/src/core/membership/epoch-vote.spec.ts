@@ -58,7 +58,10 @@ describe('a vote', () => {
   });
 });
 
-/** Several proposers with different values and the same voters. Messages may arrive in any order, repeatedly, or never. */
+/**
+ * Simulates several proposers that propose different values to the same voters. Messages may arrive in any order, repeatedly, or
+ * never.
+ */
 function play(seed: number, count: number, isJoint: boolean): Set<string> {
   const random = new SeededRandom(seed);
   const names = Array.from({ length: count + 1 }, (_, i) => nodeId(`n${i}`));

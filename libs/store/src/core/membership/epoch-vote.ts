@@ -1,7 +1,7 @@
 /**
  * Single-decree Paxos, which irrevocably decides the membership of each epoch. A decision needs a majority of the previous
- * epoch's members, or of both member sets if that epoch is joint. A node makes its vote durable before it responds, and votes
- * only on the epoch that follows its own.
+ * epoch's members. If the previous epoch is joint (membership.ts), a decision needs a majority of both its old and its new
+ * members. A node makes its vote durable before it responds, and votes only on the epoch that follows its own.
  *
  * There is no leader: membership changes about twice a year, and electing a leader would need the same consensus. Gossip alone
  * would let each side of a partition create its own next epoch.
@@ -34,7 +34,10 @@ export interface Vote {
 
 export const NO_VOTE: Vote = { promised: null, accepted: null };
 
-/** Identifies an epoch across clusters. Two clusters bootstrapped under one name use the same epoch numbers. */
+/**
+ * Identifies an epoch across clusters. The hash is needed because two clusters bootstrapped under one name use the same epoch
+ * numbers.
+ */
 export interface EpochName {
   readonly epoch: number;
   readonly hash: string;
@@ -43,7 +46,7 @@ export interface EpochName {
 export type VoteAnswer =
   | { readonly kind: 'granted'; readonly vote: Vote }
   | { readonly kind: 'refused'; readonly promised: Ballot | null }
-  /** The node's current epoch is not the one whose successor is being decided. */
+  /** The node is in another epoch. It votes only on the epoch that follows its own. */
   | { readonly kind: 'elsewhere' }
   | { readonly kind: 'abstains' };
 
@@ -67,7 +70,10 @@ export class Proposal {
   readonly #refusals = new Set<NodeId>();
   #highest: Acceptance | null = null;
 
-  /** A majority of each electorate is required. A null `value` only completes a decision that is already in progress. */
+  /**
+   * A proposal needs a majority of each electorate. If `value` is null, it proposes nothing new, and only completes a decision
+   * that is already in progress.
+   */
   constructor(
     readonly ballot: Ballot,
     private readonly electorates: readonly (readonly NodeId[])[],

@@ -54,7 +54,7 @@ export interface Membership {
   readonly features?: readonly string[];
 }
 
-/** Limits the history to about 50 kB. It is sent only when the epoch changes. */
+/** Limits the history to about 50 kB. The history is sent only when the epoch changes. */
 export const HISTORY_MAX = 200;
 
 export type ChangeVerdict =
@@ -169,7 +169,10 @@ function membersAfter(members: readonly RingMember[], change: MemberChange): Rin
 
 const placeOf = ({ place, node }: RingMember): NodeId => place ?? node;
 
-/** Picks a new place on the ring for a node that joins under a former member's name, if a replacement still holds that place. */
+/**
+ * A node's place on the ring defaults to its name, and a replacement inherits that place. If a node joins under the name of a
+ * replaced member, the place may therefore be taken. Returns a new place in that case.
+ */
 function freePlace(members: readonly RingMember[], node: NodeId): { place?: NodeId } {
   const taken = new Set(members.map(placeOf));
   if (!taken.has(node)) return {};

@@ -15,7 +15,8 @@ export const WITNESSES = 6;
 /**
  * Returns the witnesses of `self`.
  * @param members distinct members; may include `self`
- * @param count at least 3, because a new witness may know nothing yet, and the half that responds must include another one
+ * @param count at least 3. Only half of the witnesses have to respond, and a new witness may know nothing yet, so the responses
+ *   must include at least one other witness.
  */
 export function witnessesOf(self: NodeId, members: readonly RingMember[], count = WITNESSES): NodeId[] {
   const peers = Map.groupBy(
@@ -44,33 +45,40 @@ function drawn<Name extends string>(self: NodeId, names: readonly Name[]): Name[
  * Why six witnesses are enough to detect an old disk.
  *
  * A node that starts on an existing directory needs responses from half of its witnesses: three of six. Let B be the last batch
- * on an old disk. The node wrote past B and reported this to its witnesses within a second, and a recorded position never
- * decreases. It remains to show that at least five of the six witnesses now queried received such a report, provided that they
- * were reachable. One membership change replaces at most one witness, because zones take turns and the order within a zone is a
- * hash of two names.
+ * on an old disk. The node wrote past B, and reported this to its witnesses within a second. A recorded position never decreases.
  *
- * 1. The disk may hold an older member list than the node last had. But the first position after B was reported within a second,
- *   to the witnesses under either the list on the disk or the list one change later. Five of the six queried are among them.
- *   Witnesses that have since left do not respond, in which case the node cannot vote until it learns the current members.
- * 2. The node may learn of a newer member list before it decides. It has missed at most one change since its last run, because a
- *   change waits until every member has seen the previous one (M18). Entering an epoch is itself a batch, which is reported to
- *   the witnesses of that epoch. So at most one of the six is new and uninformed. A member that was declared gone and returns may
- *   have missed more changes, but it fetches all its rows before it can vote (M27).
- * 3. The disk may predate the node's membership and list no members. But every node that learns of a new member queries it, and
- *   the response identifies its directory. So every witness knows this directory.
+ * It remains to show that at least five of the six witnesses that the node now queries received such a report, provided that they
+ * were reachable. One membership change replaces at most one witness, because the zones take turns and the order within a zone is
+ * a hash of two names. There are three cases:
  *
- * Of any three witnesses that respond, at least two therefore received the report. With three witnesses in total, as in some
- * simulations, two received it and two must respond. With two witnesses the argument fails, because a new one could vouch for the
- * disk alone.
+ * 1. The member list on the disk may be older than the last list that the node knew. However, the node reported its first
+ *   position after B within a second. At that time, it used either the list on the disk or the list one change later. The report
+ *   therefore went to at least five of the six witnesses that are now queried. Witnesses that have since left the cluster do not
+ *   respond. In that case, the node cannot vote until it learns the current members.
+ * 2. The node may learn of a newer member list before it decides whether its disk is old. It has missed at most one change since
+ *   its last run, because a change waits until every member has seen the previous one (M18). Entering an epoch also writes a
+ *   batch, which the node reports to the witnesses of that epoch. So at most one of the six is new and has received no report. A
+ *   member that returns after being declared gone may have missed more changes, but it fetches all its rows before it can vote
+ *   (M27).
+ * 3. The disk may date from before the node became a member, and list no members. However, every node queries a new member as
+ *   soon as it learns of it, and the response identifies the new member's directory. So every witness knows this directory.
  *
- * Limitations: an old disk goes undetected if all witnesses that were reachable during the node's last hours are down, and three
- * respond that were unreachable then or have since lost their own disks. Also, a node with only two live witnesses must wait for
- * a third or for a membership change, even if half of all its peers are up.
+ * Of any three witnesses that respond, at least two therefore received the report. Some simulations use only three witnesses in
+ * total. Then two received the report and two must respond, so at least one response is informed. With two witnesses the argument
+ * fails, because a new witness could vouch for the disk alone.
+ *
+ * There are two limitations. First, an old disk goes undetected if both of the following hold:
+ *
+ * - All witnesses that were reachable during the node's last hours are down.
+ * - Three other witnesses respond, and each was either unreachable during those hours or has since lost its own disk.
+ *
+ * Second, a node with only two live witnesses must wait for a third or for a membership change, even if half of all its peers are
+ * up.
  *
  * Lost disks are detected without witnesses: every peer durably records each new directory, and any two majorities of peers
  * intersect (witness.ts). A peer that has lost its own disk learns the directories again, because it queries every peer at
  * startup.
  *
- * Rejected alternatives: reporting to all peers in turn is too slow (with 72 nodes, the position known to half of them would be
- * six seconds old instead of one), and a gossip message with the positions of all nodes would grow with the cluster.
+ * Two alternatives were rejected. Reporting to all peers in turn is too slow: with 72 nodes, the position known to half of them
+ * would be six seconds old instead of one. A gossip message with the positions of all nodes would grow with the cluster.
  */

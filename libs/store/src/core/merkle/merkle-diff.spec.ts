@@ -22,7 +22,10 @@ function compare(ours: SharedTree, theirs: SharedTree): { leaves: number[]; ques
   return { leaves: leaves.sort((a, b) => a - b), questions, bytes };
 }
 
-/** Two trees over the same `n` random rows, and the leaves in which one of them has `d` more changes. */
+/**
+ * Builds two trees over the same `n` random rows, and makes `d` more changes to one tree. Returns both trees and the changed
+ * leaves.
+ */
 function trees(seed: number, n: number, d: number): { ours: MerkleTree; theirs: MerkleTree; changed: number[] } {
   const random = new SeededRandom(seed);
   const [ours, theirs] = [new MerkleTree(), new MerkleTree()];

@@ -67,7 +67,7 @@ describe('[A2] the Merkle tree', () => {
       rowHash(KEY, 'bookmarks', 'ann', digest(1)),
     ];
     expect(new Set(rows.map(hex)).size).toBe(3);
-    // Nor do rows whose names concatenate to the same text.
+    // Hashes also differ if the table and row names concatenate to the same text.
     expect(hex(rowHash(KEY, 'ab', 'c', digest(1)))).not.toBe(hex(rowHash(KEY, 'a', 'bc', digest(1))));
   });
 

@@ -57,7 +57,10 @@ export class MerkleTree {
     this.toggle(leaf, change);
   }
 
-  /** Overwrites a leaf corrupted in memory. Its slot may be correct and is left alone: call `recomputeSlot` next. */
+  /**
+   * Overwrites a leaf that was corrupted in memory. The slot's hash is not updated, because it may still be correct. Call
+   * `recomputeSlot` next.
+   */
   overwriteLeaf(leaf: number, hash: Uint8Array): void {
     this.#leaves.at(leaf).set(hash);
   }
@@ -77,7 +80,10 @@ export class MerkleTree {
     return this.#leaves.at(leaf);
   }
 
-  /** Returns the hash of node `index` (below 16^level) at `level` (0 to 4), over the slots marked 1 in `slots`. */
+  /**
+   * Returns the hash of tree node `index` (below 16^level) at `level` (0 to 4). The hash covers only the slots whose entry in
+   * `slots` is 1.
+   */
   hash(level: number, index: number, slots: Uint8Array): Uint8Array {
     if (level === LEAF_LEVEL) return slots[slotOfLeaf(index)] === 1 ? this.leaf(index) : EMPTY_HASH;
     const width = FAN_OUT ** (SLOT_LEVEL - level);

@@ -31,7 +31,10 @@ const REQUIRED: Readonly<Record<ConsistencyLevel, Count>> = {
 
 const FORGOTTEN: Readonly<Record<SeenRow['forgotten'], Count>> = { nothing: () => 0, 'on-quorum': majority, anywhere: all };
 
-/** Returns the number of replicas that a level requires. For TWO, this can exceed `replicationFactor` (at least 1). */
+/**
+ * Returns the number of replicas that a level requires. `replicationFactor` must be at least 1. For level TWO, the result can
+ * exceed it.
+ */
 export function replicasRequired(level: ConsistencyLevel, replicationFactor: number): number {
   assert(Number.isInteger(replicationFactor) && replicationFactor >= 1, 'the replication factor must be at least 1');
   return REQUIRED[level](replicationFactor);
@@ -45,8 +48,8 @@ export function votesToRead(level: ConsistencyLevel, replicationFactor: number, 
 }
 
 /**
- * Returns the number of votes needed after `votes` replicas failed to cover the session: first a quorum, then one more each time.
- * Returns null if all replicas have voted.
+ * Returns the number of votes to require next, when `votes` replicas together lack something that the session has seen. The
+ * requirement rises first to a quorum, and then by one each time. Returns null if all replicas have voted.
  */
 export function escalatedVotes(votes: number, replicationFactor: number): number | null {
   return votes >= replicationFactor ? null : Math.max(votes + 1, majority(replicationFactor));

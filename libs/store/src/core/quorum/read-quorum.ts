@@ -1,7 +1,7 @@
 /**
- * A read queries only as many replicas as its level requires, nearest first, plus one more for each that fails. This costs R
- * reads instead of the N needed to query all replicas. A replica that may have lost acknowledged writes responds without a vote,
- * because the absence of an item there proves nothing (row model, F9).
+ * A read queries only as many replicas as its level requires, nearest first, plus one more for each that fails. It therefore
+ * normally costs R replica reads instead of N. If a replica may have lost acknowledged writes, its response does not count as a
+ * vote, because the absence of an item on that replica proves nothing (row model, F9).
  */
 import type { NodeId } from '@app/contracts';
 import { VoteCount, type QuorumOutcome } from './vote-count.js';

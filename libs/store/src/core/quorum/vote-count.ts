@@ -1,7 +1,12 @@
-/** Counts the votes of a row's replicas for a read or write. Only a response is a vote, never a failure detector verdict. */
+/**
+ * Counts the votes of a row's replicas for a read or write. Only a response counts as a vote. A verdict of the failure detector
+ * never does.
+ */
 import { assert, InvariantViolation, type NodeId } from '@app/contracts';
 
-/** 'unreachable' lets a coordinator fail before its deadline. */
+/**
+ * 'unreachable' means that too few replicas are left for a quorum, so the coordinator can fail without waiting for its deadline.
+ */
 export type QuorumOutcome = 'waiting' | 'satisfied' | 'unreachable';
 
 /** 'out': not expected to vote. */
@@ -18,8 +23,8 @@ export class VoteCount {
    * @param replicas distinct nodes
    * @param required at least 1
    * @param down replicas that are neither contacted nor counted as alive
-   * @param sets each needs `required` votes. During a membership change these are the old and new replicas, which may overlap
-   *   (F18).
+   * @param sets groups of replicas that each need `required` votes. During a membership change these are the old and the new
+   *   replicas, which may overlap (F18).
    */
   constructor(
     readonly replicas: readonly NodeId[],
@@ -37,12 +42,15 @@ export class VoteCount {
     return this.#alive >= this.required ? 'waiting' : 'unreachable';
   }
 
-  /** The number of votes, taking the minimum over the sets. */
+  /** The number of votes in the set that has the fewest. */
   get votes(): number {
     return this.#votes;
   }
 
-  /** The number of replicas that have voted or still may (minimum over the sets). Reported if a quorum is unreachable. */
+  /**
+   * The number of replicas that have voted or may still vote, in the set that has the fewest. This number is reported if a quorum
+   * is unreachable.
+   */
   get alive(): number {
     return this.#alive;
   }

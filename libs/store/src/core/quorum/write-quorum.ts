@@ -1,9 +1,11 @@
 /**
- * A write is sent to all replicas in parallel, and is acknowledged once it is durable on as many as its level requires. The level
- * determines when to respond, never how many copies to write. A hint is kept for each replica that ultimately fails to store it.
+ * A write is sent to all replicas in parallel, and is acknowledged once it is durable on as many replicas as its level requires.
+ * The level determines when to respond, never how many copies to write. If a replica ultimately fails to store the write, the
+ * sender keeps a hint, which delivers the write later.
  *
- * A replica that cannot vote in reads can still acknowledge writes, because it does retain new data (row model, F9). Hints never
- * count towards a level (F17), except in a sloppy quorum, where a stand-in that holds the write counts in place of the replica.
+ * A replica that cannot vote in reads can still acknowledge writes, because it does retain new data (row model, F9). Hints do not
+ * count towards a level (F17). The exception is a sloppy quorum: there, another node (a stand-in) holds the write for a replica,
+ * and counts in its place.
  */
 import type { NodeId } from '@app/contracts';
 import { VoteCount, type QuorumOutcome } from './vote-count.js';
@@ -15,7 +17,10 @@ export class WriteQuorum extends VoteCount {
   /** The replicas for which a stand-in holds the write. Allocated on first use. */
   #stoodInFor: Set<NodeId> | null = null;
 
-  /** Returns the replicas not known to be down, or none if the quorum is unreachable, so a rejected write has no effect. */
+  /**
+   * Returns the replicas to send the write to: all that are not known to be down. Returns none if the quorum is unreachable, so
+   * that the rejected write has no effect.
+   */
   toSend(): NodeId[] {
     if (this.outcome === 'unreachable') return [];
     const sending: NodeId[] = [];

@@ -1,4 +1,7 @@
-/** Checks in advance that a layout survives the required loss, so that an outage is not what reveals two copies in one zone. */
+/**
+ * Checks in advance that a layout survives the loss of a zone or node, as required. Otherwise, a mistake such as two copies in
+ * one zone would only be discovered during an outage.
+ */
 import type { RingMember } from '@app/contracts';
 import { replicasRequired } from '../quorum/consistency-level.js';
 
@@ -38,7 +41,10 @@ export function checkLayout(members: readonly RingMember[], replicationFactor: n
   );
 }
 
-/** Placement proceeds in rounds, each putting one copy in every zone that has a node left. Returns the number of rounds. */
+/**
+ * Copies are placed in rounds, and each round puts one copy in every zone that has an unused node. The most copies in one zone
+ * therefore equals the number of rounds.
+ */
 function mostCopiesInAZone(members: readonly RingMember[], replicationFactor: number): number {
   const sizes = new Map<string, number>();
   for (const { zone } of members) sizes.set(zone, (sizes.get(zone) ?? 0) + 1);

@@ -5,7 +5,7 @@ import { preferenceList } from './preference-list.js';
 const zoneOf = (node: string): string => node[0]!;
 const nodes = fc.uniqueArray(fc.stringMatching(/^[a-e][1-9]$/), { maxLength: 12 });
 
-/** Round by round: each zone once, with its next nearest node. */
+/** A naive reference implementation. Each round takes the nearest remaining node of every zone. */
 function plainPreferenceList(nearestFirst: readonly string[]): string[] {
   const left = [...nearestFirst];
   const list: string[] = [];

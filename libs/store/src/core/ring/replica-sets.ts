@@ -1,4 +1,7 @@
-/** Groups a ring's slots by their replicas. Any node can report for its set, and per-set counts sum to the total. */
+/**
+ * Groups a ring's slots into sets that have the same replicas. Any replica of a set can report a count for the whole set, and the
+ * counts of all sets add up to the cluster's total (item-counts.ts).
+ */
 import type { NodeId } from '@app/contracts';
 import { sipHash128 } from '../codec/sip-hash.js';
 import { firstTokenOfSlot, SLOT_COUNT } from './token-allocator.js';

@@ -5,11 +5,12 @@
  * 1. **Rendezvous hashing.** Each slot draws an exponentially distributed distance to every node, with the node's weight as the
  *   rate, and ranks the nodes by distance.
  * 2. **Balancing.** Random draws leave nodes a few percent off their share. Within each zone, nodes with too many slots pass some
- *   to nodes with too few, until each is within a slot or two of its share. Only this step moves more data than necessary.
+ *   to nodes with too few, until each is within a slot or two of its share. This is the only step that makes a membership change
+ *   move more data than necessary.
  *
  * Rejected alternatives: with random tokens, load varies by 6% even at 256 tokens per node; Cassandra's greedy allocator depends
- * on join order; round-robin assignment moves nearly everything when a node joins. Zones are not balanced against each other,
- * because on a join that moved up to 8% of all copies in addition to those that the new node takes.
+ * on join order; round-robin assignment moves nearly everything when a node joins. Balancing zones against each other was also
+ * rejected. When a node joined, it moved up to 8% of all copies in addition to the new node's own share.
  * Sources: Thaler and Ravishankar, Rendezvous hashing (1998); DeCandia et al., Dynamo (SOSP 2007), 6.2, strategy 3, for equal
  * slots.
  */
@@ -18,7 +19,10 @@ import { preferenceList } from './preference-list.js';
 import { tokenOf, type Token } from './token.js';
 
 const SLOT_BITS = 12;
-/** A node needs about 20 slots to be within 5% of its weight, so a zone can have about 200 nodes. */
+/**
+ * A node needs about 20 slots for its share to be within 5% of its weight. This number of slots therefore supports about 200
+ * nodes per zone.
+ */
 export const SLOT_COUNT = 1 << SLOT_BITS;
 
 export const slotOf = (token: Token): number => Number(token >> BigInt(64 - SLOT_BITS));
@@ -87,7 +91,8 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
     held[giver]!--;
     held[taker]!++;
   };
-  // Moves each slot from its furthest replica that can give one up to its nearest stand-in that can take one.
+  // In each slot's preference list, swaps a replica that may give up a slot with a non-replica that may take one. It tries the
+  // furthest replica and the nearest non-replica first.
   const balance = (mayGive: (i: number) => boolean, mayTake: (i: number) => boolean): void => {
     const isOver = (): boolean => !zone.some(mayGive) || !zone.some(mayTake);
     if (isOver()) return;
@@ -103,7 +108,7 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
       }
     }
   };
-  // Nodes heavy enough to replicate every slot go first, because their assignment is forced.
+  // First handle the nodes whose weight is so high that they must replicate every slot, because there is no choice for them.
   balance(
     (i) => quota.get(i)! < SLOT_COUNT,
     (i) => quota.get(i) === SLOT_COUNT,
@@ -112,7 +117,8 @@ function balanceZone(lists: Uint16Array, members: readonly RingMember[], zone: r
     (i) => above(i) > 0,
     (i) => above(i) < 0,
   );
-  // If no node above its quota has a slot that a node below its quota lacks, transfer one through a third node.
+  // A direct transfer is impossible if the nodes below their quota already hold every slot of the nodes above theirs. In that
+  // case, transfer a slot through a third node.
   balance(
     (i) => above(i) >= 0,
     (i) => above(i) < 0,

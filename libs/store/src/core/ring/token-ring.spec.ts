@@ -21,10 +21,10 @@ const SIX = members('a1', 'a2', 'b1', 'b2', 'c1', 'c2');
 const TOKENS = Array.from({ length: SLOT_COUNT }, (_, slot) => (BigInt(slot) << 52n) as Token);
 const nodesOf = (list: readonly RingMember[]): string[] => list.map(({ node }) => node);
 const zonesOf = (list: readonly RingMember[]): Set<string> => new Set(list.map(({ zone }) => zone));
-/** Slots of which a node holds a copy, by counting. */
+/** Counts the slots that a node replicates, by checking each slot. */
 const heldBy = (ring: TokenRing, node: string): number => TOKENS.filter((token) => ring.isReplica(nodeId(node), token)).length;
 
-/** The fraction of all copies that are on a node in `after` but not in `before`. */
+/** Returns the fraction of all copies that moved to another node between `before` and `after`. */
 function copiesMoved(before: TokenRing, after: TokenRing): number {
   let moved = 0;
   let copies = 0;
@@ -53,8 +53,9 @@ const layouts = (weights: readonly number[]): fc.Arbitrary<Layout> =>
   });
 
 /**
- * How far a node's slots deviate from its weight among the nodes of its zone, with at most one copy of each slot; one slot of
- * difference is ignored. The expected number is found by trying multiples of the weights.
+ * Returns the largest relative difference between a node's actual and expected number of slots, ignoring a difference of one
+ * slot. The expected number is proportional to the node's weight within its zone, but at most SLOT_COUNT. A binary search finds
+ * the factor of proportionality.
  */
 function furthestFromWeight(layout: Layout): number {
   const ring = new TokenRing(layout.members, layout.replicationFactor);
@@ -136,7 +137,7 @@ describe('a ring', () => {
           expect(zonesOf(replicas).size).toBe(Math.min(copies, sizes.size));
           const inZone = (zone: string): number => replicas.filter((replica) => replica.zone === zone).length;
           const most = Math.max(...[...sizes.keys()].map(inZone));
-          // A zone has one copy less than another only in the last round, or if it has no more nodes.
+          // Copies are placed in rounds, so a zone is at most one copy behind any other zone, unless it has run out of nodes.
           for (const [zone, nodes] of sizes) expect(inZone(zone)).toBeGreaterThanOrEqual(Math.min(most - 1, nodes.length));
           for (const one of layout.members) expect(ring.isReplica(one.node, TOKENS[slot]!)).toBe(replicas.includes(one));
         }

@@ -89,8 +89,8 @@ export class TokenRing {
   }
 
   /**
-   * Returns the members whose share is more than 5% off their weight. This happens because a small zone holds as many copies as a
-   * large one, and a node holds at most one copy of a row.
+   * Returns the members whose share of the copies differs from their share of the weight by more than 5%. This can happen because
+   * a small zone holds as many copies as a large one, and because a node holds at most one copy of a row.
    */
   imbalances(): Ownership[] {
     return this.ownership().filter(({ deviation }) => Math.abs(deviation) > TOLERATED_DEVIATION);

@@ -1,6 +1,6 @@
 /**
- * The rules of the row: for each the schedule that breaks a row without it, then all of them compared to a model that keeps every
- * operation.
+ * Tests the rules of the row model. Each rule is first tested with a sequence of operations that would corrupt a row without that
+ * rule. Then random sequences are compared with a reference model that keeps every operation.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -31,7 +31,7 @@ describe('removals', () => {
     const d3 = a.add('x');
     b.apply(d1);
     b.apply(d3);
-    // d2 superseded d1, which b does not know. If b claimed d2, it would claim to have dropped d1.
+    // b does not know that d2 superseded d1. If b counted d2 as applied, it would wrongly claim to have dropped d1.
     expect(b.knowledge.context.has(d2.dot)).toBe(false);
     expect(b.knowledge.voided.has(d2.dot)).toBe(true);
     expect(coversKnowledge(b.knowledge, a.knowledge)).toBe(false);
@@ -78,7 +78,7 @@ describe('merging', () => {
     a.add('x');
     a.add('y');
     const whole = a.snapshotFor(NOTHING_KNOWN);
-    // A page of the row is sent as deltas. It brings their dots and nothing more.
+    // A page of the row is sent as deltas. The receiver learns only the dots of those deltas.
     for (const version of whole.versions.filter((version) => version.item === 'x')) b.apply(version);
     expect(b.knowledge.context.dotCount).toBe(1);
     const other = replica(2);
@@ -95,7 +95,7 @@ describe('merging', () => {
     b.knowledge = knowledgeOfIntact([intact!]);
     a.merge(b.snapshotFor(a.knowledge));
     expect(shows(a, 'x')).toBe(true);
-    // What the intact version superseded stays void; otherwise its older sibling would come back.
+    // The dot that the intact version superseded remains voided. Otherwise, the older version would reappear.
     expect(b.knowledge.voided.dotCount).toBe(1);
     b.merge(a.snapshotFor(b.knowledge));
     expect(b.live()).toEqual(a.live());
@@ -122,7 +122,7 @@ describe('moves', () => {
     expect(positionOf(a, 'x')).toBe('second');
     const b = replica(1);
     b.merge(a.snapshotFor(NOTHING_KNOWN));
-    // The remover did not see the move, so its position remains as an orphan.
+    // The removal did not see the move, so the moved position remains without a cell.
     const c = replica(2);
     for (const version of a.versions('x')) if (version.version.facet === 'cell') c.apply(version);
     b.apply(c.remove('x'));
@@ -203,7 +203,7 @@ describe('[C3] compared to a model that keeps every operation', () => {
           expect(row.live()).toEqual(model.live());
           expect(row.voided()).toEqual(model.voided());
         }
-        // Once all have merged with all, they must be equal.
+        // Once every replica has merged with every other, all replicas must be equal.
         for (const row of rows) for (const other of rows) row.merge(other.snapshotFor(row.knowledge));
         for (const row of rows) for (const other of rows) row.merge(other.snapshotFor(row.knowledge));
         for (const row of rows)

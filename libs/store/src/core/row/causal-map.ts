@@ -1,8 +1,10 @@
 /**
- * A row is a causal map: an add-wins, observed-remove map whose causal context replaces tombstones. Suppose another replica has a
- * version that this one lacks. If the version's dot is in the local context, it was seen and removed here; otherwise it is new. A
- * dot that was superseded before it arrived is `voided`: its version never becomes live, but it does not count as applied (row
- * model, F2).
+ * A row is a causal map: an add-wins, observed-remove map. Instead of tombstones, it keeps a causal context, which holds the dots
+ * (operation ids) of all applied operations. Suppose that another replica has a version that this replica lacks. If the version's
+ * dot is in the local context, the version was seen and removed here. Otherwise it is new.
+ *
+ * A dot that is superseded before its own operation arrives is `voided`. Its version never becomes live, and the operation does
+ * not count as applied until it arrives (row model, F2).
  * Sources: Bieniusa et al., An optimized conflict-free replicated set (2012); Almeida et al., Delta state replicated data types
  * (2016); Brown et al., Big(ger) sets (2016), for storing the row in parts.
  */
@@ -27,7 +29,10 @@ export interface DeltaEffect {
   readonly versions: readonly LiveDelta[];
 }
 
-/** Applies a delta to its item's live `versions`; null if already applied. Idempotent, commutative and associative. */
+/**
+ * Applies a delta to the live `versions` of its item. Returns null if the delta has already been applied. The operation is
+ * idempotent, commutative and associative.
+ */
 export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], delta: Delta): DeltaEffect | null {
   if (row.context.has(delta.dot)) return null;
   let voided = row.voided;
@@ -38,9 +43,9 @@ export function applyDelta(row: RowKnowledge, versions: readonly LiveDelta[], de
 }
 
 /**
- * The part of a row that a receiver lacks. `live` holds the dots of all the sender's live versions. `versions` holds only the
- * versions that are not in `base`, the knowledge that the receiver reported. A receiver that no longer covers `base` must reject
- * the snapshot (F6).
+ * The part of a row that a receiver lacks. `base` is the knowledge that the receiver reported. `live` holds the dots of all the
+ * sender's live versions, but `versions` holds only the versions that are not in `base`. If the receiver's knowledge no longer
+ * covers `base`, the receiver must reject the snapshot (F6).
  */
 export interface RowSnapshot extends RowKnowledge {
   readonly base: RowKnowledge;
@@ -49,8 +54,8 @@ export interface RowSnapshot extends RowKnowledge {
 }
 
 /**
- * Returns whether `mine` has applied everything that `other` has applied, and seen what it has voided. A voided dot does not
- * count as applied, because the versions that it superseded may still be live (F2).
+ * Returns whether `mine` has applied every dot that `other` has applied, and has applied or voided every dot that `other` has
+ * voided. A voided dot does not count as applied, because the versions that its operation supersedes may still be live (F2).
  */
 export const coversKnowledge = (mine: RowKnowledge, other: RowKnowledge): boolean =>
   mine.context.covers(other.context) && other.voided.minus(mine.context).minus(mine.voided).isEmpty;
@@ -58,7 +63,10 @@ export const coversKnowledge = (mine: RowKnowledge, other: RowKnowledge): boolea
 export const sameKnowledge = (a: RowKnowledge, b: RowKnowledge): boolean =>
   a === b || (a.context.equals(b.context) && a.voided.equals(b.voided));
 
-/** Merges a whole-row snapshot's knowledge. A partial row says nothing about other items, so it must not be merged (F6). */
+/**
+ * Merges the knowledge from a snapshot of a whole row. Never pass the knowledge that comes with only part of a row, because such
+ * a part says nothing about the other items (F6).
+ */
 export function mergeKnowledge(mine: RowKnowledge, theirs: RowKnowledge): RowKnowledge {
   const context = mine.context.union(theirs.context);
   return { context, voided: mine.voided.union(theirs.voided).minus(context) };
@@ -91,7 +99,10 @@ export interface ShownItem {
   readonly position: string;
 }
 
-/** Returns the item as readers see it: the winning cell, at the position of the latest move based on a live cell, if any. */
+/**
+ * Returns the item as readers see it, or null if it has no live cell. The value comes from the winning cell. The position comes
+ * from the latest move that is based on a live cell, or from the winning cell if there is no such move.
+ */
 export function showItem(versions: readonly LiveDelta[], siblings: SiblingRule): ShownItem | null {
   let cell: CellDelta | null = null;
   for (const version of versions) {

@@ -1,10 +1,10 @@
 /**
  * A delta is a complete, immutable description of one operation on one item of a row. Replicas converge no matter in what order
- * or how often they apply deltas. A live version is stored as its whole delta, because without the list of superseded dots an
- * older version could reappear beside it (row model, F7).
+ * or how often they apply deltas. A live version is stored as its whole delta, including the dots that it supersedes. Without
+ * those dots, an older version could reappear beside the live one (row model, F7).
  *
- * An item has two facets. Its **cell** alone determines whether the item is in the row. Its **place** is its position in the list
- * (F13).
+ * An item has two parts, called facets. Its **cell** holds the value, and alone determines whether the item is in the row. Its
+ * **place** is its position in the list (F13).
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -15,7 +15,7 @@ export interface Delta {
   readonly dot: Dot;
   /** Hybrid logical clock timestamp. It resolves concurrent values, but never determines whether an item is in the row. */
   readonly hlc: number;
-  /** Dots of the same item, of either facet. */
+  /** The dots of the versions that this operation replaces. They belong to the same item, and may be cells or places. */
   readonly supersedes: readonly Dot[];
   /** Null for a removal. */
   readonly version: Version | null;
@@ -49,7 +49,10 @@ const REMOVAL = 0;
 const CELL = 1;
 const PLACE = 2;
 
-/** Keeps its source bytes to avoid re-encoding, since the encoding is canonical. They are a view, so copy a long-lived delta. */
+/**
+ * A delta that keeps the bytes from which it was decoded. The encoding is canonical, so these bytes can be reused instead of
+ * encoding the delta again. They are a view of the input, so copy a delta that will be kept for long.
+ */
 class DecodedDelta implements Delta {
   readonly #bytes: Uint8Array;
 

@@ -1,6 +1,6 @@
 /**
- * Compares the encoding of rows, on disk and between replicas, with golden files. A change of these bytes needs a new format version,
- * because existing disks and older peers have them.
+ * Compares the encoding of rows, on disk and between replicas, with golden files. Changing these bytes requires a new format
+ * version, because existing disks and older peers use the current encoding.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';

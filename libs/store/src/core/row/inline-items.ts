@@ -60,8 +60,8 @@ export class InlineItems {
   }
 
   /**
-   * Validates the length of every item. Call it once per record: a lookup of an absent item can then trust the record, and needs
-   * only one native search instead of stepping through the items.
+   * Validates the length of every item. Call this once per record. Lookups can then trust the record, so they can rule out an
+   * absent item with one native search instead of stepping through the items.
    */
   check(): void {
     const reader = this.#readItems();

@@ -78,7 +78,7 @@ describe('positions', () => {
       heads.push(positionBetween('', heads.at(-1) ?? null, NOW + i, dot(i))!);
       tails.push(positionBetween(tails.at(-1) ?? '', null, NOW + i, dot(i))!);
     }
-    // The first item has no neighbours: it gets the position of an item put last.
+    // The first item has no neighbours, so it gets the position of an appended item.
     const ends = [...heads.slice(1).toReversed(), ...tails];
     expect(ends).toEqual(ends.toSorted(ascending));
     expect(Math.max(...ends.map((position) => position.length))).toBe(19);

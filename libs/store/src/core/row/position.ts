@@ -32,7 +32,10 @@ const CLOCK_DIGITS = 9;
 const ACTOR_DIGITS = 6;
 const HALF_DIGITS = 5;
 const HALF = BASE ** HALF_DIGITS;
-/** Scratch buffer for building positions, which every write and every small-row read does. Concatenation is five times slower. */
+/**
+ * Scratch buffer for building positions. Every write and every read of a small row builds positions, and string concatenation is
+ * five times slower.
+ */
 const spelled = new Uint8Array(32);
 
 /** Returns the position of a prepended item, 18 to 26 characters long. */
@@ -64,7 +67,8 @@ export function positionBetween(a: string, b: string | null, hlc: number, dot: D
   let position: string;
   if (b === null) {
     position = lastPosition(hlc, dot);
-    // The neighbour was stamped by a faster clock. Go just past it, so that items appended later still sort after both.
+    // The position `a` came from a clock that is ahead. Use a timestamp just after that of `a`, so that items appended later
+    // still sort after both items.
     if (position <= a) position = lastPosition(clockOf(a) + 1, dot);
   } else if (a === '') {
     position = firstPosition(hlc, dot);
@@ -75,7 +79,10 @@ export function positionBetween(a: string, b: string | null, hlc: number, dot: D
   return isBetween && position.length <= MAX_POSITION_LENGTH ? position : null;
 }
 
-/** Encodes a dot's counter, 6 digits of its actor, and the counter's length: an unambiguous suffix, read from the end. */
+/**
+ * Encodes a dot as its counter, 6 digits of its actor, and the counter's length. The length comes last, so that this suffix can
+ * be parsed unambiguously from the end of a position.
+ */
 export function dotDigits(dot: Dot): string {
   return latin1Of(spelled, 0, spellDot(dot, 0));
 }

@@ -7,7 +7,7 @@ import { applyDelta, asItem, NOTHING_KNOWN, type RowKnowledge, showItem } from '
 import { isCell, type Delta, type LiveDelta } from './delta.js';
 import { rowChanges } from './row-changes.js';
 
-/** A row built by applying operations, which keeps all of them. */
+/** A test row that remembers every operation applied to it. */
 class Row {
   knowledge: RowKnowledge = NOTHING_KNOWN;
   readonly items = new Map<string, readonly LiveDelta[]>();
@@ -38,7 +38,7 @@ class Row {
     );
   }
 
-  /** "a@position", in any order. */
+  /** Returns each visible item as "item@position hlc", in any order. */
   shown(): string[] {
     return [...this.items].flatMap(([item, versions]) => {
       const shown = showItem(versions, 'earliest');
@@ -55,8 +55,8 @@ interface Step {
 }
 
 /**
- * Three replicas that each write on what they have and hear of each other as `hears` says. Returns all deltas, in the order in which
- * they were prepared.
+ * Simulates three replicas. In each step, a replica either writes based on its own state, or receives the operations of another
+ * replica. Returns all deltas, in the order in which they were prepared.
  */
 function history(steps: readonly (Step | { readonly from: number; readonly to: number })[]): Delta[] {
   const replicas = [new Row(), new Row(), new Row()];

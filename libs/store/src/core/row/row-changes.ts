@@ -2,12 +2,12 @@
  * Computes the changes between two states of a row, for subscribers. It compares what readers would see in each state, rather
  * than reporting the operations in between.
  *
- * The earlier state is described only by its context. An item's live versions in that state are the versions in the context that
- * are either still live or were superseded since. If one of them is no longer known, the item is reported as changed, which is
- * harmless.
+ * Only the causal context of the earlier state is known, so its items must be reconstructed. A version was live in that state if
+ * its dot is in the context, and it either is still live or was superseded only later. If the replica no longer remembers such a
+ * version, the item is reported as changed, which is harmless.
  *
- * Rejected alternatives: storing each subscriber's view costs memory per subscriber, and the order of a per-replica change log is
- * meaningless to a subscriber that reconnects from another replica.
+ * Two alternatives were rejected. Storing each subscriber's view costs memory per subscriber. A change log per replica has an
+ * order that becomes meaningless when a subscriber reconnects to another replica.
  */
 import type { ItemChange } from '@app/contracts';
 import type { CausalContext } from '../causality/causal-context.js';
@@ -22,7 +22,7 @@ export interface KnownOperations {
   versionsOf(item: string): readonly LiveDelta[];
 }
 
-/** `seen` is the context of the earlier state, and `missing` holds all later operations that are not in `seen`. */
+/** `seen` is the context of the earlier state. `missing` holds all operations of the later state that are not in `seen`. */
 export function rowChanges(
   seen: CausalContext,
   missing: readonly Delta[],
@@ -47,7 +47,10 @@ export function rowChanges(
   return changes;
 }
 
-/** Returns the item as the earlier state showed it, or 'unknown' if a version that may have been shown is forgotten. */
+/**
+ * Returns the item as the earlier state showed it. Returns 'unknown' if the replica no longer remembers one of the versions that
+ * may have been shown.
+ */
 function visibleBefore(
   seen: CausalContext,
   missing: readonly Delta[],

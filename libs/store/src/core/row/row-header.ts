@@ -18,7 +18,10 @@ export interface RowHeader extends RowKnowledge {
   readonly versionsHash: Uint8Array;
   /** Number of items with at least one live cell version. */
   readonly itemCount: number;
-  /** Whether part of the row was lost here. Until rebuilt, it accepts writes but cannot vote or repair others (F8, F9). */
+  /**
+   * Whether this replica has lost part of the row. Until the row is rebuilt, the replica accepts writes to it, but cannot vote on
+   * it or repair other replicas (F8, F9).
+   */
   readonly isDamaged: boolean;
   /** Whether the items are stored in the header record (inline-items.ts). Otherwise each has its own record and order entry. */
   readonly isInline: boolean;

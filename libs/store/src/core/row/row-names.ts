@@ -1,10 +1,10 @@
 /**
  * Caches the values derived from a row's table and name: its ring position, storage keys and cache id. A request needs them about
- * twenty times, across several event loop turns. Full scans bypass this cache, because its entries survive into V8's old
- * generation, and a scan would fill an idle node's heap with garbage.
+ * twenty times, across several event loop turns. Full scans bypass this cache. Cache entries live long enough to reach V8's old
+ * generation, so a scan would fill an idle node's heap with garbage.
  *
- * Sending the token with each request would not help. A wrong token would file the row under the wrong Merkle leaf, so the
- * replica would have to verify it, which costs as much as computing it.
+ * Sending the ring position (the token) with each request would not help. A wrong token would file the row under the wrong Merkle
+ * leaf, so the replica would have to verify the token, which costs as much as computing it.
  */
 import type { RowKey } from '@app/contracts';
 import { leafOf, slotOfLeaf } from '../merkle/merkle-tree.js';
@@ -14,7 +14,7 @@ import { RowKeys } from './row-keys.js';
 /** Far more than the number of rows in flight at once. Each entry takes about 300 bytes. */
 const KEPT_MAX = 2_048;
 
-/** Also a RowKey: passing it on instead of the request saves further cache lookups. */
+/** An instance is also a RowKey. Pass it on instead of the request, to save further cache lookups. */
 export class RowNames implements RowKey {
   readonly row: string;
   /** Unique across all tables. It is always the same string object, so a Map hashes it only once. */
@@ -28,11 +28,11 @@ export class RowNames implements RowKey {
     row: string,
   ) {
     this.id = `${table}\0${row}`;
-    // The argument may be a slice of a long URL, which it would keep in memory.
+    // Take the name from `id`, because the argument may be a slice of a long URL and would keep the whole URL in memory.
     this.row = this.id.slice(table.length + 1);
   }
 
-  /** @throws TriptychError REQUEST_INVALID, as do `leaf` and `slot`, if the name is not well-formed Unicode */
+  /** @throws TriptychError REQUEST_INVALID if the name is not well-formed Unicode. `leaf` and `slot` throw the same error. */
   get token(): Token {
     return (this.#token ??= tokenOf(this.table, this.row));
   }

@@ -1,18 +1,24 @@
 /**
  * Decides which dots a new delta supersedes.
  *
- * Superseding a delta that has not arrived yet cancels its version, but not its effect: on arrival, it still removes the older
- * versions that it supersedes. An add that found one of those versions, and therefore wrote nothing, would be lost. So a delta
- * that supersedes a dot also lists everything that the dot supersedes, unless a quorum has already seen it (row model, F7 and
- * F14). A move writes no cell and cannot do this, so it never supersedes a dot that may belong to a cell (F13).
+ * Suppose that delta C supersedes delta B, and B supersedes an older version A. If C arrives before B, it cancels B's version,
+ * but B still removes A when it arrives. In the meantime, an add may find A, and write nothing because the item already exists.
+ * That add would be lost when B arrives.
+ *
+ * So a delta that supersedes a dot also lists everything that the dot supersedes (C lists A too), except what a quorum has
+ * already seen (row model, F7 and F14). A move cannot do this, because it writes no cell (delta.ts). It therefore never
+ * supersedes a dot that may belong to a cell (F13).
  */
 import { sameDot, type Dot } from '../causality/dot.js';
 import { hasSeen, type RowKnowledge } from './causal-map.js';
 import { isCell, isPlace, type Delta, type LiveDelta } from './delta.js';
 
-/** A session's earlier writes to one item whose outcome is unknown. */
+/** A session's earlier writes to one item, for which the session does not know whether they were applied. */
 export interface PendingWrites {
-  /** From the retry token and the session token, which also lists the dots that these writes supersede (seen-row.ts). */
+  /**
+   * The dots of these writes, from the retry token and the session token. The session token also contributes the dots that the
+   * writes supersede (seen-row.ts).
+   */
   readonly dots: readonly Dot[];
   /** The delta in the retry token, or null if there is no retry token. */
   readonly delta: Delta | null;
@@ -35,15 +41,16 @@ export function supersededByCell({ held, pending, read }: ItemKnowledge): Dot[] 
 
 /**
  * Returns the dots superseded by a removal.
- * @param shown the live dots that the read found. The coordinator may have dropped some of them, but not yet durably (F4).
+ * @param shown the live dots that the read found. They are listed even if the coordinator has since dropped them, because that
+ *   change may not be durable yet (F4).
  */
 export function supersededByRemove(item: ItemKnowledge, shown: readonly Dot[]): Dot[] {
   return withAll(supersededByCell(item), [...shown, ...item.pending.dots]);
 }
 
 /**
- * Returns the dots superseded by a move, or by an add that only repositions an item. A pending move that is not listed still
- * loses, because its timestamp is earlier.
+ * Returns the dots superseded by a move, or by an add that only repositions an item. The result may omit a pending move. The new
+ * position still wins over that move, because it has the later timestamp.
  */
 export function supersededByPlace({ held, pending: { delta }, read }: ItemKnowledge): Dot[] {
   return dotsOf(held.filter(isPlace), delta?.version?.facet === 'place' ? [delta.dot] : [], read);

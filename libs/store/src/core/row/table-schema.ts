@@ -7,9 +7,9 @@ export interface TableSchema {
   readonly name: string;
   /**
    * How repeated adds of an item are resolved. With `earliest`, the item keeps the value, timestamp and position of its first
-   * add, even if two zones add it concurrently. With `latest`, each add replaces the value and the item keeps its position. Such
-   * an add first reads the item at the request's level and takes a later timestamp, so the last add wins regardless of clock skew
-   * (F20).
+   * add, even if two zones add it concurrently. With `latest`, each add replaces the value and the item keeps its position. An
+   * add to a `latest` table first reads the item at the request's level, and takes a timestamp later than the item's. The last
+   * add therefore wins regardless of clock skew (F20).
    */
   readonly siblings: SiblingRule;
   /** Enforced when a write is prepared. Replication never rejects a delta for exceeding it. */
@@ -18,11 +18,17 @@ export interface TableSchema {
   readonly attributes?: boolean;
   /** Whether nodes count the rows that contain each item (item-counts.ts). */
   readonly counted?: boolean;
-  /** A write is stored once synced (`commit`, the default), or once the OS has it (`periodic`, synced within 10 s). */
+  /**
+   * When a write counts as stored. With `commit` (the default), it must be synced to disk. With `periodic`, it only has to reach
+   * the OS, and is synced within 10 s.
+   */
   readonly durability?: 'commit' | 'periodic';
   /** The level for requests that do not specify one. Defaults to QUORUM. */
   readonly level?: Exclude<ConsistencyLevel, 'ANY'>;
-  /** Lets other nodes stand in for replicas, voiding the level's guarantees. Ignored at SESSION, ALL and LINEARIZABLE. */
+  /**
+   * Lets other nodes accept writes on behalf of unreachable replicas. The consistency level's guarantees then no longer hold.
+   * Ignored at SESSION, ALL and LINEARIZABLE.
+   */
   readonly sloppy?: boolean;
   /**
    * Set this when adding a table to a running cluster. Requests for the table are then rejected until every member has it
@@ -32,5 +38,8 @@ export interface TableSchema {
   readonly addedLater?: boolean;
 }
 
-/** Leaves room in a record for over 100 concurrent versions. Replicas that rejected different ones would never converge. */
+/**
+ * Small enough for one record to hold over 100 concurrent versions of an item. If a record overflowed, each replica could reject
+ * different versions, and the replicas would never converge.
+ */
 export const VALUE_MAX_BYTES = 8 * 1024;

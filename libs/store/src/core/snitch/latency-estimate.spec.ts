@@ -2,7 +2,7 @@ import { SeededRandom } from '@app/time';
 import { describe, expect, it } from 'vitest';
 import { LatencyEstimate } from './latency-estimate.js';
 
-/** Answers every `everyMs`, each after `latencyMs`, starting at `fromMs`. Returns when it ended. */
+/** Records `count` responses that each took `latencyMs`, one every `everyMs`, starting at `fromMs`. Returns the end time. */
 function feed(
   estimate: LatencyEstimate,
   latencyMs: number,

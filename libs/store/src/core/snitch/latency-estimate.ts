@@ -1,11 +1,14 @@
 /**
  * Estimates a replica's response time: a moving average for ranking replicas, and quantiles for deciding when a response is late.
  *
- * The average weights samples by time, not by count. For a replica that is only probed occasionally, each response therefore
- * counts almost fully, and a recovery is noticed immediately. An outstanding request counts as a sample of its current age, but
- * only in the average. In the quantiles, it would raise the very delay after which requests are abandoned (scylladb#3746).
+ * The average weights samples by time, not by count. If a replica is only probed occasionally, each response therefore almost
+ * replaces the average, and a recovery is noticed immediately.
  *
- * Quantiles come from a histogram whose buckets each grow by an eighth, kept over two rotating windows.
+ * An outstanding request counts as a sample of its current age, but only in the average. The quantiles determine how long to wait
+ * for a response, so counting outstanding requests there would keep extending that wait (scylladb#3746).
+ *
+ * Quantiles come from a histogram that is kept over two rotating windows. Each bucket's upper bound is an eighth higher than that
+ * of the previous bucket.
  */
 const AVERAGED_OVER_MS = 500;
 const WINDOW_MS = 5_000;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { Silence } from './silence.js';
 
-/** Asked at 0 and probed at 40, as for a request that is waiting. */
+/** Records an outstanding request at `atMs`, and a probe 40 ms later. */
 function waiting(silence = new Silence(), atMs = 0): Silence {
   silence.asked(atMs);
   silence.probed(atMs + 40);
   return silence;
 }
-/** Answers after each of these waits, one per second, starting at `fromMs`. */
+/** Returns a detector that has seen one request per second, starting at `fromMs`. `to` lists how long each response took. */
 function used(to: readonly number[], fromMs = 0): Silence {
   const silence = new Silence();
   to.forEach((waitMs, index) => {
@@ -45,7 +45,7 @@ describe('a peer counts as silent', () => {
     expect(waiting(used([3, 90, 5]), 3_000).fromMs(3_000)).toBe(3_135);
     expect(waiting(used([200]), 1_000).fromMs(1_000)).toBe(1_300);
     expect(waiting(used([700]), 1_000).fromMs(1_000)).toBe(1_750);
-    // Forgotten after 5 to 10 s.
+    // A long wait is forgotten after 5 to 10 s.
     expect(waiting(used([200]), 4_900).fromMs(4_900)).toBe(5_200);
     expect(waiting(used([200]), 10_300).fromMs(10_300)).toBe(10_420);
   });

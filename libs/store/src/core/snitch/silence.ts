@@ -1,11 +1,11 @@
 /**
  * Detects that a peer has gone silent: a request is outstanding, and nothing has arrived from the peer for longer than usual. A
- * merely slow peer still responds to probes, which do not touch the disk. Silence therefore also requires an outstanding probe; a
- * request alone may have been cancelled or lost.
+ * peer that is merely slow still responds to probes, which do not touch the disk. A peer therefore counts as silent only if a
+ * probe is outstanding too. An unanswered request alone is not enough, because it may have been cancelled or lost.
  *
- * The usual wait is the longest wait in the last 5 to 10 s that ended with a response, ignoring waits above the maximum timeout,
- * which were outages. The timeout is 1.5 times the usual wait, so lossy links and busy machines get more time. A fixed timeout
- * would either be slow to detect an isolated zone, or mistake every pause of a busy machine for a partition.
+ * The usual wait is the longest time that a response took in the last 5 to 10 s. Waits above the maximum timeout are ignored,
+ * because they were outages. The timeout is 1.5 times the usual wait, so lossy links and busy machines get more time. A fixed
+ * timeout would either be slow to detect an isolated zone, or mistake every pause of a busy machine for a partition.
  *
  * Time during which the local process was stalled does not count as waiting. A stall also extends the timeout, since peers may be
  * stalling too. All times come from one monotonic clock.
@@ -17,7 +17,7 @@ const TIMES_USUAL = 1.5;
 const TIMES_OWN_STALL = 2;
 /** Several times the round-trip time between zones. */
 const PROBE_PATIENCE_MS = 50;
-/** Minimum intervals before a probe: since the last message received, and since the last probe. */
+/** A probe is due only when nothing has been received for HEARD_LATELY_MS, and no probe has been sent for PROBE_GAP_MS. */
 const HEARD_LATELY_MS = 30;
 const PROBE_GAP_MS = 100;
 const WINDOW_MS = 5_000;

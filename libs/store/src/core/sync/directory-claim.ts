@@ -1,8 +1,10 @@
 /**
- * Identifies a node's data directory and log position, as recorded by the node itself and by its witnesses.
+ * Identifies a node's data directory and log position. Both the node and its witnesses (a few peers, see witnesses.ts) record
+ * this claim.
  *
- * A node whose disk was lost or replaced by an old copy continues with a new directory id and a higher generation. The witnessed
- * position of the previous directory therefore triggers a rebuild only once, and an even older disk is still detected.
+ * If a node's disk is lost or replaced by an old copy, the node continues with a new directory id and a higher generation. The
+ * new generation outranks the position that the witnesses recorded for the previous directory, so that position triggers only one
+ * rebuild. An even older disk has a lower generation, so it is still detected.
  */
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
@@ -15,7 +17,10 @@ export interface DirectoryClaim {
   readonly lsn: number;
 }
 
-/** `unborn`: peers may not know the directory yet. `opening`: a run started at `lsn`, and peers have not confirmed it yet. */
+/**
+ * In state `unborn`, peers may not know the directory yet. In state `opening`, the node has started at `lsn`, and peers have not
+ * yet confirmed that this position is current.
+ */
 export interface DirectoryRecord extends DirectoryClaim {
   readonly state: 'unborn' | 'opening' | 'confirmed';
 }
@@ -45,6 +50,6 @@ export function decodeDirectory(bytes: Uint8Array): DirectoryRecord {
 export const supersedes = (claim: DirectoryClaim, witnessed: DirectoryClaim): boolean =>
   claim.generation > witnessed.generation || (claim.id === witnessed.id && claim.lsn > witnessed.lsn);
 
-/** Returns true if a witness has seen the node further ahead than it claims, which means that its disk is old or was lost. */
+/** Returns true if the node's claim is behind what a witness saw. The node's disk is then old or was lost. */
 export const isBehind = (claim: DirectoryClaim, witnessed: DirectoryClaim): boolean =>
   witnessed.id === claim.id ? witnessed.lsn > claim.lsn : witnessed.generation >= claim.generation;

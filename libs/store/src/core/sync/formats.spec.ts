@@ -1,4 +1,4 @@
-/** Golden bytes of the node's records about its disk: later releases must read the directories of today. */
+/** Golden bytes of the records that a node keeps about its disk. Later releases must be able to read today's data directories. */
 import { expect, it } from 'vitest';
 import { SLOT_COUNT } from '../ring/token-allocator.js';
 import { decodeDirectory, encodeDirectory, isBehind, supersedes } from './directory-claim.js';
@@ -47,7 +47,7 @@ it('[W3] a directory is behind another one, or replaces it', () => {
   expect(isBehind(at(1, 'a', 10), at(1, 'a', 11))).toBe(true);
   expect(isBehind(at(1, 'a', 11), at(1, 'a', 11))).toBe(false);
   expect(isBehind(at(1, 'b', 99), at(1, 'a', 1))).toBe(true); // a new directory, after another was witnessed
-  expect(isBehind(at(2, 'b', 0), at(1, 'a', 99))).toBe(false); // the witness does not know the newer one
+  expect(isBehind(at(2, 'b', 0), at(1, 'a', 99))).toBe(false); // the witness has not seen generation 2 yet
   expect(supersedes(at(2, 'b', 0), at(1, 'a', 99))).toBe(true);
   expect(supersedes(at(1, 'b', 200), at(1, 'a', 99))).toBe(false);
   expect(supersedes(at(1, 'a', 98), at(1, 'a', 99))).toBe(false);

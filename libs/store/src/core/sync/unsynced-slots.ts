@@ -1,4 +1,7 @@
-/** Records the slots in which this node may lack acknowledged writes: one bitmap for all tables, one for periodic ones. */
+/**
+ * Records the slots in which this node may lack acknowledged writes. One bitmap marks the slots in which any table may be
+ * affected. The other marks those in which only tables with `periodic` durability may be affected.
+ */
 import { TriptychError } from '@app/contracts';
 import { ByteReader } from '../codec/byte-reader.js';
 import { ByteWriter } from '../codec/byte-writer.js';
