@@ -42,7 +42,7 @@ export function closeLostConnections(client: Client): void {
   const initialize = control._initializeConnection.bind(control);
   const create = control._createConnection.bind(control);
   const watch = control._setHealthListeners.bind(control);
-  /** Connections that the current initialization has opened and that are not in a pool yet. */
+  /** The connections opened during the current initialization that are not in a pool yet. */
   const unpooled = new Set<Connection>();
   let isRestarting = false;
 

@@ -7,7 +7,7 @@ import { type FakeAnswer, type FakeCassandra, fakeCassandra } from './testing/fa
 
 const CALL: CqlOptions = { consistency: 'LOCAL_QUORUM', timeoutMs: 10_000 };
 
-// macOS has no 127.0.0.2 unless somebody adds it.
+// By default, macOS has no loopback address 127.0.0.2.
 describe.skipIf(process.platform === 'darwin')('a session', () => {
   let cassandra: FakeCassandra;
   let session: CqlSession;
@@ -33,7 +33,7 @@ describe.skipIf(process.platform === 'darwin')('a session', () => {
     const change = Promise.withResolvers<FakeAnswer>();
     cassandra.nodes[0].answer = (query) => (query === 'CREATE' ? change.promise : 'never');
     const created = execute('CREATE', { changesSchema: true });
-    // Sent later, so its second node is asked later, too.
+    // The SELECT is sent after the CREATE, so by the time it is hedged, the CREATE would have been hedged too.
     expect(await execute('SELECT')).toMatchObject({ isHedged: true });
     change.resolve('done');
     await created;
@@ -109,12 +109,12 @@ describe.skipIf(process.platform === 'darwin').concurrent('a session with failin
     const registrations = (): number => sum(cassandra.nodes.map(({ registrationCount }) => registrationCount));
     const upCount = (): number => session.nodes().filter(({ isUp }) => isUp).length;
     /**
-     * The nodes come back, but answer only once the driver's control connection has connected besides the three pools. It could otherwise
-     * borrow the connection of a pool.
+     * Stops and restarts the nodes. They do not respond until the driver has opened its control connection in addition to the
+     * three pools. Otherwise the control connection could borrow a pool's connection.
      * @returns a function that lets the nodes respond, and resolves when the control connection is in use
      */
     const outage = async (): Promise<() => Promise<void>> => {
-      // The node of the control connection ends last, so that there is no other to move to.
+      // Stop the control connection's node last, so that the connection cannot move to another node.
       for (const node of cassandra.nodes) if (node.registrationCount === 0) node.close();
       await vi.waitUntil(() => upCount() === 1, SOON);
       cassandra.close();

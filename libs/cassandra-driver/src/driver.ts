@@ -9,7 +9,7 @@ import { NearestReplicas } from './nearest-replicas.js';
 import { HedgeWithinBudget, RetryInTime } from './retry-policies.js';
 import { tlsOptionsOf } from './tls-options.js';
 
-/** A request without a response after this time is also sent to a second coordinator. */
+/** If a request has no response after this time, it is also sent to a second coordinator. */
 const HEDGE_AFTER_MS = 200;
 const CONNECT_TIMEOUT_MS = 2_000;
 /** Timeout of the driver's internal requests, such as connecting and preparing. Queries have their own timeouts. */

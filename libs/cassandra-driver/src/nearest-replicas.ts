@@ -10,7 +10,7 @@ import { type Client, type ExecutionOptions, type Host, policies, types } from '
 /** Maximum number of nodes to try for one request. It exceeds the number of replicas of a list. */
 const NODES_TRIED_MAX = 5;
 
-/** One in this many requests treats slow nodes as healthy, to detect when they recover. */
+/** Every Nth request treats slow nodes as healthy, to detect when they recover. */
 const SLOW_PROBE_EVERY = 50;
 
 /** The driver expects null on success, although its types require an Error. */

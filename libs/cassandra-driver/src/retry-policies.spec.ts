@@ -5,7 +5,7 @@ import { HedgeWithinBudget, RetryInTime } from './retry-policies.js';
 describe('the driver', () => {
   it('hedges one late call in twenty, after a quiet time ten at once', () => {
     const policy = new HedgeWithinBudget(200);
-    /** Calls that are all late. Returns how many were hedged. */
+    /** Simulates `count` slow calls, and returns how many of them were hedged. */
     const late = (count: number): number => {
       let hedged = 0;
       for (let call = 0; call < count; call++) {

@@ -37,8 +37,9 @@ export class HedgeWithinBudget implements policies.speculativeExecution.Speculat
 }
 
 /**
- * Retries on the next node until the query plan is exhausted, so that the final error includes every node's outcome: one node may
- * have applied a write that the next one rejects. Does not retry after a timeout, because the caller is no longer waiting.
+ * Retries on the next node until the query plan is exhausted, so that the final error includes every node's outcome. This matters
+ * because one node may have applied a write that the next node rejects. A request that timed out is not retried, because the
+ * caller is no longer waiting.
  */
 export class RetryInTime extends policies.retry.RetryPolicy {
   override onRequestError(

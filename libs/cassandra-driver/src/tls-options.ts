@@ -7,8 +7,8 @@ import { checkServerIdentity, type ConnectionOptions, createSecureContext, type 
 import type { CqlSessionOptions } from '@app/cassandra-store';
 
 /**
- * Returns options that require every certificate to be issued for `serverName` or, without it, for the node's address or the name
- * of a contact point.
+ * Returns options that require every certificate to be issued for `serverName`. If `serverName` is not set, a certificate must be
+ * issued for the node's address or for the name of a contact point.
  * @throws Error if the client certificate or its key cannot be used
  */
 export function tlsOptionsOf(
@@ -26,7 +26,8 @@ export function tlsOptionsOf(
   return {
     ...common,
     ...(names.length === 1 && { servername: names[0]! }),
-    // Node passes the server name that was sent, if any. The address comes from the connection options, which are `this`.
+    // If a server name was sent, Node.js passes that name instead of the address. The address is therefore read from `this`,
+    // which holds the connection options.
     checkServerIdentity(this: ConnectionOptions | undefined, sent: string, certificate: PeerCertificate): Error | undefined {
       const expected = [this?.host ?? sent, ...names];
       if (expected.some((name) => checkServerIdentity(name, certificate) === undefined)) return undefined;

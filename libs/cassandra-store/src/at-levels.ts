@@ -34,8 +34,8 @@ export const afterReading = ({ level, fallback }: Omit<AtLevel<unknown>, 'value'
 export const readTimeout = (): TriptychError => new TriptychError('STORE_READ_TIMEOUT', 'Cassandra did not respond in time');
 
 /**
- * Both attempts share the deadline. If the first attempt has an unknown outcome, so does the result, even if the second is
- * rejected.
+ * Both attempts share the deadline. If the outcome of the first attempt is unknown and the second attempt is rejected, the
+ * overall outcome is still reported as unknown.
  */
 export function atLevels<T>(
   clock: Clock,

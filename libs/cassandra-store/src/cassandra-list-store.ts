@@ -1,10 +1,10 @@
 /**
- * Implements ListStore on Apache Cassandra, by mapping lists to timestamped cells (cells.ts).
+ * Implements ListStore on Apache Cassandra, by mapping lists to timestamped cells. cells.ts explains heads and stamps.
  *
- * A write reads its item and the row's head at quorum, plans the change (plan-write.ts), and applies it as one mutation. Its
- * timestamp is higher than any that it has read, so it wins regardless of clock skew. A retried mutation keeps its timestamp, so
- * it is idempotent. Lightweight transactions would order concurrent writes, but need four times the round trips and fail more
- * often during an outage.
+ * A write reads its item and the row's head at quorum, plans the change (plan-write.ts), and applies the change as one mutation.
+ * The mutation's timestamp is higher than any timestamp that was read, so the mutation wins regardless of clock skew. A retried
+ * mutation keeps its timestamp, so it is idempotent. Lightweight transactions would order concurrent writes, but they need four
+ * times the round trips and fail more often during an outage.
  */
 import {
   type AddAllRequest,
@@ -71,8 +71,8 @@ export interface CassandraListStoreOptions {
 
 const REMOVALS_KEPT_MS = 10 * 86_400_000;
 /**
- * An add with an unknown outcome may be retried for this fraction of the tombstone lifetime. The rest covers clock skew and
- * delays.
+ * An add with an unknown outcome may be retried until this fraction of the tombstone lifetime has passed. The rest of the
+ * lifetime is a margin for clock skew and delays.
  */
 const REPEATED_WITHIN = 0.9;
 
@@ -223,7 +223,10 @@ export class CassandraListStore implements ListStore, TableScan {
     });
   }
 
-  /** Reads items before a write, at the write's level: if nothing needs to change, the response depends on this read alone. */
+  /**
+   * Reads items before a write. The read uses the write's consistency level, because if nothing needs to change, the response is
+   * based on this read alone.
+   */
   #read(key: RowKey, items: readonly string[], levels: Levels, context: CallContext): Observable<AtLevel<RowCells>> {
     const { cells, clock } = this.#options;
     return atLevels(clock, levels, context.deadlineMs, (consistency, timeoutMs) =>
@@ -302,7 +305,7 @@ export class CassandraListStore implements ListStore, TableScan {
     );
   }
 
-  /** Returns the oldest timestamp with which an add of unknown outcome may still be retried. */
+  /** An add with an unknown outcome may be retried only if its timestamp is no older than the one returned here. */
   #oldestRepeated(): number {
     const { clock, removalsKeptMs = () => REMOVALS_KEPT_MS } = this.#options;
     return 1_000 * (clock.wallMs() - REPEATED_WITHIN * removalsKeptMs());

@@ -65,7 +65,10 @@ export interface Mutation {
   /** The stamp of the changes, in microseconds since 1970; greater than 0. */
   readonly stamp: number;
   readonly head: {
-    /** Equal to the stamp of the changes, or higher on a retry, so that readers that poll only the head notice the retry. */
+    /**
+     * Normally equal to the stamp of the changes. A retry uses a higher stamp here, so that readers notice the retry even if they
+     * poll only the head.
+     */
     readonly stamp: number;
     /** Null leaves the count unchanged. */
     readonly itemCount: number | null;

@@ -98,8 +98,8 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
       if (isClosed) return void session.close();
       if (options.createsSchema) {
         const nodeCount = session.nodes().length;
-        // Wait for the nodes to discover each other. A keyspace with fewer replicas would silently be unable to survive a zone
-        // loss.
+        // Wait for the nodes to discover each other. Otherwise the keyspace would have too few replicas to survive the loss of a
+        // zone, and nobody would notice.
         if (nodeCount < replicationFactor && copiesIn(await readReplication(session, keyspace), options.datacenter) === 0) {
           const hint = `The keyspace ${keyspace} will be created once ${replicationFactor} nodes are known (TRIPTYCH_REPLICATION_FACTOR)`;
           throw new TriptychError(
@@ -119,7 +119,7 @@ export function connectCassandraStore(options: CassandraConnectionOptions): Cass
           'STORE_TABLE_UNKNOWN',
           `Cassandra: the keyspace ${keyspace} has no replicas in the data centre ${options.datacenter}`,
         );
-      // A role without permission to read this can still use its own keyspace.
+      // Ignore errors, because a role can use its own keyspace even if it may not read the replication of system_auth.
       const logins = options.credentials === undefined ? {} : await readReplication(session, 'system_auth').catch(() => ({}));
       const warnings = [
         copiesMissing(keyspace, replication, options.datacenter, replicationFactor),

@@ -1,4 +1,6 @@
-/** The port to a Cassandra driver. libs/cassandra-driver implements it, and is loaded only by processes that use Cassandra. */
+/**
+ * The interface to a Cassandra driver. Its implementation, libs/cassandra-driver, is loaded only by processes that use Cassandra.
+ */
 import type { CqlLevel } from './cells.js';
 
 export interface CqlStatement {

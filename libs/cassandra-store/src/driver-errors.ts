@@ -60,7 +60,7 @@ export function translateError(cause: unknown, kind: 'read' | 'write'): Triptych
   if (error.name === 'NoHostAvailableError') {
     const tried = Object.values(error.innerErrors ?? {}).filter((inner) => typeof inner !== 'string');
     const refusal = tried.find(({ code }) => code === UNAVAILABLE);
-    // A node whose connection was lost may have applied a write that another node rejected.
+    // Even if one node rejected a write, another node may have applied it before losing its connection.
     const isKnown =
       tried.every(({ code, requestNotWritten }) => NOT_DONE.has(code) || requestNotWritten === true) ||
       (kind === 'read' && refusal !== undefined);
@@ -69,7 +69,7 @@ export function translateError(cause: unknown, kind: 'read' | 'write'): Triptych
       : fail(unanswered);
   }
   if (error.name === 'OperationTimedOutError') return fail(unanswered);
-  // This covers rejected statements (syntax, schema, permissions), which change nothing, and lost connections, whose outcome is
-  // unknown.
+  // Two kinds of error remain. A rejected statement (syntax, schema, permissions) changes nothing. After a lost connection, the
+  // outcome is unknown.
   return fail('STORE_FAILED');
 }

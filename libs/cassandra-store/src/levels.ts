@@ -1,6 +1,6 @@
 /**
- * Maps Triptych's consistency levels to Cassandra's. SESSION uses a quorum, which gives the same guarantee at a higher cost,
- * because a single replica cannot tell whether it has every write that a session has seen.
+ * Maps Triptych's consistency levels to Cassandra's. SESSION maps to a quorum, because a single Cassandra replica cannot tell
+ * whether it has every write that a session has seen. A quorum gives the same guarantee at a higher cost.
  */
 import { type ConsistencyLevel, TriptychError } from '@app/contracts';
 import type { CqlLevel } from './cells.js';

@@ -6,8 +6,9 @@ import { hasNeighbour, lastPosition, positionFor } from './position.js';
 
 export const VALUE_MAX_BYTES = 8 * 1024;
 /**
- * Above this fraction of the item limit, every add counts the items exactly. Below it, the head's count is used and periodically
- * corrected. That count drifts because concurrent adds read the same number and each write that number plus one.
+ * Once a list exceeds this fraction of the item limit, every add counts the items exactly. Shorter lists use the approximate
+ * count in the head (cells.ts), which is corrected periodically. The approximate count drifts because concurrent adds read the
+ * same number, and each of them writes that number plus one.
  */
 const EXACT_FROM = 0.9;
 /** The count is corrected each time the list grows by this fraction of the limit. */
@@ -18,8 +19,8 @@ export interface WriteInputs {
   readonly table: ListTable;
   readonly stamp: number;
   /**
-   * The highest stamp of the session's writes with unknown outcomes, or 0. Such writes may arrive late, and must not undo this
-   * write.
+   * The highest stamp among the session's writes whose outcome is unknown, or 0 if there are none. Such writes may arrive late,
+   * and must not undo this write.
    */
   readonly overrides: number;
   readonly nowMs: number;

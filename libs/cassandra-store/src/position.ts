@@ -19,10 +19,13 @@ const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz';
 const BASE = DIGITS.length;
 const STAMP_DIGITS = 9;
 const MARK_DIGITS = 4;
-/** A longer position is rejected. It results from inserting too many items at the same place. */
+/** The maximum length of a position. Positions grow when many items are inserted at the same place. */
 const LENGTH_MAX = 256;
 
-/** Returns a random mark for this process. It never ends in 0, because no position sorts immediately before such a string. */
+/**
+ * Returns a random mark for this process. The mark never ends in 0, because no position would fit between a string such as "x"
+ * and "x0".
+ */
 export function writerMark(random: Random): string {
   const below = (count: number): number => Math.floor(count * random.fraction());
   return Array.from({ length: MARK_DIGITS }, (_, at) => DIGITS[at < MARK_DIGITS - 1 ? below(BASE) : 1 + below(BASE - 1)]).join(

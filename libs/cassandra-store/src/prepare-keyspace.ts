@@ -8,8 +8,9 @@ type Executing = Pick<CqlSession, 'execute'>;
 
 const READ: CqlOptions = { consistency: 'LOCAL_ONE', timeoutMs: 5_000, rowsMax: 1_000 };
 /**
- * Schema changes go to one node and wait for all the others. If a node that had not yet seen a new table created it again, the
- * table would have two ids, and Cassandra would drop one of them with its rows.
+ * All schema changes go to the same node, and each change waits until the other nodes have it. Otherwise, a node that has not yet
+ * seen a new table could create it again. The table would then have two ids, and Cassandra would drop one of the two versions
+ * with its rows.
  */
 const CHANGE: CqlOptions = { consistency: 'LOCAL_QUORUM', timeoutMs: 30_000, changesSchema: true };
 

@@ -10,7 +10,7 @@ import { decodeSeen } from './seen.js';
 
 export interface Covering<T> {
   readonly answer: T;
-  /** True if all replicas responded and none has what the session has seen, which means that the write was lost. */
+  /** True if all replicas responded, but none of them has a write that the session has seen. That write has been lost. */
   readonly isAhead: boolean;
 }
 
@@ -33,7 +33,8 @@ export function readCovering<T extends { readonly head: RowHead }>(
         });
       }),
     );
-  // One replica's head proves nothing, because the replica may have the session's last write but lack an earlier one.
+  // A single replica's head stamp does not prove that the replica is up to date. It may have the session's last write but lack an
+  // earlier one.
   if (seen !== undefined && consistency === 'LOCAL_ONE') return ask('LOCAL_QUORUM');
   return read(consistency).pipe(
     concatMap((answer) => {

@@ -34,7 +34,8 @@ export function readPage(cells: Cells, request: ListRequest, call: CellCall): Ob
 }
 
 /**
- * Reads items until the page is full, so that items removed since their positions were read do not shorten the page.
+ * Reads items until the page is full. An item may have been removed since the positions were read, and this must not shorten the
+ * page.
  * @param places the positions of the whole list
  */
 function fillPage(
@@ -63,8 +64,8 @@ function fillPage(
     return readSome(asked.map(({ item }) => item)).pipe(
       concatMap((items) => {
         const byName = itemsByName(items);
-        // Keep the positions that were read first, so that the next page starts at the right place even if the last item has just
-        // moved.
+        // Use the positions from the earlier read, not the items' current ones. The next page then starts at the right place even
+        // if the last item has just moved.
         const read = asked.flatMap(({ item, position }) => (byName.has(item) ? { ...byName.get(item)!, position } : []));
         const found = [...before, ...read.filter(({ value }) => where === undefined || matches(value, where))];
         const end = from + asked.length;

@@ -1,5 +1,6 @@
 /**
- * Pure functions that count a keyspace's replicas, and advise the operator if there are too few or their placement ignores racks.
+ * Pure functions that count a keyspace's replicas. They produce warnings for the operator if there are too few replicas, or if
+ * the replicas are placed without regard to racks.
  */
 
 /** A keyspace's replication options: the strategy class, and the number of replicas in each data centre. */
@@ -12,8 +13,8 @@ export const copiesIn = (replication: Replication, datacenter: string): number =
   Number(replication[datacenter] ?? replication[EVERYWHERE] ?? 0);
 
 /**
- * Returns a warning if the keyspace has too few replicas. It advises adding one replica at a time, because two empty replicas out
- * of three would form a quorum until they are repaired.
+ * Returns a warning if the keyspace has too few replicas. The warning advises adding one replica at a time. New replicas are
+ * empty until they are repaired, and two empty replicas out of three would form a quorum.
  */
 export function copiesMissing(keyspace: string, replication: Replication, datacenter: string, wanted: number): string | null {
   const copies = copiesIn(replication, datacenter);

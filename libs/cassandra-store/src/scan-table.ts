@@ -36,8 +36,8 @@ export function scanTable(
 }
 
 /**
- * A delayed write with a lower stamp does not change the head. The version therefore changes once more after all such writes have
- * arrived.
+ * Derives a row's version from its head stamp. A delayed write with a lower stamp changes the row but not the head. To cover such
+ * writes, the version changes once more when they have all had time to arrive.
  */
 const versionOf = (stamp: number, nowMs: number): string =>
   stamp / 1_000 > nowMs - SETTLED_AFTER_MS ? `${stamp} new` : String(stamp);

@@ -23,7 +23,8 @@ describe('what a session has seen', () => {
     const opened = SessionToken.open(token.seal('ann', SECRETS), 'ann', SECRETS, stampedSessionMemory);
     expect(decodeSeen(opened.seenOf(row(0)))).toEqual({ stamp: 1, pending: 2 });
     expect(decodeSeen(opened.seenOf(row(199)))).toEqual({ stamp: 199, pending: 0 });
-    // Forgotten, but its list must still not go back behind it.
+    // This row has been forgotten. It still gets an empty entry, which forces a quorum read, so that the session never sees an
+    // older list.
     expect(decodeSeen(opened.seenOf(row(1))!)).toEqual({ stamp: 0, pending: 0 });
   });
 });

@@ -1,8 +1,9 @@
 /**
- * A session remembers two stamps per row. The first is the head's stamp: a response with a lower one is stale. The second is the
- * highest stamp of the session's writes with unknown outcomes, which its next write must override.
+ * A session remembers two stamps (write timestamps) per row. The first is the stamp of the row's head. A response with a lower
+ * stamp is stale. The second is the highest stamp among the session's writes whose outcome is unknown. The session's next write
+ * must override those writes.
  *
- * Encoding: the first stamp as 8 big-endian bytes, followed by the second in the same form unless it is 0.
+ * Encoding: each stamp is 8 big-endian bytes. The second stamp is omitted if it is 0.
  */
 import { hash } from 'node:crypto';
 import type { SeenRows, SessionMemory } from '@app/list-store';
@@ -35,8 +36,9 @@ export function decodeSeen(bytes: Uint8Array | undefined): Seen {
 }
 
 /**
- * A quorum read sees every write that a quorum acknowledged, so a session can safely forget a row as long as it then reads that
- * row at quorum. The oldest rows are forgotten first, and rows with a write of unknown outcome last.
+ * A quorum read sees every write that a quorum acknowledged. A session can therefore safely forget a row, provided that it reads
+ * the row at quorum afterwards. The oldest rows are forgotten first. A row is forgotten last if it has a write with an unknown
+ * outcome.
  */
 export const stampedSessionMemory: SessionMemory = {
   rowId: ({ table, row }) => BigInt(`0x${hash('md5', `${table}/${row}`).slice(0, 16)}`),

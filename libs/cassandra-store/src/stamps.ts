@@ -1,15 +1,19 @@
 import type { Clock } from '@app/time';
 
-/** Exceeds the number of concurrent writes, yet is only 10 ms. */
+/** The limit of the offset, in microseconds. It exceeds the number of concurrent writes, but shifts a stamp by at most 10 ms. */
 const OFFSET_MAX = 10_000;
 
 /**
- * Generates write timestamps, in microseconds since 1970. They follow the wall clock, but always exceed this process's previous
- * stamp and the stamp that the caller has read. A stamp from a fast clock affects only the row in which it was read.
+ * Generates stamps, which are write timestamps in microseconds since 1970. They follow the wall clock, but always exceed both
+ * this process's previous stamp and the stamp that the caller has read. If the caller has read a stamp from a clock that is
+ * ahead, only the stamps for that row are affected.
  */
 export class Stamps {
   #last = 0;
-  /** Added to stamps that are derived from a read, so that concurrent writes that read the same stamp get different ones. */
+  /**
+   * Added to each stamp that is derived from a read. Without it, concurrent writes that read the same stamp would derive the same
+   * new stamp.
+   */
   #offset = 0;
 
   constructor(private readonly clock: Pick<Clock, 'wallMs'>) {}

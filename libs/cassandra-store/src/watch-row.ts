@@ -1,6 +1,7 @@
 /**
- * Watches rows by polling their heads, and reads a row when its head changes. Cassandra has no change notifications, and change
- * data capture would need an agent on every node. The total polling rate is limited, so more watched rows mean longer intervals.
+ * Watches rows by polling their heads (cells.ts), and reads a row when its head changes. Polling is necessary because Cassandra
+ * has no change notifications, and change data capture would need an agent on every node. The total polling rate is limited, so
+ * the interval grows with the number of watched rows.
  *
  * A delayed write with a lower stamp changes the row but not its head, so the row is read once more shortly after each change.
  */

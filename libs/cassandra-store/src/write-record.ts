@@ -1,6 +1,7 @@
 /**
- * Encodes a write with an unknown outcome for a device's retry token, as the kind of change and its stamp. The item is in the
- * token's `result`. A retry reuses the stamp, so it is idempotent.
+ * Encodes a write whose outcome is unknown, so that it can be stored in a device's retry token. The record holds the kind of
+ * change and its stamp (write timestamp). The item itself is in the token's `result`. A retry reuses the stamp, which makes the
+ * retry idempotent.
  */
 import { TriptychError } from '@app/contracts';
 import type { PendingWrite } from '@app/list-store';
@@ -27,8 +28,9 @@ export function recordedStamp({ delta }: PendingWrite): number {
 /**
  * Rebuilds the mutation for a retry.
  * @param headStamp a new stamp for the head
- * @param oldest the oldest stamp with which an item may be added; an older add could outlive the tombstone of a later removal
- * @throws TriptychError RETRY_TOKEN_INVALID if the add is older than that, or another engine made the write
+ * @param oldest the oldest stamp with which an add may be retried. If the item was removed after an older add, the tombstone may
+ *   have expired, and the retry would bring the item back.
+ * @throws TriptychError RETRY_TOKEN_INVALID if the add is older than `oldest`, or another engine made the write
  */
 export function repeatedMutation({ item, delta, result }: PendingWrite, headStamp: number, oldest: number): Mutation {
   const { kind, stamp } = recorded(delta);

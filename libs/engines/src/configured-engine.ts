@@ -21,7 +21,10 @@ type EngineConfiguration = Pick<
   'seeds' | 'clusterId' | 'nodeId' | 'zone' | 'replicationFactor' | 'cassandra' | 'migration'
 >;
 
-/** @param reportsAs the name under which migration steps wait for this process, or null if they need not wait for it */
+/**
+ * @param reportsAs the name under which this process reports its progress, so that migration steps wait for it; null if they need
+ *   not wait
+ */
 export function configuredEngine(
   configuration: EngineConfiguration,
   {

@@ -1,4 +1,4 @@
-/** During a migration, devices bring back what either engine has given them. What one engine makes must never be taken for the other's. */
+/** During a migration, devices send back data from either engine. One engine's data must never be mistaken for the other's. */
 import { CassandraListStore } from '@app/cassandra-store';
 import { LosingCells, MemoryCells } from '@app/cassandra-store/testing';
 import { type CallContext, type Operation, type Placement, PATTERNS } from '@app/contracts';

@@ -30,8 +30,8 @@ export interface ListEngine extends MigrationSide {
 }
 
 /**
- * Identifies which engine produced the data that a device sends back: session and retry data by the first byte, positions by the
- * first letter.
+ * Identifies which engine produced the data that a device sends back. Session and retry data are recognized by their first byte,
+ * and positions by their first letter.
  */
 export const MADE_BY: Readonly<Record<'triptych' | 'cassandra', Pick<MigrationSide, 'made' | 'madePosition'>>> = {
   triptych: { made: ([first]) => first === 1, madePosition: (position) => /^[H-T]/.test(position) },

@@ -1,7 +1,8 @@
 /**
- * Decides from the gateway's own connections whether enough of the store is reachable. Used for readiness, so it errs on the side
- * of serving: the gateway stays ready while any row may have a quorum, and requests for other rows fail individually. A
- * reconnecting connection counts as down, because it flaps while its node is down.
+ * Uses the gateway's own connections to decide whether enough of the store is reachable. The result determines readiness, so it
+ * errs on the side of serving. The gateway stays ready as long as at least one row may have a quorum, and requests for rows
+ * without a quorum fail individually. A connection that is reconnecting counts as down, because its state flaps while its node is
+ * down.
  */
 import { type NodeId, TriptychError, type ZoneId } from '@app/contracts';
 

@@ -62,7 +62,7 @@ function begin(
   );
 }
 
-/** The table answers with promises, so the event loop has a turn after each step of the clock. */
+/** Advances virtual time. Yields to the event loop at each step, because the table responds with promises. */
 async function pass(durationMs: number, stepMs = 50): Promise<void> {
   for (const endMs = clock.monotonicMs() + durationMs; clock.monotonicMs() < endMs;) {
     await setImmediate();

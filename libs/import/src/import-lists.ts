@@ -29,7 +29,7 @@ export interface ImportSummary {
   readonly table: string;
   /** Whether the last finished round copied everything. */
   readonly isComplete: boolean;
-  /** The number of lists in the source, and of those that could not be copied, in the last finished round. */
+  /** The number of lists that the last finished round found in the source, and how many of them it could not copy. */
   readonly lists: number;
   readonly failedLists: number;
   /** Totals over all finished rounds: the lists that were written to, and the items added, removed, rewritten or moved. */
@@ -81,7 +81,7 @@ async function copyFrom(
   return summary;
 }
 
-/** The versions of a source's lists are valid only while the source is open, so they are not saved. */
+/** Keeps checkpoints only in memory, because the list versions that they record are valid only while the source is open. */
 function memoryCheckpoints(): Checkpoints {
   const saved = new Map<number, Uint8Array>();
   return { load: ({ part }) => saved.get(part) ?? null, save: ({ part }, bytes) => void saved.set(part, bytes) };

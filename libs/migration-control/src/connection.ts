@@ -53,7 +53,7 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
     recordEngines(directory, configuration.clusterId, { ...settings.current.migration, ...change });
   try {
     await unlessAborted(loadSettings(engine, settings), signal);
-    // An older release, or a command that was killed, may have left a step unrecorded.
+    // Record the current state now, because an older release or a killed command may have taken a step without recording it.
     record();
     return await use({ engine, settings, replicationFactor: configuration.replicationFactor, directory, record });
   } finally {
@@ -63,13 +63,17 @@ export async function withConnection<T>(options: ConnectOptions, use: (connectio
   }
 }
 
-/** Requires only the serving store, because the operator may be running the command to deal with a failure of the other. */
+/**
+ * Only the serving store must be reachable, because the operator may be running the command to deal with a failure of the other
+ * store.
+ */
 async function loadSettings({ migration, sides, store }: ConfiguredEngine, settings: LiveSettings): Promise<void> {
   const isNewServing = (): boolean => migration?.plan.serving === 'new';
   const obstacle = () => (isNewServing() ? sides.new! : sides.old).obstacle();
   try {
     await whenReady({ obstacle }, CONNECT_TIMEOUT_MS).catch(async (error: unknown) => {
-      // Settings are first read from the old store. If it failed after the cutover, the new store's settings show the cutover.
+      // Settings are normally read from the old store first, but that store may have failed after the cutover. Read the new
+      // store's settings to find out whether the cutover has happened.
       const read$ = sides.new === undefined ? EMPTY : readSettings(settings, { store: sides.new.store, clock });
       await lastValueFrom(onErrorResumeNext(read$), { defaultValue: null });
       if (!isNewServing()) throw error;

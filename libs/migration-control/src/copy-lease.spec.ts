@@ -35,7 +35,7 @@ const write = () =>
   );
 const reports = () => readReports({ engine: 'triptych', store }, context);
 
-/** Lets time pass in steps, with the promises in between. */
+/** Advances virtual time until the promise settles, and lets pending promises run between steps. */
 async function until<T>(promise: Promise<T>): Promise<T> {
   let isOver = false;
   void promise.finally(() => (isOver = true));

@@ -1,6 +1,7 @@
 /**
- * A running copy holds a lease, which it renews by reporting like a gateway. The lease blocks a cutover, after which the copy could
- * overwrite changes that users make in the new store. A copy whose lease has lapsed never writes again.
+ * A running copy holds a lease, which it renews by sending reports as a gateway does. The lease blocks a cutover, because a copy
+ * that is still running afterwards could overwrite changes that users make in the new store. Once its lease has lapsed, a copy
+ * never writes again.
  */
 import { pause } from '@app/circuit';
 import type { ListStore } from '@app/list-store';
@@ -23,7 +24,7 @@ export interface CopyLease {
 
 /**
  * Resolves once other commands can see the lease. Choose the direction of the copy only after that.
- * @param store must not wait while writes are held
+ * @param store must bypass the write hold of a cutover
  */
 export async function acquireCopyLease(
   store: Pick<ListStore, 'write'>,
@@ -65,7 +66,7 @@ export async function acquireCopyLease(
   return { guard, release: () => lastValueFrom(onErrorResumeNext(reporter.leave()), { defaultValue: null }) };
 }
 
-/** Returns whether a copy is renewing its lease. Takes `SILENT_MS` if a copy ended without releasing the lease. */
+/** Returns whether a copy is renewing its lease. If a copy ended without releasing its lease, this check takes `SILENT_MS`. */
 export async function isCopying(reports: () => Observable<readonly GatewayReport[]>, clock: Clock): Promise<boolean> {
   const heartbeats = async (): Promise<string> =>
     (await firstValueFrom(reports())).flatMap(({ gateway, at, beat }) => (gateway === COPYING ? `${at} ${beat}` : [])).join();

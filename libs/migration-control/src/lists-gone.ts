@@ -1,4 +1,4 @@
-/** So many lists have disappeared from a source that data loss is more likely than removals by users. */
+/** Thrown when so many lists have disappeared from a source that the likely cause is data loss, not removals by users. */
 export class ListsGone extends Error {
   /** @param peak the highest number of lists that the source has had */
   constructor(left: number, peak: number, place: string) {

@@ -25,7 +25,7 @@ import { laggingGateways, type MigrationStatus } from './status.js';
 import { storeId } from './store-id.js';
 
 const ROUND_PAUSE_MS = 1_000;
-/** Timeout for reading reports from the store that is not serving, which may have failed. */
+/** Timeout for reading reports from the standby (the store that is not serving), which may have failed. */
 const STANDBY_TIMEOUT_MS = 1_000;
 
 /** Lists are always copied from the serving store to the other one, called the standby here. */
@@ -51,7 +51,8 @@ export class Migration {
     }
     this.#sides = { old: engine.sides.old, new: engine.sides.new };
     this.#store = engine.migration;
-    // Each step also waits for this command, which must write the next change according to the previous plan.
+    // Each step also waits for this command to apply the change, as if it were a gateway. The command's next change is itself a
+    // write, and must be routed by the plan that this step has set.
     const ownReport = (): GatewayReport => ({
       gateway: 'this command',
       at: this.#sides.old.engine,
@@ -119,7 +120,7 @@ export class Migration {
     this.ports.output.print('all gateways have applied the change');
   }
 
-  /** @throws CommandError on turning dual writes on while the standby is unreachable */
+  /** @throws CommandError if dual writes are being turned on and the standby is unreachable */
   async setDualWrites(writesBoth: boolean): Promise<void> {
     const { engine, store } = this.#standby;
     if (writesBoth) {
@@ -128,7 +129,8 @@ export class Migration {
       });
     }
     this.ports.signal.throwIfAborted();
-    // Record "off" before the change and "on" after it, so that a killed command never leaves dual writes falsely recorded as on.
+    // Record "off" before making the change, but "on" only afterwards. If the command is killed in between, the record then never
+    // claims that dual writes are on when they are off.
     if (!writesBoth) this.connection.record({ writesBoth });
     await this.#run(this.#changes.apply({ writesBoth }));
     this.connection.record({ writesBoth });

@@ -8,7 +8,7 @@ export interface Pace {
   readonly listsPerSecond?: number;
   /** The daily window in which lists are read, in minutes since local midnight. It may span midnight. Default: all day. */
   readonly between?: { readonly from: number; readonly to: number };
-  /** The number of parts that are processed concurrently, and of lists within each part. */
+  /** The number of parts that are processed concurrently. It is also the number of concurrent lists within each part. */
   readonly workers: number;
 }
 

@@ -4,8 +4,8 @@ import type { MigrationSettings } from '@app/settings';
 import { CommandError } from '@app/terminal';
 
 /**
- * Records which engines receive writes, so that a local cluster can later reject a start with only the outdated engine.
- * Does nothing unless the directory belongs to this cluster and the cluster was started with both engines.
+ * Records which engines receive writes. A local cluster uses this record to refuse to start with only an engine whose data is
+ * outdated. Does nothing unless the directory belongs to this cluster and the cluster was started with both engines.
  * @throws CommandError if the directory cannot be read or written
  */
 export function recordEngines(

@@ -26,7 +26,7 @@ export function requireSameRouting(changes: LiveSettings['changes'], version: nu
 
 /**
  * A copy may write only while its source is certain to be the serving store. Otherwise it could overwrite users' changes.
- * @param hasLeaseLapsed whether the copy has not reported for so long that a cutover may have ignored it
+ * @param hasLeaseLapsed whether the copy was silent for so long that a cutover may have gone ahead without waiting for it
  */
 export function requireServingSource(source: Side, { serving }: MigrationPlan, hasLeaseLapsed: boolean): CommandError | null {
   if (serving !== source) return new CommandError('copying has stopped because devices are now served by the other store');

@@ -5,7 +5,7 @@ import { commandTo } from '@app/terminal';
 /** `triptych migrate status --json` prints these fields. */
 export interface MigrationStatus extends MigrationPlan {
   readonly engines: Readonly<Record<Side, string>>;
-  /** Every write acknowledged before this time has been copied, in ms since 1970. Null until the backfill is complete. */
+  /** A time in ms since 1970. Every write acknowledged before this time has been copied. Null until the backfill is complete. */
   readonly copiedUpToMs: number | null;
   /** The error, if the store that is not serving cannot be reached. */
   readonly unreachable: string | null;

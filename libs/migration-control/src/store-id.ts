@@ -6,8 +6,9 @@ import { firstValueFrom } from 'rxjs';
 import { callContext } from './job.js';
 
 /**
- * Returns the random id that is kept in the store, and creates it on first use. Checkpoints belong to a pair of ids, so a store
- * that has been recreated gets a full backfill. If two commands each create an id, both use the first one in the list.
+ * Returns the store's random id, which is created on first use and kept in the store itself. Checkpoints are tied to the ids of
+ * the source and the target, so a recreated store gets a full backfill. If two commands create ids concurrently, both use
+ * whichever id comes first in the row.
  */
 export async function storeId(store: Pick<ListStore, 'list' | 'write'>, clock: Clock): Promise<string> {
   const row = { ...STORE_ROW, level: 'QUORUM' } as const;

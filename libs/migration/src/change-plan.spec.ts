@@ -7,7 +7,7 @@ import { GatewaysBehind, PlanChanges } from './change-plan.js';
 import { GatewayReporter, readReports } from './gateway-reports.js';
 import { type MigrationPlan, NOT_MIGRATING } from './migration-plan.js';
 
-/** A gateway that follows changes after a while, and needs another while until its writes are over. */
+/** A gateway that applies each change after a delay, and then takes more time to finish its writes in flight. */
 class Gateway {
   plan: MigrationPlan = NOT_MIGRATING;
   version = 0;

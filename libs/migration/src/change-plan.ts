@@ -1,7 +1,7 @@
 /**
  * Changes the migration plan in steps. A step is complete once every gateway has applied it and has no write in flight under an
- * earlier plan. A step does not wait for gateways that have been silent for too long, because they hold their own writes
- * (gateway-reports.ts).
+ * earlier plan. A step does not wait for a gateway that has been silent for too long. This is safe because such a gateway holds
+ * (pauses) its own writes; see gateway-reports.ts.
  */
 import { pause } from '@app/circuit';
 import type { Clock } from '@app/time';
@@ -27,13 +27,13 @@ export class GatewaysBehind extends Error {
 }
 
 const POLL_INTERVAL_MS = 30;
-/** The step timeout while writes are held. It must be well below the 2 seconds that devices wait. */
+/** The step timeout while writes are held. It must be well below 2 seconds, which is how long devices wait for a response. */
 const HELD_STEP_MS = 500;
 
 export class PlanChanges {
   /**
-   * When each report last changed. Reports are tracked per store, because a stopped gateway may have left a different one in
-   * each.
+   * When each report last changed. Reports are tracked per store, because a stopped gateway may have left a different report in
+   * each store.
    */
   readonly #heartbeats = new Map<string, { readonly beat: number; readonly sinceMs: number }>();
 
@@ -68,8 +68,8 @@ export class PlanChanges {
 
   /**
    * Performs the cutover. Call it after `ready`, once both stores have every write. Writes are held for a few tenths of a second,
-   * and none fails. If a gateway does not apply a step in time, either the old side keeps serving or all gateways switch. Writes
-   * are released in both cases.
+   * but none of them fails. If a gateway does not apply a step in time, either the old side keeps serving or all gateways switch.
+   * The held writes are released in both cases.
    * @param objection called while writes are held; returning an error cancels the cutover
    */
   serveFrom(serving: Side, objection: () => Error | null = () => null): Observable<never> {

@@ -1,5 +1,5 @@
 /**
- * Compares all lists in one part of a table, regardless of checkpoints and including lists that only the target has. Users keep
+ * Compares all lists in one part of a table, including lists that only the target has. Checkpoints are ignored. Users keep
  * changing lists, so a difference counts only if it is still present a little later.
  */
 import { pause } from '@app/circuit';
@@ -73,8 +73,8 @@ export function checkPart(
 }
 
 /**
- * Compares the lists again after a single shared pause: pausing once per list would take a day for a million lists. Lists that
- * could not be compared are retried a few more times, because a store may have been busy.
+ * Compares the lists again after a pause. All lists share one pause, because pausing once per list would take a day for a million
+ * lists. Lists that could not be compared are retried a few more times, because a store may have been busy.
  */
 function stillDifferentIn(
   ports: CheckPorts,

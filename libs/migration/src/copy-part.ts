@@ -1,6 +1,6 @@
 /**
- * Copies the lists in one part of a table that have changed since the last checkpoint. Without a checkpoint, it copies all of
- * them.
+ * Copies one part of a table. Only the lists that have changed since the last checkpoint are copied, or all lists if there is no
+ * checkpoint.
  */
 import type { CallContext, RowKey } from '@app/contracts';
 import type { ListStore, ScannedRow, TableScan, TableScanReply } from '@app/list-store';
@@ -56,7 +56,10 @@ export const addCounts = (a: CopyCounts, b: CopyCounts): CopyCounts => ({
   failedList: a.failedList ?? b.failedList,
 });
 
-/** Emits the counts at the end, and fails only if the scan does. Lists that fail are counted and retried in the next round. */
+/**
+ * Emits the counts at the end. Fails only if the scan fails. A list that cannot be copied is counted, and is retried in the next
+ * round.
+ */
 export function copyPart(ports: CopyPorts, part: TablePart): Observable<CopyCounts> {
   return defer(() => {
     const saved = ports.checkpoints.load(part);

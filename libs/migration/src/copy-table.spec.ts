@@ -58,7 +58,7 @@ const listOf = async (store: MemoryListStore, row: string) =>
 const round = (): Promise<CopyRound> => lastValueFrom(copyRound(ports, parts, 2));
 
 async function check(): Promise<{ lists: number; different: readonly ComparedList[] }> {
-  // Stores divide their rows into parts in ways of their own.
+  // Each store divides its rows into parts differently.
   const divided: CheckPorts['target'] = {
     list: (request, call) => target.list(request, call),
     scan: (request) => target.scan({ ...request, part: (request.part + 1) % request.parts }),

@@ -6,7 +6,10 @@ import { MigratingDevices } from './testing/migrating-devices.js';
 
 type Step = 'both stores have each write' | 'writes are held while the gateways change stores';
 
-/** The steps of a migration as its commands carry them out. @param without leaves out one of them */
+/**
+ * Runs the steps of a migration as the commands do.
+ * @param without a step to omit
+ */
 function migrate(devices: MigratingDevices, without?: Step): void {
   devices.clock.advance(500);
   devices.copy();

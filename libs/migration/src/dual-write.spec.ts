@@ -19,7 +19,7 @@ let clock: SimClock;
 let stores: { readonly old: MemoryListStore; readonly new: MemoryListStore };
 let plan: BehaviorSubject<MigrationPlan>;
 let gateway: TwoStores;
-/** @param aheadMs of the old store's clock */
+/** @param aheadMs how far the old store's clock is ahead */
 function open(aheadMs = 0): void {
   clock = new SimClock();
   stores = { old: new MemoryListStore(clock.at(() => aheadMs)), new: new MemoryListStore(clock) };
@@ -43,7 +43,7 @@ const context = (): CallContext => ({
 });
 const change = (to: Partial<MigrationPlan>): void => plan.next({ ...plan.value, ...to });
 
-/** The reply or the error, once there is one. */
+/** Starts a write. The returned object receives the reply or the error when the write ends. */
 function write(
   operation: Operation,
   more: Partial<WriteRequest> = {},

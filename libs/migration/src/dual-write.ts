@@ -1,12 +1,14 @@
 /**
  * A dual write is acknowledged only once both stores have it, so that either store can serve afterwards.
  *
- * It goes to the serving store first and then to the other, after which the item is read from both. They can differ if two
- * devices changed the item concurrently and the writes reached the stores in different orders. The serving store's version is
- * then copied to the other, so devices never see a spurious change. The last writer also reads last, so the stores converge.
+ * The write goes to the serving store first, and then to the other store. Afterwards, the item is read from both. The two
+ * versions can differ if two devices changed the item concurrently and their writes reached the stores in different orders. In
+ * that case the serving store's version is copied to the other store, so devices never see a spurious change. The last writer is
+ * also the last to compare the versions, so the stores converge.
  *
  * A write with an unknown outcome is retried in the store where it started, because only that store can tell whether a later
- * write has undone it. If a cutover has happened since, the new serving store receives it as a new write, unless it was undone.
+ * write has undone it. If a cutover has happened in the meantime and the write has not been undone, it is then sent to the new
+ * serving store as a new write.
  */
 import type { CallContext, Item, RowKey } from '@app/contracts';
 import { type PendingWrite, UncertainWrite, type WriteReply, type WriteRequest } from '@app/list-store';
@@ -71,8 +73,8 @@ function ignoreRejection(error: unknown): Observable<null> {
 }
 
 /**
- * Copies the item until both stores agree. The first attempt is a plain add. Later attempts remove the item first, because an add
- * may keep its value.
+ * Copies the item until both stores agree. The first attempt is a plain add. Later attempts remove the item first, because adding
+ * an existing item may leave its old value in place.
  * @param rewrites the number of attempts so far
  */
 function makeEqual(
@@ -84,7 +86,8 @@ function makeEqual(
 ): Observable<null> {
   return forkJoin([readItem(source, key, context), readItem(target, key, context)]).pipe(
     concatMap(([wanted, found]) => {
-      // Eventually ignore the date, because a store replaces dates that are far ahead of its clock.
+      // After two attempts, ignore the date. A store replaces a date that is far ahead of its clock, so the dates may never
+      // agree.
       if (isSame(wanted, found, rewrites > 1)) return of(null);
       return replace(target, key, wanted, rewrites === 0, context).pipe(
         concatMap(() => makeEqual(source, target, key, context, rewrites + 1)),

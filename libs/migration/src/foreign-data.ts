@@ -11,9 +11,9 @@ export function withoutForeignSession<R extends ListStoreRequest>(side: Migratio
 }
 
 /**
- * Like `withoutForeignSession`, for a write to this store only.
- * @throws TriptychError RETRY_TOKEN_INVALID if it retries a write to the other store; that write may have been applied and since
- *   undone, which this store cannot detect
+ * Like `withoutForeignSession`, for a write that goes only to this store.
+ * @throws TriptychError RETRY_TOKEN_INVALID if the request retries a write that was sent to the other store. That write may have
+ *   been applied and later undone, and this store cannot tell.
  */
 export function localWrite(side: MigrationSide, request: WriteRequest): WriteRequest {
   if (request.pending !== undefined && !side.made(request.pending.delta)) {

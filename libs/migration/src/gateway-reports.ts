@@ -1,9 +1,9 @@
 /**
- * Each gateway reports the plan that it has applied by writing to the stores, every few seconds and after each change. This lets
- * a migration step wait for all gateways, wherever they run.
+ * Each gateway reports which plan it has applied. It writes this report to the stores every few seconds, and after each change. A
+ * migration step can therefore wait for all gateways, wherever they run.
  *
- * A step does not wait for a gateway that has been silent for a long time. Such a gateway has either stopped, or has noticed that
- * its lease expired and is holding its writes (migrating-store.ts).
+ * Each stored report renews the gateway's lease. A step does not wait for a gateway that has been silent for a long time. Such a
+ * gateway has either stopped, or has noticed that its lease expired and is holding (pausing) its writes; see migrating-store.ts.
  */
 import { type CallContext, type Item, parseJson, type RowKey, serviceContext } from '@app/contracts';
 import type { ListStore } from '@app/list-store';
@@ -18,14 +18,16 @@ const REPORTS_MAX = 500;
 /** A gateway holds its writes if it has not stored a report for this long. */
 const LEASE_MS = 8_000;
 /**
- * A gateway is ignored after this long without a new report. The margin over the lease covers clock drift and writes in flight.
+ * A gateway is ignored after this long without a new report. This is longer than the lease, to allow for clock drift and writes
+ * in flight.
  */
 export const SILENT_MS = 15_000;
 
 export interface GatewayReport {
   readonly gateway: string;
   /**
-   * The engine from which the report was read. Reports are routed like other writes, so the two engines may hold different ones.
+   * The engine from which the report was read. Reports are routed like other writes, so the two engines may hold different
+   * reports from the same gateway.
    */
   readonly at: MigrationSide['engine'];
   /** The settings version that the gateway has applied, or null if it has not read the settings yet. */
@@ -42,8 +44,8 @@ export interface ReportingPorts {
   readonly clock: Clock;
   readonly state: () => Pick<GatewayReport, 'version' | 'isSettled'>;
   /**
-   * Called when a report has been stored. `hasLapsed` is true for the first report, and if the lease expired since the previous
-   * one.
+   * Called when a report has been stored. `hasLapsed` is true if this is the first report, or if the lease has expired since the
+   * previous report.
    */
   readonly onArrival: (hasLapsed: boolean) => void;
 }
@@ -77,7 +79,7 @@ export class GatewayReporter {
         complete: () => {
           const hasLapsed = beganMs - this.#lastMs > LEASE_MS;
           this.#lastMs = beganMs;
-          // Report frequently while unsettled, because a step is waiting for this gateway.
+          // Report frequently while writes under an earlier plan are in flight, because a step is waiting for them to end.
           this.#next(beganMs, isSettled ? REPORT_EVERY_MS : 100);
           onArrival(hasLapsed);
         },

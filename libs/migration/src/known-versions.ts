@@ -1,7 +1,7 @@
 /**
- * The source versions of the lists that were last found equal in both stores, so that the next round copies only what has
- * changed. Names and versions are stored as 8-byte hashes, so a million lists take 16 MB on disk. At that size, a collision
- * occurs in one of 30 million migrations, and the final check would detect it.
+ * Remembers the version that each list had in the source when it was last found equal in both stores. The next round then copies
+ * only the lists that have changed. Names and versions are stored as 8-byte hashes, so a million lists take 16 MB on disk. At
+ * that size, a hash collision occurs in one of 30 million migrations, and the final check would detect it.
  */
 import { hash } from 'node:crypto';
 import type { ScannedRow } from '@app/list-store';

@@ -23,7 +23,7 @@ export interface ListDifference {
   readonly steps: readonly ListStep[];
 }
 
-/** Returns the difference between the list as it should be and as it is. Both must be in list order. */
+/** Returns what must change to turn the `present` list into the `wanted` list. Both arrays must be in list order. */
 export function listDifference(wanted: readonly Item[], present: readonly Item[]): ListDifference {
   const wantedByName = new Map(wanted.map((item) => [item.item, item]));
   const placeOf = new Map(present.map(({ item }, place) => [item, place]));

@@ -1,10 +1,11 @@
 /**
- * A gateway's part in a migration: it presents both stores as one, follows the plan in the cluster's settings, and reports its
- * progress. A gateway must not serve before it has read the settings, because they say which store is serving.
+ * Implements the gateway's side of a migration. It presents both stores as one, follows the plan in the cluster's settings, and
+ * reports its progress. A gateway must not serve before it has read the settings, because they say which store is serving.
  *
- * A write under an outdated plan can be lost, so each step waits until every reporting gateway has applied it. A gateway that has
- * just started, or whose lease has expired, holds its writes until it has reported and then read the settings. Those settings
- * contain every step taken before the report arrived, and later steps wait for the gateway again.
+ * A write under an outdated plan can be lost, so each step waits until every reporting gateway has applied the step. A gateway
+ * may have missed steps if it has just started, or if its lease has expired (gateway-reports.ts). It then holds (pauses) its
+ * writes, stores a report, and reads the settings before it resumes writing. The settings contain every step taken before the
+ * report was stored, and all later steps wait for the gateway.
  */
 import type { ListStore } from '@app/list-store';
 import { changeSettings, type LiveSettings, placeOf, readSettings } from '@app/settings';
@@ -28,7 +29,7 @@ export interface MigratingStorePorts extends Pick<MigrationPorts, 'sides'> {
   readonly isReporting?: boolean;
 }
 
-/** A command releases held writes within a second. If the command dies, a gateway does so after this time. */
+/** A command normally releases held writes within a second. If the command dies, a gateway releases them after this time. */
 const HELD_MAX_MS = 3_000;
 
 export class MigratingStore {
@@ -70,7 +71,10 @@ export class MigratingStore {
     return this.#plan.value;
   }
 
-  /** A view of the store that bypasses the write hold. Settings changes use it, because they are what releases the hold. */
+  /**
+   * A view of the store whose writes are never held. Settings changes need it, because it takes a settings change to release held
+   * writes.
+   */
   get unheld(): Pick<ListStore, 'list' | 'write'> {
     return this.store.unheld;
   }
@@ -98,7 +102,10 @@ export class MigratingStore {
     if (this.ports.isReporting !== false) this.#reporter.report();
   }
 
-  /** Stops migration steps from waiting for this gateway. Call it after the last write. Fails with the errors of a write. */
+  /**
+   * Deletes this gateway's report, so that migration steps no longer wait for it. Call it after the last write. Fails with the
+   * errors of a write.
+   */
   leave(): Observable<unknown> {
     return this.ports.isReporting === false ? EMPTY : this.#reporter.leave();
   }
@@ -121,7 +128,10 @@ export class MigratingStore {
     this.#follow();
   }
 
-  /** Called after a report has been stored. If the settings have changed since then, another report is already in flight. */
+  /**
+   * Called after a report has been stored. Reads the settings, and resumes writing if they are unchanged. If they have changed,
+   * another report is already in flight, and this method is called again.
+   */
   #join(): void {
     if (this.#isMember) return;
     const { settings, clock } = this.ports;
@@ -142,7 +152,8 @@ export class MigratingStore {
     const { settings, clock, sides } = this.ports;
     const plan = planFrom(settings.current.migration, sides);
     const next = { ...plan, holdsWrites: plan.holdsWrites || !this.#isMember };
-    // Keep the same plan object if nothing changed, so that its writes in flight do not count as outdated.
+    // Keep the same plan object if nothing changed. Plans are compared by identity, so a new object would make the writes in
+    // flight count as outdated.
     if (!isSamePlan(next, this.#plan.value)) this.#plan.next(next);
     this.#cancelRelease();
     if (plan.holdsWrites) this.#cancelRelease = clock.after(HELD_MAX_MS, () => this.#release());

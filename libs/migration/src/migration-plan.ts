@@ -11,11 +11,14 @@ export interface MigrationPlan {
   /** Dual writes: a write is acknowledged only once both stores have it. */
   readonly writesBoth: boolean;
   /**
-   * New writes wait. No write may be in flight while gateways disagree about the serving store, or a device could see the write
-   * in one store and then miss it in the other.
+   * Whether new writes must wait. No write may be in flight while gateways disagree about which store is serving. Otherwise a
+   * device could see the write in one store and then miss it in the other.
    */
   readonly holdsWrites: boolean;
-  /** The fractions of users (0 to 1) whose writes and reads are repeated on the other store after the response has been sent. */
+  /**
+   * The fraction of users (0 to 1) whose writes are repeated on the other store after the response has been sent. `shadowReads`
+   * is the same for reads.
+   */
   readonly shadowWrites: number;
   readonly shadowReads: number;
 }
@@ -29,7 +32,10 @@ export const NOT_MIGRATING: MigrationPlan = {
   shadowReads: 0,
 };
 
-/** One of the two stores. Devices send back opaque data from either store, so each side can recognize its own. */
+/**
+ * One of the two stores. Devices may send back opaque data from either store, so each side must be able to recognize its own
+ * data.
+ */
 export interface MigrationSide {
   readonly engine: 'triptych' | 'cassandra';
   readonly store: ListStore;

@@ -115,7 +115,7 @@ describe('a gateway that was cut off', () => {
     principal: { kind: 'device', name: 'tv' },
   });
 
-  /** Devices go on adding through the gateway, which returns after `awayMs`, while the lists change stores without it. */
+  /** Performs a cutover while one gateway is cut off for `awayMs`. Devices keep adding films through that gateway. */
   function switchWithout(
     seed: number,
     awayMs: number,

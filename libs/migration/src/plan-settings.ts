@@ -1,6 +1,6 @@
 /**
- * Converts between a plan and its settings. The settings name engines rather than old and new, because they persist into the next
- * migration.
+ * Converts between a plan and its settings. The settings identify a store by its engine name rather than as "old" or "new",
+ * because they remain in effect during the next migration.
  */
 import { type MigrationSettings, migrationTexts } from '@app/settings';
 import type { MigrationPlan, MigrationPorts } from './migration-plan.js';
@@ -12,6 +12,6 @@ export const planFrom = ({ serving, ...plan }: MigrationSettings, sides: Sides):
   serving: serving === sides.new.engine ? 'new' : 'old',
 });
 
-/** Returns the settings that a change of the plan sets. */
+/** Converts a change of the plan into the corresponding setting values. */
 export const planTexts = ({ serving, ...change }: Partial<MigrationPlan>, sides: Sides): ReturnType<typeof migrationTexts> =>
   migrationTexts({ ...change, ...(serving !== undefined && { serving: sides[serving].engine }) });

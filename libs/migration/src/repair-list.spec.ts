@@ -127,7 +127,7 @@ describe('repairing a list', () => {
         for (const late of toTarget) await late();
         ports = { source, target, context };
         const left = await mend();
-        // What is left is the place of an item at most: the user's last changes came to the target after the last pass.
+        // Only the order of items may still differ, because the user's last changes reached the target after the last pass.
         if (isEqual) expect([left.found.missing, left.found.extra]).toEqual([[], []]);
         expect(await contents(target)).toEqual(await contents(source));
       }),

@@ -42,8 +42,8 @@ export function repairList(ports: ListCopyPorts, key: RowKey): Observable<Repair
     compareLists(ports, key).pipe(
       concatMap((difference) => {
         const found = first ?? difference;
-        // A store always replaces dates far ahead of its clock, so rewriting them does not help. Each such item accounts for two
-        // steps.
+        // A store always replaces a date that is far ahead of its clock, so rewriting such an item does not help. After a few
+        // passes, tolerate the two steps (a remove and an add) for each item that differs only in its date.
         const isEqual = difference.steps.length === (number > DATES_PASSES ? 2 * difference.redated.length : 0);
         if (isEqual || number === PASSES_MAX) return of({ found, isEqual });
         return applySteps(ports, key, difference).pipe(concatMap(() => pass(number + 1, found)));
@@ -88,8 +88,8 @@ export function readList(store: Pick<ListStore, 'list'>, key: RowKey, context: (
 }
 
 /**
- * Applies the steps and emits once. It also emits if a concurrent write invalidates a step, because the next pass finds what
- * remains.
+ * Applies the steps and emits once. If a concurrent write invalidates a step, this stops early but still emits, because the next
+ * pass finds the remaining differences.
  */
 function applySteps(ports: ListCopyPorts, key: RowKey, { steps }: ListDifference): Observable<unknown> {
   const appended = lastAdds(steps);

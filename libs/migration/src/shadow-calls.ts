@@ -14,8 +14,8 @@ import { writeUntilCertain } from './write-until-certain.js';
 export interface ShadowCallsPorts extends MigrationPorts {
   readonly clock: Clock;
   /**
-   * Returns whether a user is within a fraction (0 to 1) of all users. The selection is stable, and only grows as the fraction
-   * grows.
+   * Returns whether a user is within a fraction (0 to 1) of all users. The selection is stable: raising the fraction never drops
+   * a user.
    */
   readonly isIn: (share: number, user: string) => boolean;
 }

@@ -48,7 +48,10 @@ export class TwoStores implements ListStore {
     this.#writes = new CallsByPlan(ports.plan);
   }
 
-  /** A view of this store that bypasses the write hold. Plan changes use it, because they are what releases the hold. */
+  /**
+   * A view of this store whose writes are never held. Plan changes need it, because it takes a plan change to release held
+   * writes.
+   */
   readonly unheld: Pick<ListStore, 'list' | 'write'> = {
     list: (request, context) => this.list(request, context),
     write: (request, context) => defer(() => this.#writeUnder(this.ports.plan.value, request, context)),
@@ -123,7 +126,10 @@ export class TwoStores implements ListStore {
     return writeOne(side, request, context).pipe(tap((reply) => this.shadow.write(request, reply.item)));
   }
 
-  /** Starts a write as soon as writes are not held. The write uses that plan until it ends. */
+  /**
+   * Starts a write as soon as writes are not held. The write keeps the plan under which it started, even if the plan changes
+   * before the write ends.
+   */
   #underPlan<T>(context: CallContext, write: (plan: MigrationPlan) => Observable<T>): Observable<T> {
     return defer(() => {
       this.ports.beforeWrite?.();

@@ -1,11 +1,14 @@
-/** Writes to one of the two stores. The write may be a retry of one with an unknown outcome. */
+/** Writes to one of the two stores. The request may be a retry of an earlier write whose outcome is unknown. */
 import type { CallContext } from '@app/contracts';
 import type { ListStoreRequest, PendingWrite, WriteReply, WriteRequest } from '@app/list-store';
 import { defer, map, type Observable } from 'rxjs';
 import type { MigrationSide } from './migration-plan.js';
 import { withoutForeignSession, localWrite } from './foreign-data.js';
 
-/** The `delta` that marks a dual write which this engine has applied, but the other engine may not have. */
+/**
+ * For each engine, the `delta` that marks a half-done dual write: this engine has applied the write, but the other engine may not
+ * have.
+ */
 export const HALF_DONE: Readonly<Record<MigrationSide['engine'], Uint8Array>> = {
   triptych: Uint8Array.of(0xfe),
   cassandra: Uint8Array.of(0xfd),

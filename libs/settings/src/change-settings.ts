@@ -54,7 +54,10 @@ export interface ChangedSettings {
 }
 
 const TIMEOUT_MS = 5_000;
-/** Can be short, because an unsupported level is rejected immediately. */
+/**
+ * The timeout for checking that the engine supports a consistency level. It can be short, because an unsupported level is
+ * rejected immediately.
+ */
 const LEVEL_TIMEOUT_MS = 500;
 const PAGE = 500;
 /** Maximum number of obsolete items removed per change. Later changes remove the rest. */
@@ -93,7 +96,7 @@ export function changeSettings(
           ...(reason && { reason }),
           set: Object.fromEntries(changed.map(({ name, to }) => [name, to])),
         };
-        // Keep newer claims, which may belong to a change in progress.
+        // Remove only the claims up to the latest known version. A newer claim may belong to a change that is still in progress.
         const claims = row.flatMap(({ item: claim, change: made }) => (made === null && versionIn(claim) <= after ? claim : []));
         const outdated = [claimOf(item), ...claims, ...forgettable(known).map((old) => old.item)];
         return concat(
@@ -108,8 +111,9 @@ export function changeSettings(
 }
 
 /**
- * Tries each level that would become a default, and fails with REQUEST_INVALID if the engine does not support it. Such a default
- * would make every request fail. Other errors are ignored, because a level may be only temporarily unavailable.
+ * Tries a read at each consistency level that the change would make a default. Fails with REQUEST_INVALID if the engine does not
+ * support a level, because such a default would make every request fail. Other errors are ignored, because a level may be only
+ * temporarily unavailable.
  */
 function requireLevels(wanted: SettingTexts, { store, clock }: ChangeSettingsPorts): Observable<never> {
   const context: CallContext = { ...CALL, deadlineMs: clock.monotonicMs() + LEVEL_TIMEOUT_MS };

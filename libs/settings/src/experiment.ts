@@ -1,12 +1,13 @@
 /**
- * Assigns users to experiments. A hash of the experiment and user gives a number from 0 to 1, and users below the experiment's
- * share are included. The assignment is therefore the same on every gateway and in every release, users stay included as the
- * share grows, and experiments are independent of each other.
+ * Assigns users to experiments. The experiment name and the user id are hashed to a number from 0 to 1. The user is included if
+ * that number is below the experiment's share. As a result, the assignment is the same on every gateway and in every release.
+ * Raising the share never drops a user, and experiments are independent of each other.
  */
 
 /** Returns a number in [0, 1). Changing this function would reassign the users of every experiment. */
 export function placeOf(experiment: string, user: string): number {
-  // FNV-1a followed by the MurmurHash3 finalizer, because user ids often differ only in the last digit.
+  // FNV-1a, followed by the MurmurHash3 finalizer. The finalizer spreads out user ids that differ only in the last digit, as many
+  // do.
   let hash = 0x811c9dc5;
   const text = `${experiment}/${user}`;
   for (let at = 0; at < text.length; at++) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);

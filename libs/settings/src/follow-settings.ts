@@ -1,9 +1,9 @@
 /**
  * Keeps a process's settings in sync with the store, which pushes each change within milliseconds.
  *
- * The changes are stored in a row of the shared `catalog` table. A dedicated table would prevent a rollback to the release that
- * predates run-time settings, because a new table is a feature (features.ts in libs/store) that is activated as soon as every
- * member supports it. Gateways of that release ignore this row and use their local settings.
+ * The changes are stored in a row of the shared `catalog` table. A dedicated table would be a new feature (features.ts in
+ * libs/store), and a feature is activated as soon as every member supports it. The cluster could then no longer roll back to the
+ * release that predates run-time settings. Gateways of that release simply ignore this row and use their local settings.
  */
 import { catchError, concat, concatMap, defer, EMPTY, expand, ignoreElements, type Observable, of, repeat, tap } from 'rxjs';
 import { pause } from '@app/circuit';
@@ -27,7 +27,8 @@ const PAGE = 500;
 export function followSettings(settings: LiveSettings, { store, clock }: FollowSettingsPorts): Observable<never> {
   const context = (deadlineMs: number): CallContext => serviceContext('settings', deadlineMs);
   const follow$ = defer(() =>
-    // The watched replica may have missed changes, so require it to catch up with a quorum read, if one is possible.
+    // The watched replica may have missed changes. Read at quorum first, if possible, and require the replica to catch up with
+    // that result.
     store.list({ ...SETTINGS_ROW, limit: 1, level: 'QUORUM', fallback: 'ONE' }, context(clock.monotonicMs() + READ_TIMEOUT_MS)),
   ).pipe(
     concatMap(({ seen }) => store.watch({ ...SETTINGS_ROW, atLeast: seen }, context(Infinity))),
@@ -58,8 +59,8 @@ export function readSettings(
 }
 
 /**
- * Repeats `readSettings` until it finds nothing new. During a migration, only one of the two stores may have the latest changes.
- * If the first read goes to the other store, the settings found there redirect the next read.
+ * Repeats `readSettings` until it finds nothing new. During a migration, the latest changes may be in only one of the two stores.
+ * If the first read goes to the outdated store, the settings found there direct the next read to the other store.
  */
 export function readLatestSettings(
   settings: Pick<LiveSettings, 'take' | 'version'>,

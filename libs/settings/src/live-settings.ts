@@ -17,7 +17,10 @@ export class LiveSettings {
     this.current = settingsFrom(new Map(), own);
   }
 
-  /** All changes up to this version are in effect. Null until the first read, during which time the local values apply. */
+  /**
+   * All changes up to this version are in effect. The version is null until the settings have been read, and the local values
+   * apply until then.
+   */
   get version(): number | null {
     return this.#version;
   }
@@ -28,8 +31,8 @@ export class LiveSettings {
   }
 
   /**
-   * Merges an event from the settings row. A known change is kept even if the event lacks it: either the replica is lagging, or
-   * the change was pruned, which does not affect the result.
+   * Merges an event from the settings row. A known change is kept even if the event lacks it. In that case, either the replica is
+   * lagging or the change has been pruned, and keeping a pruned change does not affect the settings.
    */
   take(event: RowEvent): void {
     const known = new Map(this.#changes.map((change) => [change.item, change]));

@@ -83,7 +83,7 @@ it('a version is complete only if no earlier change is missing', () => {
   expect(completeVersion(all)).toBe(4);
   expect(completeVersion(all.filter(({ version }) => version !== 3))).toBe(2);
   expect(completeVersion([])).toBe(0);
-  // Version 3 was claimed in vain.
+  // Version 3 was claimed but never used.
   expect(completeVersion([...all.slice(0, 2), { ...change(4, {}), after: 2 }])).toBe(4);
   const late = Array.from({ length: 900 }, (_, at) => change(5_000 + at, {}));
   expect(completeVersion([change(12, {}), ...late])).toBe(5_899);
@@ -109,7 +109,7 @@ it('forgetting old changes never alters what is in force, even if it stops half-
       changes = changes.filter((each) => !gone.has(each));
       expect(texts(changes)).toEqual(before);
     }
-    // The latest ones, and the last about each setting.
+    // Only the latest changes remain, plus the last change to each setting.
     while (forgettable(changes, 5).length > 0) changes = changes.filter((each) => !forgettable(changes, 5).includes(each));
     expect(changes.length).toBeLessThanOrEqual(5 + names.length);
   }

@@ -2,9 +2,9 @@
  * Settings are stored as a log of immutable changes. The current values are derived from the log, so they always agree with the
  * history.
  *
- * Clocks can be off by an hour, so changes are ordered by version. A writer picks a version higher than any it read from a
- * quorum, and claims that version on a quorum before writing the change. Without the claim, a failed change that reached one
- * partitioned replica could surface later and override a newer change.
+ * Clocks can be off by an hour, so changes are ordered by version. A writer reads the log from a quorum, and picks a version
+ * higher than any in the log. Before writing the change, it claims that version by writing a marker to a quorum. Without the
+ * claim, a failed change that reached one partitioned replica could surface later and override a newer change.
  *
  * Concurrent changes can get the same version. Both then apply, and if they conflict, every gateway picks the same winner.
  */
@@ -28,7 +28,7 @@ export interface StoredChange extends SettingsChange {
   readonly item: string;
 }
 
-/** Bounded because a row holds at most 10,000 items, and gateways read all of them at startup. */
+/** The history is limited because a row holds at most 10,000 items, and gateways read all of them at startup. */
 export const CHANGES_KEPT = 1_000;
 
 /** Width of the version in an item name: enough for one change per second for 30 years. */
@@ -104,8 +104,9 @@ export function inForce<C extends SettingsChange>(
 }
 
 /**
- * Returns the changes that can be pruned, oldest first: those outside the latest `kept` whose values have all been superseded. A
- * change that unsets a setting is kept while older changes to that setting exist, because they would otherwise apply again.
+ * Returns the changes that can be pruned, oldest first. A change can be pruned if it is not among the latest `kept` changes and
+ * all its values have been superseded. A change that unsets a setting is kept as long as older changes to that setting exist,
+ * because they would otherwise apply again.
  */
 export function forgettable<C extends StoredChange>(ordered: readonly C[], kept = CHANGES_KEPT): C[] {
   const old = ordered.slice(0, Math.max(0, ordered.length - kept));

@@ -1,4 +1,4 @@
-/** The settings need nothing that only our own engine has. */
+/** The settings do not depend on any feature that only the built-in engine has. */
 import { CassandraListStore } from '@app/cassandra-store';
 import { MemoryCells } from '@app/cassandra-store/testing';
 import { SeededRandom, SimClock } from '@app/time';

@@ -1,6 +1,6 @@
 /**
- * Gateways follow the settings of a simulated cluster while administrators whose clocks are wrong change them through all zones, and nodes
- * crash or are cut off.
+ * Gateways follow the settings of a simulated cluster while nodes crash or are cut off. Administrators change the settings
+ * through every zone, and their clocks are wrong.
  */
 import { SkewedClock, SeededRandom } from '@app/time';
 import { clientOf } from '@app/store-client/testing';
@@ -36,7 +36,7 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
     return gateway;
   });
 
-  /** What was acknowledged last, by name; absent while the outcome of a change is unknown. */
+  /** The last acknowledged value of each setting. A setting is absent while the outcome of a change to it is unknown. */
   const expected = new Map<string, number>();
   const change = (): void => {
     const through = random.below(3);
@@ -67,7 +67,7 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
       transport.crash(node);
       mend = () => transport.start(node);
     } else {
-      // If these are two, no node reaches another, and writes fail half-way.
+      // If two different nodes are isolated, no node can reach another, and writes fail partway through.
       for (const each of new Set([node, other])) cluster.isolate(each);
       mend = () => cluster.heal();
     }
@@ -77,7 +77,7 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
       mend();
       mend = null;
     } else if (mend === null && random.fraction() < 0.5) {
-      // Most often while a change is being made.
+      // The short delay means that the fault usually occurs during a change.
       cluster.clock.after(random.below(15), breakSomething);
     }
     if (random.fraction() < 0.1) random.pick(gateways).start();
@@ -105,7 +105,7 @@ function run(seed: number, counts: { made: number; failed: number; faults: numbe
 it('all gateways end up with what was acknowledged last, and follow a healthy cluster within a second', () => {
   const counts = { made: 0, failed: 0, faults: 0 };
   for (let seed = 1; seed <= SEEDS; seed++) run(seed, counts);
-  // Else the search has not been where it was sent.
+  // Check that the simulation really exercised successful changes, failed changes and faults.
   expect(counts.made).toBeGreaterThan(10 * SEEDS);
   expect(counts.failed).toBeGreaterThan(SEEDS);
   expect(counts.faults).toBeGreaterThan(5 * SEEDS);

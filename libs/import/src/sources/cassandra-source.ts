@@ -1,6 +1,6 @@
 /**
- * Reads lists from a Cassandra table with the operator's own schema. It never writes. A user without films has no partition in
- * such a table.
+ * Reads lists from a Cassandra table that has the operator's own schema. The table is never written to. If a user has no films,
+ * such a table has no partition for that user.
  */
 import { type CqlSession, type CqlSessionOptions, type OpenCqlSession, tokensOf } from '@app/cassandra-store';
 import type { Item } from '@app/contracts';

@@ -11,8 +11,9 @@ import { defer, map, type Observable } from 'rxjs';
 export type KnownGenre = (film: string) => string | null;
 
 /**
- * Returns a cold Observable that emits one lookup function, or fails with the errors of `ListStore.list`. Subscribing again
- * updates functions that were already emitted. Films that have left the catalog keep their genre.
+ * Returns a cold Observable that emits one lookup function, or fails with the errors of `ListStore.list`. Each new subscription
+ * reloads the genres, which also refreshes the functions emitted earlier. A film keeps its genre after it is removed from the
+ * catalog.
  */
 export function catalogGenres(store: Pick<ListStore, 'list' | 'get'>, context: () => CallContext): Observable<KnownGenre> {
   const films = storedFilms(store);

@@ -9,8 +9,8 @@ const CQLSH_TIMESTAMP = /^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d(?:\.\d+)?[+-]\d{4}$/;
 
 /**
  * @param used the indexes of the imported columns
- * @throws SourceError if both interpretations are valid, they differ in an imported column, and nothing shows that cqlsh wrote
- *   the file
+ * @throws SourceError if the file is valid both ways but the results differ in an imported column, unless the file was evidently
+ *   written by cqlsh
  */
 export async function escapesOf(file: TextFile, separator: string, used: readonly number[]): Promise<Escapes> {
   const [plainRecords, escapedRecords] = [

@@ -18,13 +18,13 @@ export interface Header {
 const SEPARATORS = [',', ';', '\t', '|'];
 /** Allows for titles and remarks above the header. */
 const HEADER_WITHIN_ROWS = 30;
-/** This limit also counts blank lines. */
+/** A second limit on the search for the header. Unlike the row limit, it also counts blank lines. */
 const HEADER_WITHIN_LINES = 100_000;
 
 interface FirstRecords {
   readonly separator: string;
   readonly records: readonly CsvRecord[];
-  /** The error that ended parsing. It matters only if the separator is correct. */
+  /** The error that ended parsing. It matters only if this separator turns out to be the right one. */
   readonly error: SourceError | null;
 }
 

@@ -1,8 +1,8 @@
 /**
- * Splits separated values into records, as spreadsheets (RFC 4180) or cqlsh write them.
+ * Splits a CSV file into records. Supports the dialects of spreadsheets (RFC 4180) and of cqlsh.
  *
- * csv-parse is not used here: its size limit ignores separators and padding, it reads backslash escapes only inside quotes, and
- * the mode that tolerates `"Big" TV` also lets a stray quote swallow the next rows.
+ * The csv-parse package is not used, for three reasons. Its size limit ignores separators and padding. It reads backslash escapes
+ * only inside quotes. Finally, its mode that tolerates `"Big" TV` also lets a stray quote swallow the following rows.
  */
 import { type Escapes, within } from './field-rows.js';
 import { RECORD_MAX_BYTES, RECORD_MAX_VALUES, tooLarge, tooManyValues } from './record-limits.js';
@@ -110,8 +110,8 @@ class RecordScanner {
   }
 
   /**
-   * Reads a value and stops at the separator, line break or end of text after it. Returns null if its closing quote may be in the
-   * next chunk.
+   * Reads a value, and stops at the following separator, line break or end of text. Returns null if the value is quoted and its
+   * closing quote may be in the next chunk.
    */
   #cell(): string | null {
     const from = this.#at;

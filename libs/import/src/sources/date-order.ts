@@ -1,4 +1,7 @@
-/** Resolves an ambiguous date such as 04/03/24 from the user's option or the other dates in the file, or else rejects it. */
+/**
+ * Resolves an ambiguous date such as 04/03/24, using `--dates` or the other dates in the file. If neither settles the order of
+ * day, month and year, the date is rejected.
+ */
 import { DAY_ORDERS, dateOf, type DayOrder, type WrittenDate } from './date-text.js';
 import { quoted, SourceError } from './source-error.js';
 
@@ -22,7 +25,8 @@ export const dependsOnOrder = (text: string): boolean => THREE_NUMBERS.test(text
 export const isDotted = (text: string): boolean => THREE_NUMBERS.exec(text)?.[1] === '.';
 
 /**
- * Returns the orders in which the text is a valid date. 31/01/24 is not read as year-first while 2031 is in the future.
+ * Returns the orders in which the text is a valid date. Year-first is excluded if it gives a future date, so 31/01/24 cannot mean
+ * a day in 2031 before that day has come.
  * @param nowMs ms since 1970
  */
 export const ordersOf = (text: string, nowMs: number): DayOrder[] =>

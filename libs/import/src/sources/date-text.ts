@@ -16,7 +16,10 @@ const ISO = /^(\d{4})-(\d\d)-(\d\d)(?:[T ](\d\d):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}
 const COMPACT = /^(\d{4})(\d\d)(\d\d)(?:T?(\d\d)(\d\d)(\d\d)(Z)?)?$/i;
 const TIME =
   /(?<![\d:])(\d{1,2}):(\d\d)(?::(\d\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.? ?m\b\.?)?(?: ?(z|utc|gmt)\b)?(?: ?([+-])(\d\d):?(\d\d)?(?!\d))?(?![\d:])/;
-/** Pacific, Central and Atlantic Time. Before the time of day, the same letters mean a weekday or the word "at". */
+/**
+ * Matches PT, CT and AT (Pacific, Central and Atlantic Time). These are time zones only after the time of day. Before it, the
+ * same letters are an abbreviated weekday or the word "at", and are ignored.
+ */
 const ZONES_LIKE_IGNORED_WORDS = /\b[pca]t\b/;
 const DATE_MAX_LENGTH = 120;
 const DAY_MS = 86_400_000;
@@ -110,7 +113,7 @@ function dayIn(text: string, order: DayOrder): number | null {
   return first.length === 2 && third.length <= 2 ? dayOf(yearOf(first), Number(second), Number(third)) : null;
 }
 
-/** Parses "5 Jan 2024", "January 5th 2024" and "5-Jan-24", and in year-first order also "24-Jan-05". */
+/** Parses "5 Jan 2024", "January 5th 2024" and "5-Jan-24". If the order is year-first, it also parses "24-Jan-05". */
 function dayInWords(words: readonly string[], order: DayOrder): number | null {
   const months = words.filter((word) => MONTHS.has(word));
   const numbers = words.filter((word) => !MONTHS.has(word)).map((word) => word.replace(/^(\d{1,2})(?:st|nd|rd|th|er|o)$/, '$1'));
@@ -125,9 +128,10 @@ const yearOf = (digits: string): number =>
   digits.length > 2 ? Number(digits) : Number(digits) + (Number(digits) < 70 ? 2_000 : 1_900);
 
 /**
- * The unit of a Unix timestamp, inferred from its magnitude, and the power of ten that converts it to ms. Seconds begin in March
- * 1973, because smaller numbers are days (20240105). Milliseconds and microseconds begin in 1980 and nanoseconds in 1992, which
- * excludes 202401051304 and .NET ticks.
+ * The unit of a Unix timestamp is inferred from its magnitude. Each entry gives the range of one unit, and the power of ten that
+ * converts the unit to ms. The range for seconds begins in March 1973, because smaller numbers are dates such as 20240105. The
+ * ranges for milliseconds and microseconds begin in 1980, and the range for nanoseconds in 1992. These bounds exclude numbers
+ * such as 202401051304, and .NET ticks.
  */
 const UNITS: readonly (readonly [from: number, below: number, power: number])[] = [
   [1e8, 1e10, 3],
@@ -147,7 +151,8 @@ function ofNumber(text: string): WrittenDate | null {
   if (exponent !== undefined && digits.replace(/\D/, '').length <= Number(exponent)) return null;
   const unit = UNITS.find(([from, below]) => value >= from && value < below);
   if (unit === undefined) return null;
-  // Multiplying would round: 1086567890.123 * 1000 can be less than 1086567890123.
+  // Change the exponent in the text, because multiplication has rounding errors: 1086567890.123 * 1000 can be less than
+  // 1086567890123.
   return { ms: Math.floor(Number(`${digits.replace(',', '.')}e${Number(exponent ?? 0) + unit[2]}`)), hasZone: true };
 }
 

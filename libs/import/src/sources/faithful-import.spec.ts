@@ -1,4 +1,4 @@
-/** A file is imported as it was written, or rejected with the cause. */
+/** A file is either imported exactly as written, or rejected with a message that gives the cause. */
 import { gzipSync } from 'node:zlib';
 import { ID_PATTERN } from '@app/contracts';
 import { describe, expect, it } from 'vitest';
@@ -190,7 +190,7 @@ describe('a file is rejected with the cause:', () => {
 });
 
 describe('a record past a limit is rejected quickly:', () => {
-  /** Gzip members can be joined, so 1 MiB is compressed only once. */
+  /** Builds a huge gzip file cheaply. Gzip members can be concatenated, so 1 MiB is compressed once and then repeated. */
   const huge = (start: string, filler: string): Buffer =>
     Buffer.concat([gzipSync(start), ...Array<Buffer>(1_024).fill(gzipSync(filler.repeat(2 ** 20 / filler.length)))]);
   const nested = (depth: number): string => `{"user":"u","film":"a","x":${'['.repeat(depth - 1)}${']'.repeat(depth - 1)}}`;

@@ -10,7 +10,7 @@ export interface FieldRow {
 }
 
 export interface FieldRows {
-  /** The file's name for each field. */
+  /** The name of each field's column or key in the file. */
   readonly names: Readonly<Partial<Record<Field, string>>>;
   /** Returns lines that tell the user how the rows read so far were changed or interpreted. */
   notes(): readonly string[];
@@ -35,7 +35,7 @@ export interface TableOptions {
   readonly exactIds?: boolean | undefined;
 }
 
-/** Returns whether to reject a record whose only date is in a column or key that is not imported. */
+/** Returns whether a record must be rejected if its only date is in an unrecognized column or key. */
 export const asksForDate = ({ isUndated }: Pick<TableOptions, 'isUndated'>): boolean => isUndated !== true;
 
 export const unknownDates = (what: 'column' | 'key', name: string): SourceError =>

@@ -1,4 +1,4 @@
-/** Files as databases and programs write them, and as people and spreadsheets save them again. */
+/** Tests files exported by databases and programs, including files that were then edited by hand or saved from a spreadsheet. */
 import { mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -21,7 +21,7 @@ const open = async (content: string | Buffer, options: Options = {}): Promise<Fi
   utimesSync(file, 1_600_000_000, 1_600_000_000);
   return await fileSource(file, { nowMs: NOW_MS, ...options });
 };
-/** Without a store in between. */
+/** Reads the lists directly from the source, without copying them to a store. */
 const read = async (content: string | Buffer, options?: Options): Promise<Lists> => {
   const source = await open(content, options);
   const { rows } = await firstValueFrom(source.scan({ table: source.table, part: 0, parts: 1 }, undefined as never));

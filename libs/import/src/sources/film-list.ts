@@ -10,8 +10,8 @@ import { quoted, SourceError } from './source-error.js';
 export interface ListOptions {
   readonly table: ListTable;
   /**
-   * How to order films that have no position. By default they keep the source order, and are rejected if their dates contradict
-   * it.
+   * How to order films that have no position. By default, the films keep the source order, and the list is rejected if their
+   * dates contradict that order.
    */
   readonly order?: 'rows' | 'dates' | undefined;
   /** Whether to keep the later of two records for the same film. By default, conflicting records are rejected. */

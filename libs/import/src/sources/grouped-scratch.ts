@@ -1,6 +1,6 @@
 /**
  * Partitions lines into groups on disk, so that a file of any size can be sorted with little memory. The groups share one
- * unlinked temporary file, so the operating system frees the space however the process ends.
+ * unlinked temporary file, so the operating system frees the space even if the process crashes.
  */
 import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';

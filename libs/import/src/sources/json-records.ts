@@ -16,7 +16,7 @@ export class JsonNumber {
   }
 }
 
-/** Numbers that would not survive conversion to a double and back are JsonNumbers. */
+/** A number is represented as a JsonNumber if converting it to a double and back would change its text. */
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 export interface JsonRecord {
@@ -89,7 +89,10 @@ function extentOf(text: string, start: number, isLast: boolean): { readonly end:
   return null;
 }
 
-/** Detects numbers that may lose digits. A reviver is slow, so it is used only for objects that contain one. */
+/**
+ * Detects numbers that may lose digits. Parsing with a reviver is slow, so the reviver is used only for objects that contain such
+ * a number.
+ */
 const INEXACT_NUMBER = /"\s*:\s*(?:-0|-?\d+[.eE]|-?\d{16})/;
 const keepDigits = (_: string, value: unknown, context?: { readonly source: string }): unknown =>
   typeof value === 'number' && String(value) !== context!.source ? new JsonNumber(context!.source) : value;

@@ -43,7 +43,7 @@ export class ObjectShapes {
   /** The column names that may be paths to nested keys. */
   readonly #paths: readonly string[];
 
-  /** @param rejectsUnknownDates whether to reject dates under an unknown key, in an object that has no date key */
+  /** @param rejectsUnknownDates whether to reject an object that has no recognized date key but holds a date under another key */
   constructor(
     private readonly named: NamedColumns,
     private readonly rejectsUnknownDates = false,

@@ -1,11 +1,11 @@
 /**
- * Reads a source that devices are still using and whose lists have no versions: Redis, or an existing Cassandra table. Each round
- * enumerates all users and reads their lists to detect changes. Removing the last film deletes a list, so a user who was seen
- * earlier is reported with an empty list, which removes that film from the target too.
+ * Reads a source that devices are still using: Redis, or an existing Cassandra table. Its lists have no versions, so each round
+ * enumerates all users and reads their lists to detect changes. When a user removes the last film, the source deletes the list. A
+ * user who has disappeared is therefore reported with an empty list, so that the film is removed from the target too.
  *
  * A server that has lost its data looks as if every user had removed every film. A round therefore fails if more than half of the
- * lists are gone. Data can also be lost during a round, so a missing list counts as empty only if at least half of a sample of
- * lists still exists.
+ * lists are gone. Data can also be lost during a round, so whenever a list is missing, a sample of lists is checked. The missing
+ * list counts as empty only if at least half of the sample still exists.
  */
 import type { Item, ListRequest } from '@app/contracts';
 import type { ListReply, ListStore, TableScan, TableScanReply, TableScanRequest } from '@app/list-store';
@@ -28,7 +28,7 @@ export interface LiveLists {
    * @throws SourceError if a list is invalid
    */
   read(users: readonly string[]): Promise<readonly (readonly Item[])[]>;
-  /** Returns the error to report if an option remains unused, or null once every option has been used. */
+  /** Returns an error if an option has not matched any data read so far, or null once every option has matched. */
   unusedOption?(): SourceError | null;
   /** Returns whether the user has a list, even an invalid one. */
   has(user: string): Promise<boolean>;
@@ -45,8 +45,8 @@ const PAGE_LISTS = 200;
 const SAMPLE = 20;
 
 /**
- * Reads the first lists, so that an error common to all lists is reported before anything is copied. Continues reading while an
- * option is unused.
+ * Reads the first lists, so that an error common to all lists is reported before anything is copied. Continues reading until
+ * every option has matched some data.
  * @throws SourceError
  */
 export async function liveSource(lists: LiveLists): Promise<LiveSource> {

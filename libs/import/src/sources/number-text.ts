@@ -10,8 +10,8 @@ const GROUPED = /^[+-]?\d{1,3}(?:([.,])\d{3})(?:\1\d{3})*(?:(?!\1)[.,]\d+)?$/;
 const LOOSE_GROUPS = /(?<=\d)[\s'’](?=\d{3}(?!\d))/g;
 
 /**
- * Returns null if the text is not a number. Returns 'ambiguous' if it needs `decimal`: "1.234" is 1234 in German, but not in
- * English.
+ * Returns null if the text is not a number. Returns 'ambiguous' if the value depends on the decimal separator and `decimal` is
+ * not given. For example, "1.234" is 1234 in German, but not in English.
  */
 export function numberOf(text: string, decimal?: DecimalSign): number | 'ambiguous' | null {
   if (text.length > NUMBER_MAX_LENGTH) return null;

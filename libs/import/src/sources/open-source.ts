@@ -33,7 +33,7 @@ export interface SourceOptions extends Pick<
 export interface OpenedSource {
   readonly source: FileSource | LiveSource;
   readonly table: ListTable;
-  /** True for a file, which does not necessarily contain every film of a list. */
+  /** Whether to keep films that only the target has. True for a file, which does not necessarily contain every film of a list. */
   readonly keepsExtra: boolean;
   /** Lines that tell the user how the source was interpreted. */
   readonly reading: readonly string[];
@@ -76,7 +76,7 @@ function kindOf(from: string): SourceKind {
 
 /**
  * Validates the options without opening the source.
- * @throws UsageError if the kind of source is unsupported, or an option is missing, invalid or does not apply to it
+ * @throws UsageError if the kind of source is unsupported, or if an option is missing, invalid or not applicable to the source
  */
 export function checkSource(from: string, options: SourceOptions, nowMs: number): void {
   const kind = kindOf(from);

@@ -41,7 +41,8 @@ export async function connectRedis(text: string, print?: (line: string) => void)
     const problem = isAboutDatabase ? `cannot select the database ${options.db}: ${message}` : `cannot be used: ${message}`;
     cause ??= problem;
     if (!isSelect) return;
-    // ioredis would continue in database 0, also after a reconnection.
+    // Close the connection. Otherwise ioredis would continue in database 0, both on the first connection and after a
+    // reconnection.
     redis.stream.destroy();
     if (isConnected && !isReported) print?.(`${server} ${problem}`);
     isReported = true;
@@ -62,7 +63,10 @@ export async function connectRedis(text: string, print?: (line: string) => void)
   }
 }
 
-/** ioredis would treat any URL parameter as one of its options, and silently ignore unknown ones. */
+/**
+ * Parses the URL here rather than in ioredis, which would treat every URL parameter as an option and silently ignore unknown
+ * ones.
+ */
 function optionsOf(text: string) {
   const url = readUrl(text, FORM);
   const { scheme, host, port = REDIS_PORT, parameters } = url;

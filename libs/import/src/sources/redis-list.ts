@@ -16,8 +16,8 @@ export interface RedisListOptions extends Omit<ListOptions, 'undatedMs' | 'order
   /** The names of the fields in JSON entries. */
   readonly columns?: NamedColumns | undefined;
   /**
-   * With `order`, scores only order a sorted set. By default, a score of at least 1e8 is a date, and a lower one is seconds or
-   * stars.
+   * If this is `order`, the scores of a sorted set determine only the order of its films. By default, a score of at least 1e8 is
+   * read as a date, and a lower score as seconds or stars.
    */
   readonly scores?: 'order' | undefined;
   /** The date for films that have none, in ms since 1970. Without it, a list with such a film is rejected. */
@@ -60,7 +60,8 @@ export class RedisLists {
     // ioredis replaces bytes that it cannot decode with U+FFFD.
     const damaged = records.find(({ value }) => typeof value === 'string' && value.includes('\uFFFD'));
     if (damaged !== undefined) throw new SourceError(`the device ${quoted(String(damaged.value))} is not UTF-8`);
-    // Redis returns sets and hashes in arbitrary order, so sort by film to order equal dates deterministically.
+    // Redis returns sets and hashes in arbitrary order. Sort by film first, so that films with equal dates always get the same
+    // order.
     const isUnordered = type === 'set' || type === 'hash';
     if (isUnordered) records.sort((a, b) => (a.film < b.film ? -1 : 1));
     return datedItemsOf(records, { ...this.options, order: isUnordered ? 'dates' : 'rows' }, ({ line }) => `entry ${line}`);

@@ -11,7 +11,7 @@ import { type RedisOptions, redisSource } from './redis-source.js';
 const PASSWORD = 'p@ss/word#1?%';
 const UNDATED_MS = Date.parse('2020-01-01T00:00:00Z');
 const DEFAULTS: RedisOptions = { keyPattern: 'favorites:{user}', table: 'favorites', nowMs: NOW_MS };
-/** As the services write a favorite without a device. */
+/** Formats a favorite without a device, as the services would store it. */
 const plain = (film: string, date: string): string => `${film} ${date}T00:00:00Z {"zone":null,"device":null}`;
 const seconds = (date: string): number => Date.parse(`${date}T00:00:00Z`) / 1_000;
 

@@ -129,7 +129,10 @@ class RedisKeys implements LiveLists {
   }
 }
 
-/** Redis ranges are inclusive, so this range includes the first entry over the limit. */
+/**
+ * The command that reads each type of key. Redis ranges are inclusive, so the ranges read one entry more than the limit, which
+ * reveals a list that is too long.
+ */
 const COMMANDS: Readonly<Record<RedisType, (key: string) => string[]>> = {
   list: (key) => ['lrange', key, '0', String(LIST_MAX_ENTRIES)],
   set: (key) => ['smembers', key],

@@ -81,7 +81,10 @@ class RowSorter implements SortedRows {
     return within(this.file, line, () => recordOf(texts, line, this.#recordOptions));
   }
 
-  /** At the first ambiguous date, scans the file's dates until only one order remains possible. */
+  /**
+   * When it meets the first ambiguous date, this scans the file's dates until only one order of day, month and year remains
+   * possible.
+   */
   async learnDates({ texts }: FieldRow): Promise<void> {
     if (this.options.table === undefined) rejectUnclearTable(this.file.name, texts);
     const { date } = texts;

@@ -11,7 +11,7 @@ import { decodeRecord, type GroupedScratch } from './grouped-scratch.js';
 import { ErrorCollector } from './error-collector.js';
 import { SourceError } from './source-error.js';
 
-/** One group for each worker, at the default number of workers. */
+/** The cache holds one group per worker, assuming the default number of workers. */
 const GROUPS_CACHED = 8;
 
 export class SortedLists implements FileSource {
@@ -66,7 +66,7 @@ export class SortedLists implements FileSource {
     });
   }
 
-  /** Returns one page for each group that overlaps the part. */
+  /** A part (a range of users) can span several groups. Each page holds the part's lists from one group. */
   scan(request: TableScanRequest): Observable<TableScanReply> {
     return defer(() => {
       const { table, part, parts, after } = request;

@@ -43,7 +43,8 @@ export const malformedUrl = ({ expected }: UrlForm): SourceError =>
 /** @throws SourceError if the URL is malformed, or has an unknown, repeated or empty parameter */
 export function readUrl(text: string, form: UrlForm): SourceUrl {
   const url = URL.parse(text);
-  // A / ? or # in a password would end the host, and messages would then show a part of the password.
+  // An unescaped `/`, `?` or `#` in a password ends the host part of the URL early. Messages would then show a part of the
+  // password.
   if (url === null || url.hostname === '' || url.hash !== '' || (url.pathname + url.search).includes('@')) {
     throw malformedUrl(form);
   }

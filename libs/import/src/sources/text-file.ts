@@ -1,9 +1,9 @@
 /**
  * Opens a text file for repeated reading. The file may be gzipped, and encoded in UTF-8, UTF-16 or a legacy code page.
  *
- * A file that is not UTF-16 and has no declared encoding is passed through unchanged. Separators and ids are ASCII, and `textOf`
- * checks that the few other values are UTF-8. A file in another code page is therefore rejected only if an imported value is
- * affected.
+ * Unless the file is UTF-16 or has a declared encoding, its bytes are passed through unchanged. Separators and ids are ASCII, and
+ * `textOf` checks that the few other values are UTF-8. A file in another code page is therefore rejected only if an imported
+ * value is not valid UTF-8.
  */
 import { createReadStream } from 'node:fs';
 import { open, stat } from 'node:fs/promises';
@@ -130,7 +130,7 @@ function encodingOf(file: string, sample: Buffer, asked: string | undefined): { 
     );
   }
   const [mark = '', marked] = MARKS.find(([bytes]) => sample.toString('hex', 0, 3).startsWith(bytes)) ?? [];
-  // The byte order mark always determines the byte order of UTF-16.
+  // Ignore the "le" or "be" suffix, because the byte order mark always determines the byte order of UTF-16.
   if (marked !== undefined && label !== undefined && label.slice(0, 6) !== marked.slice(0, 6)) {
     throw new SourceError(`${file} is marked as ${marked}, not as ${label}: remove --encoding`);
   }

@@ -87,7 +87,7 @@ async function listsIn(
 async function inVirtualTime<T>(clock: SimClock, work$: Observable<T>): Promise<T> {
   let isOver = false;
   const result = lastValueFrom(from(work$)).finally(() => (isOver = true));
-  // Reported by `await result`.
+  // Avoid an unhandled rejection. The caller gets the error when it awaits the result.
   result.catch(() => {});
   while (!isOver) {
     clock.advance(1);

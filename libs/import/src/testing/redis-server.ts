@@ -9,7 +9,7 @@ import path from 'node:path';
 const HOST = '127.0.0.1';
 const TRIES = 5;
 
-/** For `lacks('redis', NO_REDIS)`. */
+/** The reason why Redis is unavailable, or null if it is installed. Tests pass it to `lacks('redis', NO_REDIS)`. */
 export const NO_REDIS =
   spawnSync('redis-server', ['--version']).error === undefined ? null : 'there is no redis-server: install redis-server';
 

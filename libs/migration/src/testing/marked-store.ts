@@ -1,6 +1,6 @@
 /**
- * Prefixes a store's positions and opaque bytes with a mark. Like a real store, it rejects those of any other store, so a test
- * fails if a migration confuses them.
+ * Prefixes a store's positions and opaque bytes with a mark. Like a real store, the marked store rejects positions and bytes from
+ * any other store, so a test fails if a migration sends them to the wrong one.
  */
 import { assert } from '@app/contracts';
 import type { ListStore, TableScan } from '@app/list-store';

@@ -74,7 +74,7 @@ export class SimulatedMigration {
     return { migrating, settings, link, kill };
   }
 
-  /** Returns a fresh PlanChanges, as each run of the command has. */
+  /** Returns a new PlanChanges, because each run of the command starts with a new one. */
   steps(): PlanChanges {
     const { clock, sides } = this;
     const briefly = () => ({ ...context(), deadlineMs: clock.monotonicMs() + 1_000 });
