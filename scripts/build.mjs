@@ -1,6 +1,7 @@
 /**
- * Builds groups of programs (programs.mjs) into dist/ unless they are up to date; `npm run build [GROUP...]` defaults to all. Sources are
- * compared by content, because a checkout changes their dates. A failed build leaves dist/ unchanged.
+ * Builds groups of programs (programs.mjs) into dist/ unless they are up to date. `npm run build [GROUP...]` builds all groups by
+ * default. Sources are compared by content, because a checkout changes their modification times. A failed build leaves dist/
+ * unchanged.
  */
 import { spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -14,7 +15,7 @@ import { environment, pinnedNode, root, setUp, setUpLock } from './setup.mjs';
 import { withLock } from './with-lock.mjs';
 
 const dist = path.join(root, 'dist');
-/** Holds the hash of the sources and the groups that were built from them. */
+/** This file records the hash of the sources, and which groups were built from those sources. */
 const STAMP = 'stamp.json';
 
 const SOURCE = /\.(ts|mjs|css|html|woff2)$/;
@@ -35,7 +36,7 @@ function hashOfSources() {
   return hash.digest('hex');
 }
 
-/** Returns the groups in dist/. With a hash, returns none unless they were built from those sources. */
+/** Returns the groups in dist/. If `hash` is given and dist/ was built from other sources, returns an empty list. */
 export function builtGroups(hash) {
   const file = path.join(dist, STAMP);
   const stamp = existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : null;
@@ -99,7 +100,7 @@ export async function ensureBuilt(groups = Object.keys(PROGRAMS)) {
   await setUp();
   const missing = () => {
     const built = builtGroups(hashOfSources());
-    // A new build replaces dist/, and a running cluster or drill may still need these groups.
+    // A new build replaces all of dist/. Rebuild these groups too, because a running cluster or drill may still need them.
     const inUse = builtGroups().filter((group) => group === 'cluster' || group === 'tools');
     return [...new Set([...groups, ...inUse])].filter((group) => !built.includes(group));
   };
@@ -108,7 +109,7 @@ export async function ensureBuilt(groups = Object.keys(PROGRAMS)) {
     const args = missing();
     if (args.length === 0) return;
     console.error('Building ...');
-    // This process may run on an older Node than the bundler supports.
+    // Build in a child process on the pinned Node, because this process may run on a Node that is too old for the bundler.
     const options = { cwd: root, env: environment, stdio: 'inherit' };
     const child = spawn(pinnedNode, [fileURLToPath(import.meta.url), '--now', ...args], options);
     const code = await new Promise((resolve) => child.on('close', resolve));

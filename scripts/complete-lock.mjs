@@ -29,7 +29,7 @@ for (const [place, wanting] of Object.entries(lock.packages)) {
       ...(wanting.dev ? { dev: true } : {}),
       ...(libc ? { libc } : {}),
       optional: true,
-      // WebAssembly builds run anywhere; `none` keeps npm from installing them beside a native one.
+      // WebAssembly builds run anywhere. `none` keeps npm from installing one in addition to the native build.
       os: [os === 'wasm32' ? 'none' : os],
     };
     addedCount++;

@@ -1,6 +1,6 @@
 /**
  * Writes the package's libraries and their type declarations to dist/libraries before packing. The libraries share one copy of
- * every module, so that `instanceof` recognizes an error from one library in another.
+ * every module, so that `instanceof` works on an error that was thrown by another of the libraries.
  */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -44,8 +44,8 @@ async function writePrograms() {
     platform: 'node',
     tsconfig: path.join(root, 'tsconfig.json'),
     external: OUTSIDE,
-    // Fastify is not marked as side-effect-free, so every library would load it. Nest relies on the side effects of
-    // reflect-metadata.
+    // Treat packages as free of side effects. Fastify is not marked that way, so every library would otherwise load it. Nest and
+    // reflect-metadata are exempt, because Nest relies on the side effects of reflect-metadata.
     treeshake: {
       moduleSideEffects: (id) => !id.includes('/node_modules/') || /\/node_modules\/(@nestjs|reflect-metadata)\//.test(id),
     },
@@ -66,7 +66,8 @@ async function writePrograms() {
 }
 
 /**
- * Older Node versions lack some built-in exports. Importing one would fail before newer-node.js can report the required version.
+ * Replaces imports of built-in modules with lookups at run time. Older Node versions lack some built-in exports, and importing a
+ * missing one would fail before newer-node.js could report the required version.
  */
 const builtinsWhenRun = {
   name: 'builtins-when-run',

@@ -1,8 +1,10 @@
 /**
- * Fetches the Node version that runs Triptych into a cache directory, so that the user's project keeps its own Node. npm
- * downloads it from the configured registry, and rejects it unless its hash matches the one below.
+ * Triptych runs on one pinned Node version. This file fetches that version into a cache directory, so that the user's project
+ * keeps its own Node. npm downloads the package from the configured registry, and rejects it unless its hash matches the one
+ * below.
  *
- * Node 26 needs libatomic, which slim images lack. It is pinned anyway: on Node 24, a request costs about a fifth more CPU.
+ * Node 26 needs libatomic, which slim images lack. Node 26 is pinned anyway, because a request costs about a fifth more CPU on
+ * Node 24.
  */
 import { spawnSync } from 'node:child_process';
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -144,7 +146,8 @@ async function copyNpmSettings(project) {
 }
 
 /**
- * Shows the download's progress, on one changing line in a terminal and periodically elsewhere. Returns a function that stops it.
+ * Shows the download's progress. A terminal gets one line that is updated in place, and other outputs get a new line
+ * periodically. Returns a function that stops the display.
  */
 function showProgress(directory, say) {
   const isTerminal = process.stderr.isTTY === true;
@@ -169,7 +172,7 @@ function sizeOf(directory) {
     );
     return sizes.reduce((sum, size) => sum + size, 0);
   } catch {
-    // npm renames folders while they are being read.
+    // npm may rename a folder while this function is reading it.
     return 0;
   }
 }

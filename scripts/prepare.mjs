@@ -1,6 +1,7 @@
 /**
- * npm runs this script before it packs this directory: for `npm pack`, and for an installation from a git URL. It also runs after
- * `npm ci` and `npx triptych` in a clone, where it only links the pinned Node, because programs are built when they are first run.
+ * npm runs this script before it packs this directory, both for `npm pack` and for an installation from a git URL. In a clone,
+ * npm also runs it after `npm ci` and `npx triptych`. In that case the script only links the pinned Node, because programs are
+ * built when they are first run.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
@@ -14,9 +15,9 @@ const STEPS = [
   [process.execPath, 'scripts/third-party.mjs'],
 ];
 
-// While it packs, npm sets this variable to a path or URL; `npx triptych` in a clone sets it to "null".
-// The steps must not inherit it: in a fresh clone, the first step runs `npm ci`,
-// which runs this script again, and that run would wait for its own parent.
+// While npm is packing, it sets this variable to a path or URL. `npx triptych` in a clone sets it to "null". The steps must not
+// inherit the variable. In a fresh clone, the first step runs `npm ci`, which runs this script again. If the nested run saw the
+// variable, it would start another build and wait forever for its own parent.
 const { npm_package_resolved: resolved = 'null', ...env } = process.env;
 if (resolved === 'null') await reportSetupErrors(linkPinnedNode);
 else {

@@ -7,8 +7,8 @@ const EXAMPLES = readdirSync(new URL('../examples', import.meta.url)).filter((fi
 const BROWSER = null;
 
 /**
- * The bundles in dist/apps, by name, with their entry points. They are grouped so that a command builds only what it runs.
- * Supervisors of earlier releases look for the bundles of a cluster under these names, so the names must not change.
+ * The entry point of each bundle in dist/apps, keyed by bundle name. The bundles are grouped so that a command builds only what
+ * it runs. Supervisors of earlier releases look for the bundles of a cluster under these names, so the names must not change.
  */
 export const PROGRAMS = {
   cluster: {

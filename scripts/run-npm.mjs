@@ -7,7 +7,7 @@ import { spawn } from 'node:child_process';
  * @returns {Promise<{ code: number, stderr: string }>} `code` is -1 if npm was not found
  */
 export async function runNpm(args, { cwd, quiet = false }) {
-  // Use npm's own Node: the one in node_modules may be about to be replaced.
+  // Run npm with the Node that launched it, because the Node in node_modules may be about to be replaced.
   const { npm_execpath: npm, npm_node_execpath: npmNode } = process.env;
   const [command, first] = npm?.endsWith('npm-cli.js') && npmNode ? [npmNode, [npm]] : ['npm', []];
   const child = spawn(command, [...first, ...args], { cwd, stdio: ['ignore', quiet ? 'ignore' : process.stderr, 'pipe'] });

@@ -7,7 +7,8 @@ import { constants } from 'node:os';
 /**
  * @param {string} node the Node executable
  * @param {string[]} args the file and its arguments
- * @param {boolean} watchesUs whether the program exits when its IPC channel closes, which also covers a SIGKILL of this process
+ * @param {boolean} watchesUs whether the program exits when its IPC channel closes. If so, it ends even when this process
+ *   receives SIGKILL.
  */
 export function runProgram(node, args, environment, watchesUs = false) {
   const child = spawn(node, args, { env: environment, stdio: ['inherit', 'inherit', 'inherit', ...(watchesUs ? ['ipc'] : [])] });
@@ -18,7 +19,7 @@ export function runProgram(node, args, environment, watchesUs = false) {
       child.kill(signal);
     });
   }
-  // npm forwards only SIGTERM and SIGINT. If it dies in another way, the program must still end.
+  // npm forwards only SIGTERM and SIGINT. Watch the parent pid, so that the program also ends if npm dies in another way.
   const npm = process.env.npm_execpath === undefined ? null : process.ppid;
   const watch = setInterval(() => {
     if (npm === null || process.ppid === npm) return;

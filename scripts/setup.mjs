@@ -1,6 +1,6 @@
 /**
- * Prepares a clone on a machine that has only npm and Node 20 or newer: installs the packages of package-lock.json, and fetches
- * the pinned Node that runs everything else. This file imports no packages, because it runs before they are installed.
+ * Prepares a clone on a machine that needs only npm and Node 20 or newer. It installs the packages of package-lock.json, and
+ * fetches the pinned Node that runs everything else. This file imports no packages, because it runs before they are installed.
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, symlinkSync } from 'node:fs';
 import path from 'node:path';
@@ -80,7 +80,8 @@ export async function setUp() {
   if (!isReady()) {
     await withLock(setUpLock, async () => {
       if (isReady()) return;
-      // The two downloads overlap. If fetching Node fails, the attempt below reports why.
+      // The two downloads run concurrently. A failure to fetch Node is ignored here, because `linkPinnedNode` retries and reports
+      // it.
       const [installation] = await Promise.allSettled([install(), fetchNode()]);
       if (installation.status === 'rejected') throw installation.reason;
     });

@@ -4,7 +4,10 @@
  */
 import type { Environment } from '@app/environment';
 
-/** Subcommands of `triptych cluster` that now have a parent. The others, such as `status`, are now top-level commands. */
+/**
+ * The former subcommands of `triptych cluster`, keyed by the command that they now belong to. Former subcommands that are not
+ * listed, such as `status`, are now top-level commands.
+ */
 const PARENTS: Readonly<Record<string, readonly string[]>> = {
   process: ['kill', 'stop', 'start', 'pause', 'resume'],
   members: ['add', 'remove', 'replace', 'drain', 'weight', 'cancel', 'history'],
@@ -37,7 +40,8 @@ function clusterCommand(args: readonly string[]): string[] {
   const [name, rest] = splitSubcommand(args);
   if (name === undefined) return [asksForHelp(args) ? '--help' : 'cluster'];
   const parent = Object.keys(PARENTS).find((key) => PARENTS[key]!.includes(name));
-  // Every subcommand accepted --json and --gone, even if it ignored them.
+  // In release 0.1.0, every subcommand accepted --json and --gone, even if it ignored them. Drop these flags where they are no
+  // longer accepted.
   const hasJson = ['status', 'history', 'settings'].includes(name);
   const hasGone = parent === 'members' && name !== 'history';
   const kept = rest.filter((arg, at) =>
@@ -54,7 +58,10 @@ function migrateCommand(args: readonly string[]): string[] {
 
 const asksForHelp = (args: readonly string[]): boolean => args.includes('--help') || args.includes('-h');
 
-/** Returns the first argument that is neither a flag nor a flag's value, and all other arguments. */
+/**
+ * Separates the subcommand from the other arguments. The subcommand is the first argument that is neither a flag nor a flag's
+ * value.
+ */
 function splitSubcommand(args: readonly string[]): [name: string | undefined, rest: string[]] {
   let at = 0;
   while (args[at]?.startsWith('-')) at += SWITCH.test(args[at]!) ? 1 : 2;

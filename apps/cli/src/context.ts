@@ -11,6 +11,6 @@ export interface Context {
   exitCode: number;
   /** Gives the process the lowest CPU priority. Absent if the command does not own its process. */
   readonly lowerPriority?: () => void;
-  /** From now on, an error on standard output ends the process with this message and exit code 1. */
+  /** After this call, a failed write to standard output ends the process with `message` and exit code 1. */
   readonly failOnOutputError?: (message: string) => void;
 }

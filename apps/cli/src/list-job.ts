@@ -10,7 +10,10 @@ import { systemClock } from '@app/time';
 import type { Context } from './context.js';
 import { dataOption } from './options.js';
 
-/** Time allowed to withdraw reports and release writes held for a cutover. After that, the gateways recover by themselves. */
+/**
+ * How long a stopped job has to withdraw its reports and to release any writes that are held for a cutover. If the job takes
+ * longer, the process exits and the gateways recover by themselves.
+ */
 const CLEAN_UP_MS = 3_000;
 
 export const pacedCommand = (name: string) =>

@@ -4,7 +4,8 @@ import { streamOutput } from '@app/terminal';
 import { systemClock } from '@app/time';
 import { runCommand } from './program.js';
 
-// The reader may be gone, as after `| head`. A command that must not lose output, such as `export`, adds its own listener.
+// Ignore write errors, because the reader of a pipe may have exited, as with `| head`. A command that must not lose output, such
+// as `export`, adds its own listener.
 for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {});
 
 process.exitCode = await runCommand(process.argv.slice(2), {
@@ -20,5 +21,6 @@ process.exitCode = await runCommand(process.argv.slice(2), {
     }),
 });
 
-// A failed connection can leave timers behind, as the Cassandra driver does, which would keep a failed command running.
+// A failed connection can leave timers behind, for example in the Cassandra driver. Force an exit, so that these timers do not
+// keep a failed command running.
 if (process.exitCode !== 0) setTimeout(() => process.exit(), 1_000).unref();

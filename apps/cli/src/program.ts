@@ -31,7 +31,8 @@ function configure(command: CommandUnknownOpts, context: Context): void {
       writeErr: (text) => warn(text.trimEnd()),
       outputError: (text, write) => write(text.replace(/^error:/, 'triptych:').replace('command-argument value ', '')),
     });
-  // Commander reports a missing option before a mistyped one, which hides the cause of `backup --too DIR`. Check it afterwards.
+  // Commander reports a missing option before a mistyped one, so `backup --too DIR` would only report that --to is missing.
+  // Required options are therefore checked here, after parsing.
   for (const option of command.options.filter(({ mandatory }) => mandatory)) {
     option.makeOptionMandatory(false).description += ' (required)';
     command.hook('preAction', () => {

@@ -32,7 +32,7 @@ describe.concurrent('a backup of three zones', () => {
 
   it('[B7] continues without a node that has a damaged file, if the others have its rows', async ({ cluster }) => {
     await cluster.add('alien');
-    // Closes a segment.
+    // A backup to another location makes the nodes close a log segment.
     await cluster.backUp({ to: cluster.in('other') });
     const [segment] = fs
       .readdirSync(cluster.in('a1'))

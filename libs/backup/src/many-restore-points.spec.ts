@@ -1,4 +1,7 @@
-/** A backup with a restore point for each minute of 90 days. Their files are computed when they are read, so that they need no disk. */
+/**
+ * Tests a backup that has one restore point per minute for 90 days. The restore point files are generated when they are read, so
+ * they need no disk space.
+ */
 import fs from 'node:fs';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { DirectoryStorage } from './storage/directory-storage.js';
@@ -21,8 +24,8 @@ afterEach(() => {
 });
 
 /**
- * Makes a backup with `count` restore points, a minute apart, of which the first has all files. From then on, `work` counts the
- * calls to the storage, and the bytes of the names and contents that they move.
+ * Creates a backup with `count` restore points, one minute apart. The first restore point lists all files. Afterwards, `work`
+ * counts the calls to the storage, and the bytes of the names and contents that those calls transfer.
  * @param change rewrites a restore point
  */
 async function backupOf(
@@ -71,7 +74,7 @@ async function backupOf(
   Object.assign(DirectoryStorage.prototype, overlay);
 }
 
-/** The work of one run, which adds a restore point and removes the oldest. */
+/** Measures the storage work of one run that adds a restore point and removes the oldest. */
 async function workOfRun(to: string, keepMinutes: number): Promise<typeof work> {
   work = { calls: 0, bytes: 0 };
   cluster.printed.length = 0;
@@ -96,7 +99,7 @@ it('a run does no more work with 129,600 restore points than with 100, and the b
   // The first run lists the files, since an earlier release may have written them.
   expect(many[0]!.calls).toBeLessThanOrEqual(few[0]!.calls);
   expect(many[1]!.calls).toBeLessThanOrEqual(few[1]!.calls);
-  // Numbers have more digits.
+  // Allow 1% more bytes, because the restore point numbers have more digits.
   expect(many[1]!.bytes).toBeLessThan(1.01 * few[1]!.bytes);
   expect(await cluster.films()).toEqual(['alien', 'brazil']);
 }, 120_000);

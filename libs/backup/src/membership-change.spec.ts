@@ -6,7 +6,10 @@ import type { WireCluster } from './testing/wire-cluster.js';
 const segmentsOf = (cluster: WireCluster, node: string): string[] =>
   fs.readdirSync(cluster.in(node)).filter((name) => name.startsWith('log-'));
 
-/** A time at least a second after a restore point, which means a cut of the logs and not that restore point. */
+/**
+ * Returns a time at least one second after a restore point. A restore to that time truncates the logs instead of selecting the
+ * restore point.
+ */
 async function timeAfter(restorePointMs: number): Promise<number> {
   const atMs = Math.max(Date.now() + 300, restorePointMs + 1_000);
   await vi.waitUntil(() => Date.now() > atMs + 300, { timeout: 10_000, interval: 20 });

@@ -1,6 +1,6 @@
 /**
- * Backups that released versions wrote can be read and restored. A release that changes the format adds its own under
- * test/releases/<commit>/; none is ever removed.
+ * Checks that backups written by released versions can be read and restored. A release that changes the format adds a sample
+ * backup under test/releases/<commit>/. Samples are never removed.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,7 @@ import { eventually } from '../../local-cluster/src/testing/condition.js';
 import { exportTable } from './restore/export.js';
 import { restoreCluster } from '@app/local-cluster';
 
-/** By restore point and table: `first favorites`, `last ratings`. */
+/** The expected items, keyed by restore point and table, such as `first favorites` or `last ratings`. */
 type Expected = Readonly<Record<string, readonly { readonly row: string; readonly item: string }[]>>;
 
 const RELEASES = fileURLToPath(new URL('../../../test/releases/', import.meta.url));

@@ -9,9 +9,9 @@ import { CommandError } from '@app/terminal';
 /** The timeout for a graceful stop. The command does not wait for a node or bucket that hangs. */
 const GRACE_MS = 1_000;
 
-/** Runs `cleanUp` after `work`, or when the process exits first. */
+/** Runs `cleanUp` when `work` ends, or on process exit if that happens first. */
 export async function withCleanUp<T>(cleanUp: () => void, work: () => Promise<T>): Promise<T> {
-  // Inner cleanups run first, as they would without an exit.
+  // Prepend the listener, so that nested cleanups run innermost first, as they do when `work` ends normally.
   process.prependListener('exit', cleanUp);
   try {
     return await work();
@@ -26,7 +26,7 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
   const forget = onStop((signal) => {
     forget();
     cleanUp();
-    // The last listener ends the process.
+    // If other listeners remain, the last of them ends the process.
     if (process.listenerCount(signal) > 0) return;
     process.stderr.write(`triptych: stopped by ${signal} before the command was complete; run it again\n`);
     process.kill(process.pid, signal);
@@ -42,8 +42,8 @@ export async function whenStopped<T>(cleanUp: () => void, work: () => Promise<T>
 
 /**
  * Runs work that a signal can abort. If the work has not ended one second after the signal, the process exits.
- * @param shortfall describes what is left undone if the work ends now; returns null if nothing is
- * @param work its AbortSignal is aborted with a CommandError that names the signal
+ * @param shortfall describes what would be left undone if the work ended now; returns null if the work is complete
+ * @param work receives an AbortSignal, whose abort reason is a CommandError that names the process signal
  */
 export async function untilStopped<T>(shortfall: () => string | null, work: (signal: AbortSignal) => Promise<T>): Promise<T> {
   const controller = new AbortController();
@@ -61,7 +61,8 @@ export async function untilStopped<T>(shortfall: () => string | null, work: (sig
   } catch (error) {
     throw controller.signal.aborted ? controller.signal.reason : error;
   } finally {
-    // A terminal and npm may both forward the same Ctrl-C, and the second signal must not change the exit code.
+    // Keep listening after a signal. A terminal and npm may both forward the same Ctrl-C, and the second signal must not change
+    // the exit code.
     if (!controller.signal.aborted) forget();
   }
 }

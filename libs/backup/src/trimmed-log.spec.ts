@@ -20,7 +20,7 @@ it('a backup says if a node has removed log that it lacked, and a restore to a t
     );
     expect(await cluster.films()).toEqual(['alien', 'brazil', 'contact', 'dune', 'eraserhead']);
 
-    // The same with more time between the runs.
+    // Move the last restore point a minute later, so that a time between the two runs can be requested.
     const file = cluster.in('backup', 'moment-000003.json');
     const point = JSON.parse(fs.readFileSync(file, 'utf8')) as RestorePoint;
     const sentAtMs = point.mark.sentAtMs + 60_000;

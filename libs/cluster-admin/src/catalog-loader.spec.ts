@@ -7,7 +7,7 @@ import { systemClock } from '@app/time';
 import { plainOutput } from '@app/terminal';
 import { fillCatalog } from './catalog-loader.js';
 
-/** A part of the films, to keep the specs fast. */
+/** A subset of the films, to keep the specs fast. */
 const FILMS: readonly Film[] = readFilms().slice(1_000, 1_200);
 const WRITES = FILMS.length + FILMS.filter(({ genre }) => genre !== null).length + topRated(FILMS).length;
 const context: CallContext = {

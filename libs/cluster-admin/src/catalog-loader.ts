@@ -83,7 +83,7 @@ async function writeRows(store: ListStore, rows: readonly CatalogRow[], output: 
   return failure;
 }
 
-/** Returns the films of a row that are missing or outdated at QUORUM. */
+/** Reads the row at QUORUM, and returns the films that are missing or outdated. */
 async function missingOf(store: ListStore, { row, films }: CatalogRow): Promise<CatalogRow> {
   const first = await lastValueFrom(store.list({ ...row, limit: 1, level: 'QUORUM' }, context()));
   if (first.items.length === 0) return { row, films };

@@ -6,7 +6,8 @@ import { certificatesIn } from './directory-layout.js';
 import { OWN_CALLS } from './operator-network.js';
 
 /**
- * Returns the variables with which a command reaches the lists of a local cluster. A production deployment sets them itself.
+ * Returns the environment variables that a command needs to connect to the stores of a local cluster. In a production deployment,
+ * the operator sets these variables.
  * @param environment the base variables, which supply any Cassandra settings
  * @throws CommandError if the directory does not hold a cluster
  */

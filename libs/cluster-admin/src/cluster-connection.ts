@@ -14,7 +14,9 @@ import type { SupervisorApi } from './supervisor-protocol.js';
 export interface ClusterConnection {
   /** The data directory of a local cluster; null for a production deployment. */
   readonly dataDirectory: string | null;
-  /** The variables with which a gateway of this cluster reaches the lists: cluster id, seeds, engines and TLS. */
+  /**
+   * The environment variables that a gateway of this cluster uses to connect to the stores: cluster id, seeds, engines and TLS.
+   */
   variables(): Environment;
   /** The network for calls to store nodes, with TLS if the cluster uses it. */
   network(): WireNetwork;
@@ -28,9 +30,9 @@ export interface ClusterConnection {
 export type AdminConnection = Pick<ClusterConnection, 'status' | 'admin'>;
 
 /**
- * Selects a cluster; nothing is read or opened until a method is called.
- * @param data the value of `--data`. Without it, TRIPTYCH_SEEDS selects a production deployment, and TRIPTYCH_DATA or
- *   `.triptych` is the fallback.
+ * Selects a cluster. Nothing is read or opened until a method is called.
+ * @param data the value of `--data`. If it is absent, TRIPTYCH_SEEDS selects a production deployment. If both are absent, the
+ *   local cluster in TRIPTYCH_DATA or `.triptych` is used.
  */
 export function connectCluster(data: string | undefined, environment: Environment): ClusterConnection {
   const isLocal = data !== undefined || !environment['TRIPTYCH_SEEDS'];

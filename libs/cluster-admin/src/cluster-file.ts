@@ -62,11 +62,14 @@ export interface MigrationOptions {
 export interface BuildsRecord {
   /** The release that gateways and store nodes run, or are being upgraded to. */
   readonly release: string;
-  /** The rollback target: the last release that all of them ran, and the features that were active when the upgrade began. */
+  /**
+   * The rollback target: the last release that all gateways and store nodes ran, and the features that were active when the
+   * upgrade began.
+   */
   readonly before: { readonly release: string; readonly features: readonly string[] } | null;
   /** The zone that is being upgraded, or at which an upgrade failed or was interrupted. */
   readonly unfinished: string | null;
-  /** Set until the cluster first becomes ready on `release`, which may be broken. */
+  /** Set until the cluster first becomes ready on `release`. Until then, it is not known whether that release works. */
   readonly untried?: true;
 }
 
@@ -80,8 +83,8 @@ export interface ClusterRecord {
   readonly survive?: Survival;
   readonly changes?: LayoutChanges;
   /**
-   * Null after a graceful stop, but not after a SIGKILL, so only the socket shows whether the supervisor is running.
-   * `console` and `tv` are URLs. `auth` is set if the cluster issues access tokens.
+   * Null after a graceful stop. The value remains set after a SIGKILL, so only the socket shows whether the supervisor is
+   * running. `console` and `tv` are URLs. `auth` is set if the cluster issues access tokens.
    */
   readonly supervisor: {
     readonly pid: number;

@@ -20,7 +20,7 @@ export function networkFor(mode: TlsMode, store: CertificateStore): WireNetwork 
   return tlsNetwork({ mode, directory: certificateDirectory(store.directory, OWN_CALLS), clock: systemClock });
 }
 
-/** Issues certificates for processes that have none, and renews all that are about to expire. */
+/** Issues certificates for the processes that have none, and renews all certificates that are about to expire. */
 export function issueCertificates(store: CertificateStore, processes: readonly { role: string; name: string }[]): void {
   try {
     makeCertificates({ ...store, processes, nowMs: systemClock.wallMs() });

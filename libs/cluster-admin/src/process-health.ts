@@ -1,4 +1,7 @@
-/** Checks whether gateways and store nodes are fully serving, so that others may be stopped. See docs/operate/upgrade.md. */
+/**
+ * Checks whether gateways and store nodes are fully serving, which shows whether it is safe to stop the processes of another
+ * zone. See docs/operate/upgrade.md.
+ */
 import { commandTo } from '@app/terminal';
 import type { AdminConnection } from './cluster-connection.js';
 import type { ProcessRecord } from './cluster-file.js';
@@ -98,12 +101,13 @@ export async function readFeatures(cluster: AdminConnection): Promise<Features |
   return { active: [...active].sort(), waiting: [...waiting.values()].filter(({ feature }) => !active.has(feature)) };
 }
 
-/** Returns why the membership does not allow a rolling restart, with the remedy, or null if it does. */
+/** Returns null if the membership allows a rolling restart. Otherwise returns the reason and the remedy. */
 export async function membershipProblem(cluster: AdminConnection): Promise<string | null> {
   const views = (await readStores(cluster)).map(({ membership }) => membership);
   if (views.some(({ phase }) => phase === 'joint')) return 'a membership change is in progress: wait until it ends, or cancel it';
   const members = views.toSorted((a, b) => b.epoch - a.epoch)[0]?.members.map(({ node }) => node) ?? [];
-  // An interrupted `add` or `remove` can leave such a node. Members do not connect to it, so it would never count as serving.
+  // An interrupted `add` or `remove` can leave a store node that is not a member. Members do not connect to such a node, so it
+  // would never count as serving.
   const stray = (await cluster.status()).processes.find(({ role, name }) => role === 'store' && !members.includes(name));
   return members.length > 0 && stray ? `${stray.name} is not a member: run ${commandTo('members', 'remove', stray.name)}` : null;
 }

@@ -1,6 +1,8 @@
 /**
  * The protocol between commands and the supervisor of a local cluster: HTTP with JSON bodies over a Unix socket in the data
- * directory. Only the owner can open the socket, whereas a loopback port would need a token to keep out other users and web pages.
+ * directory. A socket is used because only its owner can open it. A loopback port would need a token to keep out other users and
+ * web pages.
+ *
  * After an upgrade the supervisor still runs the old release, so the protocol must remain compatible in both directions.
  */
 import path from 'node:path';
@@ -71,7 +73,7 @@ export type StreamedLine =
 export const PROGRESS_HEADER = 'triptych-progress';
 /** The error for an unknown route. Clients of all releases match this text. */
 export const UNKNOWN_REQUEST = 'unknown request';
-/** The limit on macOS, which is lower than on Linux, without the terminating zero byte. */
+/** The maximum length of a socket path on macOS, not counting the terminating zero byte. Linux allows longer paths. */
 const SOCKET_PATH_LIMIT_BYTES = 103;
 
 /**

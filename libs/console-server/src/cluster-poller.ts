@@ -1,6 +1,6 @@
 /**
- * Reads the state of every running process, and a list from each of its replicas, through the admin ports. Polling is simpler
- * than streaming: nodes keep no state for viewers, and one poll a second costs less than a user request.
+ * Polls the admin ports for the state of every running process, and for each replica's copy of a list. Polling is simpler than
+ * streaming, because the nodes keep no state for viewers. It is also cheap: one poll a second costs less than a user request.
  */
 import type { ConsoleList, HeldRow, ReplicaRow, RingMember } from '@app/contracts';
 import { tokenOf, TokenRing } from '@app/store';
@@ -8,7 +8,7 @@ import type { Clock } from '@app/time';
 import type { AdminConnection, ProcessControl, ProcessRecord } from '@app/cluster-admin';
 import type { GatewayState, ClusterSnapshot, StoreState } from './process-states.js';
 
-/** A paused process accepts connections but never responds. */
+/** The timeout is needed because a paused process accepts connections but never responds. */
 const RESPONSE_TIMEOUT_MS = 800;
 
 export class ClusterPoller {

@@ -89,7 +89,7 @@ describe('the feed of the console', () => {
     await scene.pass(10 * POLL_EVERY_MS);
     expect(scene.polls).toBeGreaterThanOrEqual(10);
     expect(scene.polls).toBeLessThanOrEqual(11);
-    // One for each browser as it arrives, then one for all three.
+    // The list is read once when each browser connects, and then once per interval for all three.
     expect(scene.listPolls.length).toBeLessThanOrEqual(3 + (10 * POLL_EVERY_MS) / LIST_POLL_EVERY_MS);
     for (const one of leave) one();
     expect(scene.feed.viewerCount).toBe(0);
@@ -151,7 +151,7 @@ describe('the feed of the console', () => {
       { event: 'changed', parts: { list: scene.lists.get('ann') } },
     ]);
     expect(bob.got.filter(({ parts }) => parts.list !== undefined)).toEqual([]);
-    // A browser that joins later gets it at once.
+    // A browser that joins later receives the list immediately.
     const late = new Browser();
     scene.feed.watch(late, 'ann');
     expect(late.got[0]!.parts.list).toEqual(scene.lists.get('ann'));
@@ -171,7 +171,7 @@ describe('the feed of the console', () => {
     scene.feed.caughtUp(browser);
     expect(browser.events).toEqual(['state']);
     expect(browser.got[0]!.parts.events!.map(({ text }) => text)).toEqual(Array.from({ length: 100 }, (_, i) => `${900 + i}`));
-    // It missed nothing, so there is nothing to send.
+    // The browser has missed nothing since then, so there is nothing to send.
     scene.feed.caughtUp(browser);
     expect(browser.got).toHaveLength(1);
   });

@@ -1,6 +1,6 @@
 /**
- * Streams the cluster's state to browsers: first the full state, then the parts that change. One poll serves all browsers. To
- * bound its backlog, a slow browser is sent nothing until it catches up, and then receives the full state again.
+ * Streams the cluster's state to browsers: first the full state, then the parts that change. One poll serves all browsers. A slow
+ * browser is sent nothing until it catches up, which keeps its backlog bounded. It then receives the full state again.
  */
 import type { ConsoleEvent, ConsoleList, ConsoleNode, ConsoleState, ZoneSample } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -18,7 +18,9 @@ import {
 
 /** The write side of one browser's stream. */
 export interface Viewer {
-  /** Sends one event. Returns false if the stream's buffer is full, which suspends sending until `caughtUp`. */
+  /**
+   * Sends one event. Returns false if the stream's buffer is full. The feed then sends nothing more until `caughtUp` is called.
+   */
   send(event: 'state' | 'changed', data: string): boolean;
 }
 
@@ -49,7 +51,7 @@ export class ConsoleFeed {
   readonly #viewers = new Map<Viewer, Subscription>();
   /** The last value sent for each part, as JSON. */
   readonly #parts = new Map<Part, string>();
-  /** The lists that are being watched, as JSON, by user. */
+  /** The JSON of each watched list, keyed by user. */
   readonly #lists = new Map<string, string>();
   #events: readonly ConsoleEvent[] = [];
   #eventCount = 0;

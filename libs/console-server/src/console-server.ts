@@ -59,7 +59,10 @@ const PAGE_HEADERS = {
 };
 const RETRY_MS = 1_000;
 
-/** Derives the console's token with a one-way function, so that it gives no access to the admin ports. */
+/**
+ * Derives the console's token from the admin token. The derivation is one-way, so the console's token gives no access to the
+ * admin ports.
+ */
 export const consoleTokenOf = (adminToken: string): string =>
   createHmac('sha256', adminToken).update('console').digest('base64url');
 

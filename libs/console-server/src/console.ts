@@ -27,7 +27,7 @@ export interface ConsoleOptions {
 export interface Console {
   /** Includes the console's token in its fragment. */
   readonly url: string;
-  /** Includes the token if the TV page needs it, to inject faults or to obtain access tokens. */
+  /** Includes the console's token if the TV page needs it to inject faults or to obtain access tokens. */
   readonly tvUrl: string | null;
   /** Call this when a process changes its state, and with null when one is removed. */
   processChanged(process: (ProcessRecord & { readonly exitReason: string }) | null): void;

@@ -1,7 +1,7 @@
 /**
- * Serves the TV page next to the console. The page needs no token, because it uses the gateways as any device does; only its zone
- * switches need the console's token. It is a single file with the gateway addresses embedded, so it needs no other request to
- * start.
+ * Serves the TV page next to the console. The page calls the gateways as any device does, so it works without the console's
+ * token. Only its zone switches need that token. The page is a single file with the gateway addresses embedded, so it starts
+ * without any further request.
  */
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';

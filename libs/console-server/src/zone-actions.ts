@@ -1,6 +1,6 @@
 /**
- * The console's actions on a zone. `kill` and `pause` signal its processes, and `slow` and `cut` install link rules. These four
- * require `--faults`. `heal` undoes all of them, and is always allowed.
+ * The console's actions on a zone. `kill` and `pause` signal the zone's processes, and `slow` and `cut` install link rules
+ * (zone-faults.ts). These four actions require `--faults`. `heal` undoes all of them, and is always allowed.
  */
 import { TriptychError, type ActionAnswer, type ZoneAction } from '@app/contracts';
 import type { ActionOutcome, ProcessControl } from '@app/cluster-admin';

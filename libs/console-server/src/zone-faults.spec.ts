@@ -15,7 +15,7 @@ let servers: Server[];
 let rules: Map<string, string>;
 let directory: string;
 let processes: ProcessRecord[];
-/** The method that a process fails or refuses. */
+/** The process and HTTP method for which the stub responds with an error status. */
 let failing: { name: string; method: string; status: number } | null;
 let faults: ZoneFaults;
 

@@ -1,6 +1,7 @@
 /**
- * Slows down or isolates a zone with link rules, which each process applies to its outgoing messages (`POST /admin/faults`). A
- * process loses its rules when it exits, so they are installed again in processes that restart or join.
+ * Slows down or isolates a zone with link rules. A link rule makes a process delay or hold its outgoing messages (`POST
+ * /admin/faults`). A process loses its rules when it exits, so the rules are installed again whenever a process restarts or
+ * joins.
  */
 import { type AdminConnection, injectFault, type ProcessControl, type ProcessRecord, removeFault } from '@app/cluster-admin';
 import { CommandError } from '@app/terminal';
@@ -40,7 +41,7 @@ export class ZoneFaults {
 
   /**
    * Replaces the zone's fault, and returns the number of active rules.
-   * @throws CommandError after restoring the previous rules
+   * @throws CommandError if a process cannot change its rules; the previous rules are restored first
    */
   inject(zone: string, fault: ZoneFault): Promise<number> {
     return this.#serialized(async () => {
@@ -102,7 +103,8 @@ export class ZoneFaults {
     const installed = [...this.#installed].filter((rule) => isAt(process, rule));
     const isAmong = (rules: readonly LinkRule[], rule: LinkRule) => rules.some((other) => keyOf(other) === keyOf(rule));
     try {
-      // Install before removing, so that messages released by an old rule fall under the new one.
+      // Install the new rules first. Removing an old rule releases the messages that it held, and the new rules must apply to
+      // them.
       await allOf(wanted.filter((rule) => !isAmong(installed, rule)).map((rule) => this.#install(process, rule)));
       await allOf(installed.filter((rule) => !isAmong(wanted, rule)).map((rule) => this.#remove(process, rule)));
     } catch (error) {
@@ -121,7 +123,10 @@ export class ZoneFaults {
   }
 }
 
-/** A cut stalls all traffic in and out of the zone, as TCP would. A slow zone delays its remaining outgoing traffic. */
+/**
+ * Returns the rules that a process needs. A cut stalls all traffic in and out of the zone, as a network partition stalls TCP. In
+ * a slow zone, all outgoing traffic that is not cut is delayed.
+ */
 function rulesFor(process: ProcessRecord, peers: readonly ProcessRecord[], faults: ReadonlyMap<string, ZoneFault>): LinkRule[] {
   const isCutBy = (zone: string, peer: ProcessRecord) => (process.zone === zone) !== (peer.zone === zone);
   // The first rule for a peer wins, so a slow zone gets no rule for peers that are cut off.

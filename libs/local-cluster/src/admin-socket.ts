@@ -34,7 +34,8 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
   const respond = async (route: string, request: IncomingMessage): Promise<unknown> => {
     if (route === 'GET /status') return cluster.status();
     if (route === 'POST /token') return { token: await supervisor.tokenFor(await bodyOf<TokenRequest>(request)) };
-    // Current commands read the members and features from the store nodes, but older ones use these two routes.
+    // Current commands read the members and features from the store nodes. Commands of older releases use these two routes
+    // instead.
     if (route === 'GET /members') return readMembers(cluster);
     if (route === 'GET /features')
       return (await readFeatures(cluster)) ?? Promise.reject(new CommandError('no store node responds'));
@@ -59,7 +60,9 @@ export async function serveAdmin(socket: string, cluster: AdminConnection, super
   return () => server.close().closeAllConnections();
 }
 
-/** Runs a long operation, and streams its output. A client that does not request progress reports receives them as text. */
+/**
+ * Runs a long operation, and streams its output. Progress is sent as plain text unless the client requests structured reports.
+ */
 async function stream(operation: Operation, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const disconnected = new AbortController();
   response.once('close', () => disconnected.abort());

@@ -1,6 +1,7 @@
 /**
- * The operations on a running local cluster. Membership changes, upgrades and TLS changes run one at a time, because each relies on
- * processes that the others restart, add or remove. Only a cancellation may run during a membership change.
+ * The operations on a running local cluster. Membership changes, upgrades and TLS changes run one at a time, because one
+ * operation could otherwise restart or remove a process that another relies on. The only exception is that a membership change
+ * can be cancelled while it runs.
  */
 import {
   changeMembers,
@@ -35,7 +36,7 @@ export interface ClusterParts {
   readonly save: () => void;
 }
 
-/** The error for a request that conflicts with each kind of operation. */
+/** The error message for a conflicting request, keyed by the kind of operation that is already running. */
 const BUSY = {
   upgrade: 'an upgrade is in progress: wait until it ends. An interrupted upgrade ends when its zone has restarted',
   tls: 'processes are being restarted to change TLS: wait until that ends',
@@ -64,7 +65,7 @@ export function clusterOperations(
   };
   const stores: StoreProcesses = {
     async addStore(zone) {
-      // The new node must not be in its own list of initial members.
+      // Launch the new node with the previous plan, because the node must not appear in its own list of initial members.
       const before = layout.plan;
       const planned = await layout.addStore(zone);
       const child = supervisor.add(planned, parts.launchOf(planned, before));

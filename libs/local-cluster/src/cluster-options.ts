@@ -7,7 +7,9 @@ import type { CassandraOptions } from './cassandra/local-cassandra.js';
 import type { ClusterLayout } from './plan/cluster-plan.js';
 import type { Entries } from './supervisor/entries.js';
 
-/** Loads initial data. Startup waits for it, and fails if it rejects. `signal` is aborted if startup is interrupted. */
+/**
+ * Loads initial data. Startup waits for the loader, and fails if the loader fails. `signal` is aborted if startup is interrupted.
+ */
 export type DataLoader = (
   cluster: ClusterAuth & { readonly connection: ClusterConnection },
   signal: AbortSignal,
@@ -23,28 +25,34 @@ export interface ClusterOptions extends ClusterLayout {
   readonly survive?: Survival | undefined;
   /** Default: as in the last run, or off. */
   readonly tls?: TlsMode | undefined;
-  /** Whether gateways require access tokens that this cluster issues. Default: whether it has ever issued them. */
+  /** Whether gateways require access tokens that this cluster issues. Default: true if the cluster has ever issued tokens. */
   readonly auth?: boolean | undefined;
   /** Stores the lists in Apache Cassandra instead of store nodes. */
   readonly cassandra?: CassandraOptions | undefined;
   /** Connects the gateways to both the store nodes and an existing Cassandra cluster. */
   readonly migration?: MigrationOptions | undefined;
   readonly entries: Entries;
-  /** The build that contains `entries`. If it has a build.json, the cluster runs from a copy of it and can be upgraded. */
+  /**
+   * The build that contains `entries`. If the build has a build.json, the cluster runs from a copy of the build and can be
+   * upgraded.
+   */
   readonly build?: string;
   /** The directory of the console page. Without it, no console is served. */
   readonly console?: string;
-  /** The directory of the TV page, which the console serves unless the gateways use an external identity provider. */
+  /** The directory of the TV page. The console serves this page unless the gateways use an external identity provider. */
   readonly tv?: string;
   /** The variables that the processes inherit. Default: `process.env`. */
   readonly environment?: Environment;
-  /** Runs before the gateways start, so that they read the data only once. Only for a new cluster that does not use Cassandra. */
+  /**
+   * Runs before the gateways start, so that they read the data only once. It runs only for a new cluster that does not use
+   * Cassandra.
+   */
   readonly preload?: DataLoader;
   /** Runs when the gateways are ready. */
   readonly load?: DataLoader;
   /** Default: discard all output. */
   readonly output?: Output;
-  /** The timeout for a process to listen, and for gateways that make no progress towards readiness. Default: 120,000. */
+  /** How long to wait for a process to listen, or for gateways to make progress towards readiness. Default: 120,000. */
   readonly startTimeoutMs?: number;
   /** How long a process may take to stop before it is killed. Default: 15,000. */
   readonly stopTimeoutMs?: number;

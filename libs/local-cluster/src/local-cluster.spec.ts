@@ -1,4 +1,4 @@
-/** The supervisor with real processes: stubs, which start within milliseconds and misbehave on request. */
+/** Tests the supervisor with real processes. They are stubs, which start within milliseconds and misbehave on request. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
@@ -175,7 +175,7 @@ describe('a start', () => {
 
   it('keeps the --survive that the cluster was created with, and warns about another one', async () => {
     const first = await open({}, { zones: 3, nodesPerZone: 2, survive: 'nothing' });
-    // What is left cannot lose a zone, as a new cluster of this layout would have to.
+    // The remaining nodes cannot survive the loss of a zone, although a new cluster with this layout would be required to.
     for (const name of ['b1', 'b2']) await first.removeStore(name);
     await first.stop();
     const said: string[] = [];
@@ -339,7 +339,7 @@ describe('a process of a running cluster', () => {
     const one = await cluster({ STUB_STUBBORN: 'gateway-b' }, { stopTimeoutMs: 500 });
     const before = pidOf(one, 'b1');
     const [stopping, starting] = [one.stop('zone-b'), one.start('b1')];
-    // Its gateway still drains; a start in another zone does not wait for it.
+    // The gateway of zone-b is still draining, but a start in another zone does not wait for it.
     expect(await one.start('a1')).toEqual([{ name: 'a1', done: true, text: 'is running' }]);
     expect([record(one, 'gateway-b').state, pidOf(one, 'b1')]).toEqual(['stopping', before]);
     expect(await starting).toEqual([{ name: 'b1', done: true, text: 'started' }]);
@@ -424,7 +424,7 @@ describe('a process of a running cluster', () => {
 });
 
 describe('a disk that takes no writes', () => {
-  /** Stands for a full disk: the file cannot be written, whoever tries. */
+  /** Simulates a full disk: no user can write the file. */
   const block = (file: string) => mkdirSync(path.join(stubs.directory, `${file}.next`), { recursive: true });
 
   it('ends a start with one line that names the cause', async () => {

@@ -122,7 +122,8 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
   };
   recordFirstEngines(directory, options);
   recorder.write();
-  // Registered last, so that the servers stay up until all processes have stopped.
+  // Cleanup steps run in reverse order. This one is registered last, so that the servers stay up until all processes have
+  // stopped.
   lifecycle.onStop(() => supervisor.close());
 
   const launch = async (): Promise<void> => {
@@ -156,7 +157,7 @@ async function assemble(options: ClusterOptions & Required<Pick<ClusterOptions, 
       return supervisor.processes;
     },
     launch: () => lifecycle.orStop(launch),
-    /** Gracefully stops a zone, a role or a process, or without a target the whole cluster. */
+    /** Gracefully stops a zone, a role or a process. Without a target, stops the whole cluster. */
     stop: (target?: string) => (target === undefined ? lifecycle.stop().then(() => []) : operations.act('stop', target)),
     /** Stops the cluster with SIGKILL. */
     stopAtOnce: async () => void (await Promise.all([lifecycle.stop(), ...supervisor.children.map((child) => child.kill())])),

@@ -63,14 +63,14 @@ async function optionsOf(configuration: ClusterConfiguration, { build, environme
   const programs = path.join(build, 'apps');
   const migration = migrateTo && { from: engine, contactPoints: contactPoints! };
   const cassandra = engine === 'cassandra' && !migration ? await prepareCassandra(contactPoints, environment, output) : undefined;
-  // After a migration, the directory of a Cassandra cluster also has store nodes, whose number must be kept.
+  // After a migration, the directory of a Cassandra cluster also contains store nodes. The layout must then keep their number.
   const hasStores = !cassandra || (!fresh && readClusterFile(dataDirectory)?.hadBothEngines === true);
   const settings = { port, dataDirectory, fresh, survive, tls, auth, cassandra, migration, build, output };
   return {
     ...layoutFor(configuration),
     ...settings,
     ...(!hasStores && { nodesPerZone: 1 }),
-    // Three Cassandra nodes that start together on a small machine take longer than store nodes.
+    // Allow more time, because three Cassandra nodes that start together on a small machine are slower than store nodes.
     ...(cassandra && { startTimeoutMs: 300_000 }),
     entries: entriesIn(programs),
     ...(configuration.console && { console: path.join(programs, 'console'), tv: path.join(programs, 'tv') }),

@@ -18,13 +18,19 @@ export const atOption = () =>
 
 export const keyFileOption = () => new Option('--key-file <file>', 'key of an encrypted backup (default: TRIPTYCH_BACKUP_KEY)');
 
-/** Unlike an empty variable, an empty flag is an error: `--key-file "$KEY"` must not produce an unencrypted backup. */
+/**
+ * Returns the key file, or null if there is none. An empty variable counts as unset, but an empty flag is an error, because
+ * `--key-file "$KEY"` must not produce an unencrypted backup.
+ */
 export function keyFileOf(flag: string | undefined, { environment }: Context): string | null {
   if (flag !== undefined) return localPath(flag, '--key-file');
   return environment['TRIPTYCH_BACKUP_KEY'] ? localPath(environment['TRIPTYCH_BACKUP_KEY'], 'TRIPTYCH_BACKUP_KEY') : null;
 }
 
-/** Omits TRIPTYCH_BACKUP_KEY, which only `keyFileOf` reads, and only without --key-file. */
+/**
+ * Connects to the cluster without passing on TRIPTYCH_BACKUP_KEY. Only `keyFileOf` reads that variable, and it does so only if
+ * --key-file is absent.
+ */
 export const clusterOf = (data: string | undefined, { environment }: Context): ClusterConnection =>
   connectCluster(data, { ...environment, TRIPTYCH_BACKUP_KEY: undefined });
 

@@ -40,7 +40,7 @@ describe('the backup commands', () => {
     expect(await run(`restore --from ${backup} --user ann`, { ...environment, TRIPTYCH_BACKUP_KEY: key })).toEqual([
       '1 item put back, in 1 list',
     ]);
-    // The film is back once two nodes have it, and this one may be the third.
+    // The restore returns once two of the three nodes have the film, so b1 may receive it later.
     await expect.poll(() => cluster.filmsOn('b1'), { timeout: 10_000 }).toEqual(['alien', 'brazil']);
   });
 

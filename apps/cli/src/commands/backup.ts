@@ -9,7 +9,7 @@ import { clusterOf, keyFileOf, keyFileOption } from './backup-options.js';
 
 /** This rate costs a store node at most a tenth of a core. */
 const MB_PER_SECOND = 16;
-/** Each run makes the nodes close a segment of their logs. */
+/** The interval has a minimum because each run makes every node close a log segment. */
 const SHORTEST_INTERVAL_MS = 5_000;
 
 export const backup = (context: Context) =>
@@ -36,7 +36,7 @@ export const backup = (context: Context) =>
         everyMs: every,
         bytesPerSecond: mbPerSecond * 1e6,
       };
-      // A store node may run on the same host, and its requests come first.
+      // Lower the CPU priority, so that the backup does not slow down a store node on the same host.
       context.lowerPriority?.();
       const isUpToDate = await runBackup(
         clusterOf(data, context),

@@ -7,7 +7,7 @@ import { CommandError, plainOutput, UsageError } from '@app/terminal';
 import { triptych } from '../testing/triptych.js';
 import { drill } from './drill.js';
 
-/** Runs the command with a stub in place of the drill, which throws `failure` if there is one. */
+/** Runs the command with a stub in place of the drill. The stub throws `failure`, if given. */
 async function stubbed(args: readonly string[], failure?: Error) {
   const [lines, errors]: [string[], string[]] = [[], []];
   const output = { ...plainOutput((line) => lines.push(line)), warn: (line: string) => void errors.push(line) };

@@ -74,7 +74,10 @@ export function drill(context: Context, run: typeof runDrills = runDrills) {
   return command;
 }
 
-/** Runs `work`, and prints its result if `json` is set. Every failure exits with 2, because 1 means a negative verdict. */
+/**
+ * Runs `work`, and prints its result if `json` is set. Any error results in exit code 2, because exit code 1 is reserved for a
+ * negative verdict.
+ */
 async function carryOut(context: Context, json: boolean | undefined, work: (output: Output) => unknown): Promise<void> {
   const { output } = context;
   try {

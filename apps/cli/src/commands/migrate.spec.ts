@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { triptych } from '../testing/triptych.js';
 
-/** A command line that is accepted fails later, with exit code 1, because this directory does not hold a cluster. */
+/** This directory holds no cluster, so a valid command line passes parsing and then fails with exit code 1. */
 const NO_CLUSTER = import.meta.dirname;
 const run = (line: string) => triptych(line.split(' '), { TRIPTYCH_DATA: NO_CLUSTER });
 

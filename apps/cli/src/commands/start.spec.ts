@@ -117,7 +117,7 @@ describe('triptych start', () => {
     async (signal) => {
       const events = `${directory}.events`;
       const { pid, ended, pids, out } = await started({ STUB_EVENTS: events });
-      // As a terminal does on Ctrl-C and when it is closed.
+      // Signal the whole process group, as a terminal does on Ctrl-C and when it is closed.
       process.kill(-pid, signal);
       expect(await ended).toEqual({ code: 0, signal: null });
       expect(pids).toHaveLength(3);
@@ -141,7 +141,7 @@ describe('triptych start', () => {
   it('treats two signals of one Ctrl-C as one, and kills everything on a second Ctrl-C', async () => {
     const { child, ended, pids, says } = await started({ STUB_STUBBORN: 'a1' });
     child.kill('SIGINT');
-    // A different signal, since the system merges two pending ones of the same kind.
+    // Send a different signal, because the system merges two pending signals of the same kind.
     child.kill('SIGTERM');
     await eventually('only the one that ignores SIGTERM is left', () => pids.filter(isAlive).length === 1);
     await says('Stopping ... press Ctrl-C again to kill all processes.');
@@ -178,7 +178,7 @@ describe('triptych start', () => {
     expect(await noneLeft(pids)).toBe(true);
     const noCluster = [expect.stringMatching(/^triptych: no cluster is running in /)];
     expect(await cli('status')).toEqual({ code: 1, out: [], err: noCluster });
-    // It can be started again there, although cluster.json says that it is running.
+    // The cluster can be started again in the same directory, although cluster.json says that it is running.
     expect((await started()).pids).toHaveLength(3);
   });
 
@@ -187,7 +187,7 @@ describe('triptych start', () => {
     const paused = processes.find(({ name }) => name === 'a1')?.pid ?? 0;
     process.kill(paused, 'SIGSTOP');
     await eventually('a1 is paused', () => processState(paused) === 'T');
-    // Stopped first, so that it cannot start another guard.
+    // Pause the supervisor first, so that it cannot start another guard.
     process.kill(pid, 'SIGSTOP');
     await eventually('the supervisor is stopped', () => processState(pid) === 'T');
     for (const guard of guardsOf(pid)) process.kill(guard, 'SIGKILL');
@@ -254,7 +254,7 @@ describe('triptych start', () => {
   });
 });
 
-/** The guards of a supervisor: shells among its children. */
+/** Returns the pids of a supervisor's orphan guards, which are the shells among its children. */
 function guardsOf(pid: number): number[] {
   const lines = execFileSync('ps', ['-e', '-o', 'pid=,ppid=,args='], { encoding: 'utf8' }).split('\n');
   return lines.flatMap((line) => {

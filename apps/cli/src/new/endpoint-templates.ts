@@ -1,6 +1,6 @@
 /** The files that `triptych new endpoint` writes. */
 
-/** What differs between a clone and a project that installed the package. */
+/** The parts of the templates that depend on whether the user has cloned the repository or installed the package. */
 export interface Flavor {
   readonly folder: string;
   readonly program: string;
@@ -52,8 +52,8 @@ it('${name} returns the films of the list as soon as favorites and films have re
 `;
 
 /**
- * For a project that installed the package; its tests use Node's test runner. An `.mts` file is a module even if the project's
- * `type` is `commonjs`, the default of `npm init`.
+ * The flavor for a project that installed the package. Its tests use Node's test runner. The files end in `.mts` so that they are
+ * ES modules even if the project's `type` is `commonjs`, which is the default of `npm init`.
  */
 export const installed = (name: string, camel: string): Flavor => ({
   folder: 'endpoints',

@@ -52,7 +52,8 @@ it('in a project, they are modules whatever the type that its package.json names
   writeFileSync(path.join(root, 'package.json'), '{ "type": "commonjs" }');
   writeEndpoint('top-films', { root, isClone: false });
   for (const file of readdirSync(path.join(root, 'endpoints'))) {
-    // The project has no packages, so Node gets as far as looking for them, which it does in modules only.
+    // The project has no packages, so the imports fail. Node reports ERR_MODULE_NOT_FOUND only if it treats the file as an ES
+    // module.
     const { stderr } = spawnSync(process.execPath, [path.join(root, 'endpoints', file)], { encoding: 'utf8' });
     expect(stderr).toContain('ERR_MODULE_NOT_FOUND');
   }

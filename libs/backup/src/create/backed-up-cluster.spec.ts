@@ -25,7 +25,7 @@ describe('a backup over the network', () => {
     );
   };
 
-  // Not concurrent, because it replaces a method that all backups use.
+  // This test is not concurrent, because it mocks a method that all backups use.
   it('is remembered by the nodes, also after a restart, but only if it was complete', async ({ cluster }) => {
     await cluster.add('alien', 'brazil');
     const remembered = (): (number | null)[] => [...cluster.nodes.values()].map(({ engine }) => lastBackupMs(engine));

@@ -1,6 +1,6 @@
 /**
- * Describes a cluster for a backup, and connects to its store nodes. The nodes of a local cluster and of a production deployment
- * both send their files over the wire (core/backup/backup-messages.ts in libs/store).
+ * Describes a cluster for a backup, and connects to its store nodes. The nodes send their files over the wire protocol
+ * (core/backup/backup-messages.ts in libs/store), both in a local cluster and in a production deployment.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
@@ -35,17 +35,20 @@ export interface BackedUpCluster {
 /** The responses of the store nodes to one request. */
 export interface Responses<T> {
   readonly byNode: ReadonlyMap<string, T>;
-  /** For each other node, a sentence that says why it is missing. */
+  /** For each node that is not in `byNode`, a sentence that says why it is missing. */
   readonly absences: readonly string[];
 }
 
 const RING_TIMEOUT_MS = 3_000;
-/** The maximum zones, and nodes per zone, of a local cluster. The recorded layout is the default for a local restore. */
+/**
+ * A local cluster has at most this many zones, and this many nodes per zone. The layout recorded in a backup is capped at this
+ * number, because a restore into a local cluster uses that layout by default.
+ */
 const LAYOUT_MAX = 9;
 
 /**
  * Reads the current members, settings and keys of a cluster.
- * @param release of this build; null if unknown
+ * @param release the release name of this build; null if unknown
  * @throws CommandError if the cluster does not respond, or its keys or certificates cannot be read
  */
 export async function readCluster(connection: ClusterConnection, release: string | null): Promise<BackedUpCluster> {
@@ -103,7 +106,8 @@ async function readRing(seeds: readonly Address[], wire: Pick<BackedUpCluster, '
 }
 
 /**
- * Begins a run on every store node that responds. Call it before sending the mark, and close the nodes afterwards.
+ * Begins a backup run on every store node that responds. Call this before sending the mark (mark-nodes.ts), and close the
+ * returned nodes when the run ends.
  * @param bytesPerSecond the rate limit for reading from a node
  */
 export async function openNodes(

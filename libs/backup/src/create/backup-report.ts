@@ -1,6 +1,7 @@
 /**
- * The state of a cluster's backups. For a local cluster, it is stored in `backups.json` in the data directory, where `triptych
- * status` reads it. The backup process may have been killed, so readers compare the recorded interval with the current time.
+ * The state of a cluster's backups. For a local cluster, the state is stored in `backups.json` in the data directory, where
+ * `triptych status` reads it. A backup process that was killed cannot report its own failure, so readers check whether the last
+ * restore point is older than the recorded interval allows.
  */
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -21,7 +22,10 @@ export interface BackupState {
 /** Keyed by location. */
 export type BackupReport = Readonly<Record<string, BackupState>>;
 
-/** A continuous backup is behind after this many intervals; the margin allows for copying. */
+/**
+ * A continuous backup counts as behind when its last restore point is more than this many intervals old. The margin allows time
+ * for copying.
+ */
 const GRACE = 1.5;
 
 /** Returns an empty report if no backup has run yet. */

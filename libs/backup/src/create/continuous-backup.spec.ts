@@ -128,7 +128,7 @@ describe('the report for status', () => {
         '/a': { ...upToDate, failure: 'y' },
         's3://b': { coveredMs: null, withinMs: null, failure: 'x' },
       });
-      // A mistyped location is forgotten with the next success elsewhere.
+      // A mistyped location is dropped from the report once a backup to another location succeeds.
       writeReport(directory, '/a', upToDate);
       expect(readReport(directory)).toEqual({ '/a': upToDate });
     } finally {

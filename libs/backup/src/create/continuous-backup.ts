@@ -25,7 +25,10 @@ export interface ContinuousRequest extends BackupRequest {
 const FIRST_RETRY_MS = 1_000;
 const LONGEST_RETRY_MS = 30_000;
 
-/** Schedules the next run to end within `everyMs` of the last run's start, even if it takes twice as long as that run. */
+/**
+ * Returns the start time of the next run. The time is early enough for the next run to end within `everyMs` of the previous run's
+ * start, even if it takes twice as long as the previous run.
+ */
 export const nextStartMs = (startedMs: number, endedMs: number, everyMs: number): number =>
   Math.max(endedMs, startedMs + everyMs - 2 * (endedMs - startedMs));
 

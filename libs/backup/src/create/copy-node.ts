@@ -1,4 +1,7 @@
-/** Copies the files of one store node that a backup does not have yet. */
+/**
+ * Copies the files of one store node that a backup does not have yet. The files of a node form a chain: a checkpoint, followed by
+ * log segments. Each run either continues the chain or begins a new one.
+ */
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { TriptychError } from '@app/contracts';
@@ -10,21 +13,21 @@ import type { ChainPart } from '../format/restore-point.js';
 import { withCleanUp } from '../stopping.js';
 import type { MarkedNode } from './mark-nodes.js';
 
-/** A chain with more files is replaced, because a restore would have to open too many. */
+/** A chain with more files than this is replaced by a new chain, because a restore would have to open too many files. */
 const FILES_MAX = 2_000;
 
 export interface NodeToCopy extends MarkedNode {
   readonly mark: Mark;
   /** The end of the node's chain in the backup, if it has one. */
   readonly last: ChainPart | undefined;
-  /** A chain that began before this time is replaced when possible, in ms since 1970; null for no limit. */
+  /** A time in ms since 1970, or null for no limit. A chain that began before this time is replaced when possible. */
   readonly sinceMs: number | null;
   readonly signal: AbortSignal | undefined;
   /** Receives the number of bytes copied so far. */
   readonly onProgress: (copiedBytes: number) => void;
 }
 
-/** The node cannot be copied now, but other nodes may have the same rows. */
+/** The node cannot be copied now. The run may still succeed, because other nodes may have the same rows. */
 export class NodeLost extends CommandError {}
 
 /**

@@ -1,6 +1,6 @@
 /**
- * One run of `triptych backup`: sends a mark to all store nodes, and then copies their new files. The nodes only write the mark
- * and send pieces of their files, so they continue to serve requests.
+ * One run of `triptych backup`. It asks all store nodes to write a mark into their logs (mark-nodes.ts), and then copies their
+ * new files. The nodes continue to serve requests, because they only have to write the mark and send pieces of their files.
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { CommandError, counted, type Output } from '@app/terminal';
@@ -55,7 +55,7 @@ export async function backUpInTurn(run: Run): Promise<number> {
 
 /**
  * Adds a restore point to a backup.
- * @returns its time, in ms since 1970. The backup has every write that was acknowledged before then.
+ * @returns the time of the restore point, in ms since 1970. The backup has every write that was acknowledged before then.
  * @throws CommandError if the restore point could not be added, or expired ones could not be removed
  */
 export async function backUp(run: Run): Promise<number> {
@@ -75,12 +75,14 @@ export async function backUp(run: Run): Promise<number> {
 
 async function addRestorePoint(backup: Backup, run: Run): Promise<number> {
   if (run.keepMs === null) return markAndCopy(backup, run, null);
-  // Counting from the last restore point keeps a wrong clock, or a series of failed runs, from expiring valid restore points.
+  // Count the retention period back from the last restore point, not from now. Otherwise a wrong clock, or a series of failed
+  // runs, could expire valid restore points.
   const sinceMs = Math.min(Date.now(), backup.points.at(-1)?.mark.sentAtMs ?? Infinity) - run.keepMs;
   // Pruning comes first, because the new restore point may need the space.
   const notRemoved = await prune(backup, sinceMs, run.details);
   const markedMs = await markAndCopy(backup, run, sinceMs).catch(async (error: unknown) => {
-    // A shorter --keep also expires chains, and their replacements may need more space than pruning has freed.
+    // If --keep was shortened, old chains are replaced by new full copies, which may need more space than pruning has freed. If
+    // the disk is full, retry and continue the old chains instead.
     if (!isDiskFull(error) || backup.points.length === 0 || !(await orFail(run.to, () => backup.removeNewFolders()))) throw error;
     run.output.warn(
       `${run.to} has no room for a new full copy, so this run continues the old copy, which --keep cannot remove: enlarge the disk`,
@@ -106,7 +108,8 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
   const opened = await openNodes(run.cluster, { cipher: backup.cipher, bytesPerSecond });
   let closing: Promise<unknown> | undefined;
   const close = (): void => void (closing ??= Promise.all([...opened.byNode.values()].map((remote) => remote.close())));
-  // The nodes release their files at once, even if this run is waiting for one of them or for the storage.
+  // On abort, close the nodes immediately so that they release their files, even if this run is still waiting for a node or for
+  // the storage.
   signal?.addEventListener('abort', close);
   try {
     const beforeMark = async (): Promise<void> => {
@@ -118,7 +121,7 @@ async function markAndCopy(backup: Backup, run: Run, sinceMs: number | null): Pr
     const nodes = await copyNodes(backup, run, cluster, sinceMs);
     const optional = { ...(secret === null && { withoutKeys: true }), ...(everyMs !== null && { everyMs }) };
     await orFail(run.to, () => backup.add({ format: 1, ...settings, ...optional, mark, epoch, members: [...members], nodes }));
-    // The nodes export the time of the last backup as a metric. One node is enough for the alert.
+    // The nodes export the time of the last backup as a metric. The alert works as long as at least one node records that time.
     await Promise.any(marked.map(({ remote }) => remote.completed(mark))).catch(({ errors }: AggregateError) =>
       run.output.warn(
         `no store node recorded this backup, so the metrics still show an earlier one: ${(errors[0] as Error).message}`,
@@ -169,7 +172,10 @@ async function copyNodes(backup: Backup, run: Run, cluster: MarkedCluster, since
 
 const sizeText = (bytes: number): string => (bytes < 1e6 ? `${Math.ceil(bytes / 1e3)} kB` : `${(bytes / 1e6).toFixed(1)} MB`);
 
-/** Under a heavy write load, a node may trim its log before the backup has copied it. */
+/**
+ * Warns if the backup has a gap in a node's log. Under a heavy write load, a node may trim its log before the backup has copied
+ * it.
+ */
 function warnOfGap(part: ChainPart, previous: LastPart | null, output: Output): void {
   if (previous?.part.directory !== part.directory || goesBackTo(part, previous.part)) return;
   output.warn(
@@ -179,7 +185,9 @@ function warnOfGap(part: ChainPart, previous: LastPart | null, output: Output): 
 }
 
 /**
- * @returns the error if files could not be removed, which must not prevent the backup; otherwise null
+ * Removes the expired restore points. A failure to remove files must not prevent the backup, so that error is returned, not
+ * thrown.
+ * @returns the error if files could not be removed; otherwise null
  * @throws CommandError if the backup cannot be written
  */
 async function prune(backup: Backup, sinceMs: number, output: Output): Promise<Error | null> {

@@ -1,6 +1,7 @@
 /**
- * Asks the store nodes to write a mark into their logs. The mark is the restore point that a run of `backup` adds. Writing a mark
- * closes a segment of each log, so the run first checks that the mark would be valid, and sends none if it cannot succeed.
+ * Asks the store nodes to write a mark into their logs. The mark defines the restore point that a run of `backup` adds. Writing a
+ * mark closes a segment of each log, so a mark should not be wasted. The run therefore sends one only after checking that it
+ * would be valid.
  */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -32,7 +33,7 @@ export interface MarkRequest {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How long a backup waits for the nodes to agree on their epoch. */
+/** How long a backup waits for the nodes to agree on their epoch, which is the version of the membership. */
 const AGREEMENT_TIMEOUT_MS = 20_000;
 const RETRY_MS = 500;
 const MARKS_MAX = 3;
@@ -66,7 +67,7 @@ async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: numbe
       (error: unknown) => ({ node, standing: `${node} does not respond (${(error as Error).message})` }),
     );
   const waiting = new Map([...nodes.byNode].map(([node, remote]) => [node, ask(node, remote)]));
-  // Waits only for members, because a node that is joining may hang.
+  // Wait only for members, because a node that is joining may hang.
   while (waiting.size > 0 && (latestOf(known().values())?.members.some(({ node }) => waiting.has(node)) ?? true)) {
     const { node, standing } = await Promise.race(waiting.values());
     waiting.delete(node);
@@ -74,7 +75,7 @@ async function readyNodes(nodes: Responses<RemoteNode>, replicationFactor: numbe
     else standings.set(node, standing);
   }
   const ready = [...nodes.byNode].filter(([node]) => standings.has(node));
-  // A node of an earlier release reports its status only in response to the mark.
+  // A node of an earlier release reports its status only in response to the mark, so the check cannot be made in advance.
   if (known().size < standings.size) return { byNode: new Map(ready), absences };
   const verdict = requireComplete({ byNode: known(), absences }, replicationFactor);
   return verdict && { byNode: new Map(ready.filter(([node]) => isAmong(verdict.members, node))), absences };

@@ -53,13 +53,16 @@ export async function runBackup(
       throw error;
     }
   };
-  // The supervisor of a local cluster serves these metrics from the report file.
+  // A local cluster needs no metrics server here, because its supervisor serves these metrics from the report file.
   const hasMetrics = everyMs !== null && dataDirectory === null;
   const stopMetrics = hasMetrics ? serveReport(connection, release, () => published, output) : undefined;
   return untilStopped(shortfall, backUp).finally(stopMetrics);
 }
 
-/** Serves the metrics for the backup alerts in monitoring/alerts.yml, if a port is set. Returns a function that stops it. */
+/**
+ * Starts a server for the metrics that the backup alerts in monitoring/alerts.yml use, if a port is set. Returns a function that
+ * stops the server.
+ */
 function serveReport(connection: ClusterConnection, release: string | null, report: () => BackupReport, output: Output) {
   const { metrics: address, nodeId: node, clusterId } = backupConfiguration(connection.variables());
   const metrics = (): string => {

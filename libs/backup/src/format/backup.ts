@@ -4,11 +4,11 @@
  *     moment-000001.json   a restore point: its mark and the files copied for it; written last, so an interrupted run adds nothing
  *     a1-000001            the chain that run 1 began for node a1: a checkpoint and log segments, as the node wrote them
  *     cluster.secret       the keys with which gateways sign session tokens
- *     key-000000           the id of the encryption key, if any; written first, and named so that earlier releases treat it as a chain
+ *     key-000000           the id of the encryption key, if any; written first; named like a chain so that earlier releases accept it
  *     index-000000         in a large backup, the range of restore point numbers (restore-point-files.ts)
  *     lock                 held during a run, if the backup is a directory
  *
- * With a key (backup-key.ts), restore points, chains and cluster.secret are encrypted.
+ * If the backup has a key (backup-key.ts), the restore points, the chains and cluster.secret are encrypted.
  */
 import path from 'node:path';
 import type { ArchiveCipher } from '@app/store/adapters';
@@ -25,14 +25,14 @@ import { isBucket, storageAt } from '../storage/storage-at.js';
 const SECRET_FILE = 'cluster.secret';
 const KEY_ID_FILE = 'key-000000';
 const CHAIN_FOLDER = /^[\w.~-]+-\d{6,}$/;
-/** A node that has missed more runs than this gets a new chain, so that a run never has to read far back. */
+/** A node that has missed more runs than this gets a new chain. This limits how many old restore points a run has to read. */
 const MISSED_RUNS_MAX = 100;
 
 export interface BackupOptions {
   /** A path, or s3://BUCKET/PREFIX. */
   readonly to: string;
   readonly clusterId: string;
-  /** Null if the backup is not encrypted. For a new backup, the file is created if it does not exist. */
+  /** The key file; null if the backup is not encrypted. For a new backup, the file is created if it does not exist. */
   readonly keyFile: string | null;
   readonly warn: (line: string) => void;
 }
@@ -108,7 +108,10 @@ export class Backup {
     return point === undefined ? null : { part: partIn(point)!, sentAtMs: point.mark.sentAtMs };
   }
 
-  /** Returns the size and start time of a chain. Earlier releases did not record them in each part. */
+  /**
+   * Returns the size and start time of a chain. Parts written by earlier releases lack these values, so they are then computed
+   * from the stored files.
+   */
   async chainOf({ folder, chainSize, beganAtMs }: ChainPart): Promise<Required<Pick<ChainPart, 'chainSize' | 'beganAtMs'>>> {
     const measure = async (): Promise<NonNullable<ChainPart['chainSize']>> => {
       const sizes = [...(await orFail(this.location, () => this.storage.list(`${folder}/`))).values()];
@@ -162,9 +165,9 @@ export class Backup {
   }
 
   /**
-   * Performs the first step of pruning: expires the restore points that are not needed to restore any time since `sinceMs` (ms
-   * since 1970). The latest restore point is always kept, and the retained ones remain restorable after any interruption. After a
-   * failure, reopen the backup, because the write may have taken effect.
+   * Performs the first step of pruning. It expires every restore point that is not needed for a restore to `sinceMs` (ms since
+   * 1970) or later. The latest restore point is always kept, and the retained ones remain restorable even if this step is
+   * interrupted. If this method fails, reopen the backup, because its write may have taken effect anyway.
    */
   async expire(sinceMs: number): Promise<void> {
     const expiry = await findExpired({ storage: this.storage, cipher: this.cipher, numbers: this.files.numbers, sinceMs });
@@ -180,8 +183,8 @@ export class Backup {
   }
 
   /**
-   * Frees space when the disk is too full even to write the new oldest restore point. Until that restore point is written, a
-   * restore to an earlier one may fail because files are missing.
+   * Deletes expired files early, and then retries writing the new oldest restore point. This is needed when the disk is too full
+   * even for that write. Until the write succeeds, a restore to an earlier restore point may fail because files are missing.
    */
   async #writeWithMoreRoom(expiry: Expiry, error: unknown): Promise<void> {
     const folders = [...replacedFolders(pointsOf(expiry.pruned), pointsOf(expiry.kept)), ...(await this.#orphans(expiry))];
@@ -199,8 +202,9 @@ export class Backup {
     if (expiry === null) return 0;
     const { pruned, kept } = expiry;
     await this.#removeFolders([...unusedFolders(pointsOf(pruned), pointsOf(kept)), ...(await this.#orphans(expiry))]);
-    // Restore points are removed last, because they name the folders. Damaged ones must remain until the oldest retained restore
-    // point lists all files, or their files could not be found.
+    // Restore points are removed last, because they name the folders. They are removed only once the oldest retained restore
+    // point lists all files of its chains. Until then, the presence of a damaged restore point is the only sign that some files
+    // are unlisted.
     if (kept[0]!.point.isOldest === true) await this.files.removeBefore(kept[0]!.number);
     this.#expiry = null;
     return pruned.length;
@@ -227,9 +231,13 @@ export class Backup {
     return hadFiles;
   }
 
-  /** Folders that no restore point names, left by nodes that were lost while being copied. The folders may not exist. */
+  /**
+   * Returns the folders that no restore point names. Such a folder is left behind when a node fails while it is being copied.
+   * Some of the returned folders may not exist.
+   */
   async #orphans({ pruned, kept, isWholeBackup }: Expiry): Promise<string[]> {
-    // A folder is named after its node and the run that began it, so only that run can have recorded it.
+    // A folder is named after its node and the run that began it. If that run's restore point does not name the folder, no other
+    // restore point does.
     const begunBy = ({ number, point }: NumberedPoint): string[] => {
       const used = foldersOf([point]);
       return point.members.map(({ node }) => `${node}-${digitsOf(number)}`).filter((folder) => !used.has(folder));
@@ -239,7 +247,8 @@ export class Backup {
     const used = foldersOf(pointsOf([...pruned, ...kept]))
       .add(KEY_ID_FILE)
       .add(INDEX_FOLDER);
-    // Folders with later numbers belong to an interrupted run that this run resumes, or to another run that has just started.
+    // Keep folders with later numbers. They belong either to an interrupted run that this run resumes, or to another run that has
+    // just started.
     return [...top].filter((name) => CHAIN_FOLDER.test(name) && !used.has(name) && runOf(name) < this.files.nextNumber);
   }
 
@@ -268,7 +277,7 @@ export async function readSecret(
 }
 
 /**
- * Records the key of a new backup. Two first runs may start at the same time with different keys.
+ * Records the key id of a new backup. This detects two first runs that start at the same time with different keys.
  * @throws CommandError if another run recorded its key first
  */
 async function claim(storage: BackupStorage, { id }: ArchiveCipher): Promise<void> {

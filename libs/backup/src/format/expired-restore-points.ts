@@ -16,7 +16,10 @@ import {
 export interface Expiry {
   /** The restore points to remove, oldest first, including any left by an interrupted pruning. */
   readonly pruned: readonly NumberedPoint[];
-  /** The oldest retained restore points, at least one. They name every folder of `pruned` that is still in use. */
+  /**
+   * The oldest retained restore points; there is at least one. If a folder of `pruned` is still in use, one of these restore
+   * points names it.
+   */
   readonly kept: readonly NumberedPoint[];
   /** Whether the first of `kept` has inherited files from `pruned`, and must be rewritten. */
   readonly isRewritten: boolean;
@@ -73,8 +76,8 @@ function expiryOf(all: readonly NumberedPoint[], sinceMs: number): Omit<Expiry, 
 }
 
 /**
- * Returns the nodes that are absent from the retained restore points read so far, but whose last chain has files that no pruned
- * restore point lists.
+ * Returns the nodes whose chain may be continued by a restore point that has not been read yet. Such a node is absent from the
+ * retained restore points read so far, and its last chain has newer files than the pruned restore points list.
  */
 async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omit<Expiry, 'isWholeBackup'>): Promise<string[]> {
   const lastParts = new Map(pruned.flatMap(({ point }) => point.nodes.map((part) => [part.node, part] as const)));
@@ -82,7 +85,7 @@ async function nodesThatMayContinue(storage: BackupReader, { pruned, kept }: Omi
   const nodes: string[] = [];
   for (const { node, folder, files } of lastParts.values()) {
     const stored = [...(await storage.list(`${folder}/`)).keys()];
-    // Segment names sort in log order, and after checkpoint names.
+    // Log segments sort by name in the order in which they were written, and they sort after checkpoints.
     if (stored.some((name) => path.posix.basename(name) > (files.at(-1)?.name ?? ''))) nodes.push(node);
   }
   return nodes;

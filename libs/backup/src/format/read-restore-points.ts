@@ -1,6 +1,6 @@
 /**
  * Reads the restore points of a backup, skipping damaged ones. Later restore points still depend on the files that a damaged one
- * listed, so those files are found in the chain's folder and attributed to the next restore point.
+ * listed. The reader therefore finds those files by listing the chain's folder, and adds them to the next restore point.
  */
 import path from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -84,7 +84,7 @@ export async function withLostFiles(
   damaged: readonly DamagedPoint[],
 ): Promise<readonly NumberedPoint[]> {
   if (damaged.length === 0) return all;
-  /** For each folder, the last restore point that used it, and its last file. */
+  /** For each folder, the number of the last restore point that used it, and the name of the folder's last known file. */
   const latest = new Map<string, { readonly number: number; readonly name: string }>();
   const repaired: NumberedPoint[] = [];
   for (const { number, point } of all) {

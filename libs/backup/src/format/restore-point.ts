@@ -1,4 +1,7 @@
-/** A restore point: a mark to which the cluster can be restored, and the files that one run copied for it. */
+/**
+ * A restore point records a mark in the nodes' logs, to which the cluster can be restored. It also lists the files that one run
+ * copied for that mark.
+ */
 import path from 'node:path';
 import { TLS_MODES } from '@app/environment';
 import { ID_PATTERN, nodeId, zoneId, type RingMember } from '@app/contracts';
@@ -8,7 +11,7 @@ import { z } from 'zod';
 import { CommandError } from '@app/terminal';
 
 const FORMAT = 1;
-/** An encrypted restore point of format 1. */
+/** The format of an encrypted file. Its decrypted content is a restore point of format 1. */
 const ENCRYPTED_FORMAT = 2;
 
 const name = z.string().regex(ID_PATTERN);
@@ -21,11 +24,14 @@ const chainPart = z.object({
   beganAtMs: z.int().optional(),
   /** The files that this run added, in replay order. The oldest restore point lists all files of the chain. */
   files: z.array(z.object({ name: z.string().regex(/^(log|checkpoint)-\d{16}$/), sizeBytes: z.int() })),
-  /** Totals for the chain's files so far, so that the next run need not add them up. Earlier releases omit it. */
+  /**
+   * The number and total size of the chain's files so far, so that the next run need not add them up. Earlier releases omit this
+   * field.
+   */
   chainSize: z.object({ fileCount: z.int(), sizeBytes: z.int() }).optional(),
   throughLsn: z.int(),
   markLsn: z.int(),
-  /** The chain can restore the node's state at any time after this batch. */
+  /** The chain can restore the node's state at any time after the log batch with this sequence number (LSN). */
   sinceLsn: z.int(),
   /** Whether the node had every write that it had acknowledged. If not, other nodes must have the mark too. */
   isComplete: z.boolean(),
@@ -51,13 +57,13 @@ const restorePointSchema = z.object({
   replicationFactor: z.int().min(1),
   /** The TLS mode between processes; absent if TLS was off. */
   tls: z.enum(TLS_MODES).optional(),
-  /** The content of auth.key (local-issuer.ts), so that a cluster with access control still has it after a restore. */
+  /** The content of auth.key (local-issuer.ts), so that access control remains enabled after a restore. */
   authKey: z.string().optional(),
-  /** This run had no access to the keys that sign session tokens. An earlier run may have stored them. */
+  /** Set if this run had no access to the keys that sign session tokens. An earlier run may have stored the keys. */
   withoutKeys: z.boolean().optional(),
   /** The `--every` of the continuous backup that added this restore point. */
   everyMs: z.int().optional(),
-  /** Earlier restore points were pruned. Any that still exist are ignored. */
+  /** Set if the earlier restore points were pruned. Any that still exist are ignored. */
   isOldest: z.boolean().optional(),
   /** All store nodes; during a membership change, the old members. Nodes that missed the mark are not in `nodes`. */
   members: z.array(member),
@@ -84,7 +90,10 @@ export const timeOf = (ms: number): string => new Date(ms).toISOString();
 export const goesBackTo = ({ directory, sinceLsn }: ChainPart, earlier: ChainPart | undefined): boolean =>
   earlier?.directory === directory && sinceLsn < earlier.markLsn;
 
-/** Returns a function that lists the missing replicas, or returns null if the given nodes have every acknowledged write. */
+/**
+ * Returns a function that checks whether a set of nodes has every acknowledged write. The function returns null if so, and
+ * otherwise the missing replicas.
+ */
 export function missingReplicas(ring: { readonly members: readonly RingMember[]; readonly replicationFactor: number }) {
   const { sets } = replicaSets(ringOf(ring.members, ring.replicationFactor));
   return (nodes: readonly { readonly node: string }[]) => missingFor(sets, new Set(nodes.map(({ node }) => node)));

@@ -174,7 +174,10 @@ describe('a backup whose disk is full', () => {
     expect(names().filter((name) => name.startsWith('a1-'))).toEqual(['a1-000001', 'a1-000003']);
   }
 
-  /** Fails to write any file while `isFull` says so. @returns a function that ends it, since an export writes files too */
+  /**
+   * Makes every file write fail while `isFull` returns true.
+   * @returns a function that restores normal writes, which an export needs
+   */
   function rejectWrites(isFull: () => boolean): () => void {
     const { writeFileSync } = fs;
     const write = vi.spyOn(fs, 'writeFileSync').mockImplementation((...args) => {

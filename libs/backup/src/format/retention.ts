@@ -1,7 +1,7 @@
 /**
- * Decides which restore points have expired. The last one before the retention period is kept, so that any time in the period can
- * be restored. It becomes the oldest restore point and takes over the files that earlier ones listed, because chains span several
- * restore points.
+ * Decides which restore points have expired. The last restore point before the retention period is kept, so that any time in the
+ * period can be restored. It becomes the oldest restore point. Because a chain spans several restore points, the oldest one also
+ * takes over the file lists of the expired ones.
  */
 import type { ChainPart, RestorePoint } from './restore-point.js';
 
@@ -38,7 +38,8 @@ export function unusedFolders(removed: readonly RestorePoint[], kept: readonly R
 }
 
 /**
- * Returns the unused folders that no later run can continue, because their node has a newer chain. Both lists are oldest first.
+ * Returns the unused folders whose node has a newer chain. No later run can continue these folders. Both arguments are sorted
+ * oldest first.
  */
 export function replacedFolders(removed: readonly RestorePoint[], kept: readonly RestorePoint[]): string[] {
   const latest = new Map([...removed, ...kept].flatMap(({ nodes }) => nodes.map(({ node, folder }) => [node, folder] as const)));
@@ -46,7 +47,10 @@ export function replacedFolders(removed: readonly RestorePoint[], kept: readonly
   return unusedFolders(removed, kept).filter((folder) => !continuable.has(folder));
 }
 
-/** Whether a restore point includes every chain that spans it. A node that was down may have missed the mark. */
+/**
+ * Whether the restore point at `index` includes every chain that is used both before and after it. A chain can be missing if its
+ * node was down and missed the mark.
+ */
 function hasAllContinued(points: readonly RestorePoint[], index: number): boolean {
   const [own, later] = [foldersOf([points[index]!]), foldersOf(points.slice(index + 1))];
   return [...foldersOf(points.slice(0, index))].every((folder) => own.has(folder) || !later.has(folder));

@@ -58,7 +58,7 @@ it('a time between two restore points cuts the logs of the nodes that took part 
       60,
       ZONES.map((zone) => part(`${zone}1`, `${zone}1-1`, ['log-1'])),
     ),
-    // The chain of b1 begins anew, but before the first mark. c1 has lost its disk.
+    // b1 has a new chain, but that chain reaches back to before the first mark. c1 has lost its disk.
     point(120, [
       part('a1', 'a1-1', ['log-2']),
       part('b1', 'b1-2', ['checkpoint-5', 'log-1', 'log-2'], { sinceLsn: 9 }),
@@ -97,7 +97,7 @@ it('a time that can be in several places, because the clock was wrong, is reject
   );
   for (const second of [500, 1_000, 2_000, 3_000, 3_500, 4_000]) expect(at(behind, second).atMs).toBe(second * SECOND);
   expect(() => at(behind.slice(0, 3), 2_500)).toThrow('or after 1970-01-01T00:08:20.000Z');
-  // Or ahead.
+  // One run had a clock that was ahead.
   const ahead = pointsAt(1_000, 2_000, 90_000, 3_000, 4_000);
   for (const second of [3_500, 5_000]) expect(() => at(ahead, second)).toThrow('went backwards');
   for (const second of [1_500, 2_000, 3_000, 4_000, 90_000]) expect(at(ahead, second).atMs).toBe(second * SECOND);

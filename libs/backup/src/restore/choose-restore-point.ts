@@ -1,6 +1,7 @@
 /**
- * Chooses what to restore. Each run of a backup adds a restore point. A time between two restore points can also be restored if
- * enough nodes are in both, because their logs show what was written until then (core/backup/time-cut.ts in libs/store).
+ * Chooses what to restore. Each run of a backup adds a restore point. A time between two restore points can also be restored,
+ * provided that enough nodes appear in both. The logs of those nodes show what had been written by the requested time
+ * (core/backup/time-cut.ts in libs/store).
  */
 import { rmSync } from 'node:fs';
 import path from 'node:path';
@@ -28,9 +29,11 @@ export interface OpenedBackup extends Omit<Choice, 'chains' | 'canLack'> {
   readonly files: BackupReader;
   /** Returns the chains, ready to be read. Chains in a bucket are downloaded into `scratch`, one at a time. */
   readonly chainsIn: (scratch: string) => ArchivedChain[];
-  /** Like `chainsIn`, for any files of one folder. */
+  /** Like `chainsIn`, but for an arbitrary list of files from one folder. */
   readonly place: <Chain extends ChainFiles>(chain: Chain, scratch: string) => Chain & Omit<ArchivedChain, 'mark'>;
-  /** Skips a chain that turns out to be damaged. Throws `damage` if the other chains may lack some of its rows. */
+  /**
+   * Skips a chain that turns out to be damaged. Throws `damage` if some rows of that chain may be missing from the other chains.
+   */
   readonly leaveOut: (chain: Pick<ArchivedChain, 'folder'>, damage: Error) => void;
   /** Null if the backup is not encrypted. */
   readonly cipher: ArchiveCipher | null;
@@ -46,8 +49,8 @@ export interface BackupSource {
   /** Null or absent if the backup is not encrypted. */
   readonly keyFile?: string | null;
   /**
-   * Truncates the logs at the given time where possible, even if that time is just after a restore point. By default, such a time
-   * selects the restore point itself.
+   * By default, a time just after a restore point selects the restore point itself. If this is set, the logs are instead
+   * truncated at exactly that time, where possible.
    */
   readonly isExact?: boolean;
 }
@@ -115,7 +118,7 @@ export function chooseRestorePoint(
   if (atMs === null) return whole(points, points.at(-1)!);
   const same = pointAt(points, atMs);
   if (same?.mark.sentAtMs === atMs) return whole(points, same);
-  // Nothing is known about writes after the last restore point, however soon after it.
+  // A time after the last restore point is never rounded down to it, because the backup knows nothing about later writes.
   if (same === undefined || same === points.at(-1)) return cutAt(points, atMs, backup);
   try {
     if (isExact) return cutAt(points, atMs, backup);
@@ -152,10 +155,12 @@ function cutAt(points: readonly RestorePoint[], atMs: number, backup: string): C
   const cuttable = next.nodes.filter((part) => goesBackTo(part, partOf(point, part.node)));
   const wasComplete = ({ node, isComplete }: ChainPart): boolean => isComplete && partOf(point, node)?.isComplete === true;
   const complete = cuttable.filter(wasComplete);
-  // If a membership change ended in between, earlier writes are on the old replicas, and later writes on the new ones.
+  // Check the members of both restore points. If a membership change ended between them, earlier writes are on the old replicas,
+  // and later writes are on the new ones.
   const coverages = [withoutFolders(point, complete), withoutFolders(next, complete)];
   const canLack: Choice['canLack'] = (folders) => coverages.every((covers) => covers(folders));
-  // An entire membership change can fit into two epochs, so neither restore point may have recorded it.
+  // A membership change advances the epoch by two. If the epochs differ by two or more, an entire change may have happened
+  // between the restore points without either of them recording it.
   const isSameChange = next.epoch - point.epoch < 2;
   const hasSameMembers = isSameChange && JSON.stringify(next.members) === JSON.stringify(point.members);
   if (!isSameChange || !canLack(new Set())) {
@@ -189,9 +194,11 @@ function pointAt(points: readonly RestorePoint[], atMs: number): RestorePoint | 
 }
 
 /**
- * Returns the pairs of consecutive restore points that may enclose a time; the last one is paired with undefined. If the clock
- * went backwards, there are several pairs. The time it reached before the jump is unknown, but is bounded by the next restore
- * point that is later than the first of the pair.
+ * Returns the pairs of consecutive restore points that may enclose a time. The last restore point is paired with undefined.
+ *
+ * Several pairs can match if the clock jumped backwards. For a pair that spans such a jump, it is unknown how far the clock had
+ * advanced before it jumped. The upper bound is then taken from the next restore point at which the clock had caught up with the
+ * first of the pair.
  */
 function pairsAround(points: readonly RestorePoint[], atMs: number): Pair[] {
   const timeAt = (index: number): number => points[index]?.mark.sentAtMs ?? Infinity;
@@ -205,7 +212,10 @@ function pairsAround(points: readonly RestorePoint[], atMs: number): Pair[] {
   });
 }
 
-/** Returns the chain of each member at a restore point. For a node that missed the mark, the chain ends at its previous mark. */
+/**
+ * Returns the chain of each member at a restore point. If a node missed that restore point's mark, its chain ends at the last
+ * mark that the node wrote.
+ */
 export function chainsAt(points: readonly RestorePoint[], at: RestorePoint): ArchivedChain[] {
   const until = points.slice(0, points.indexOf(at) + 1);
   return at.members.flatMap(({ node }) => {

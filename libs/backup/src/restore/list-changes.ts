@@ -85,7 +85,7 @@ export class ListChanges {
   }
 }
 
-/** Reads a whole row from a quorum. Returns its items by name, and `seen` of the first page. */
+/** Reads a whole row at QUORUM. Returns the items by name, and the `seen` value of the first page. */
 export async function readList(
   store: Pick<ListStore, 'list'>,
   key: RowKey,

@@ -29,7 +29,7 @@ const list = async () =>
     ({ item, value }) => `${item}=${Buffer.from(value).toString()}`,
   );
 
-/** Returns how many items it added. */
+/** Returns the number of items that `putBack` added. */
 async function added(to: Parameters<typeof putBack>[0], row: RowToFill): Promise<number> {
   let count = 0;
   await putBack(to, row, { isDryRun: false, onChange: () => count++, warn: () => {} });

@@ -10,7 +10,7 @@ import { timeOf } from '../format/restore-point.js';
 import { whenStopped, withCleanUp } from '../stopping.js';
 import { openBackup, type BackupSource, type OpenedBackup } from './choose-restore-point.js';
 
-/** The work folder of a restore. While it exists in a data directory, no node starts there. */
+/** The name of a restore's work folder. A node does not start while this folder exists in its data directory. */
 export const RESTORING = 'restoring';
 const ROWS_PER_TURN = 100;
 
@@ -33,7 +33,7 @@ export async function withBackup<T>(
   const opened = await openBackup(source, output.warn);
   const directory = mkdtempSync(path.join(tmpdir(), 'triptych-backup-'));
   const scratch = path.join(directory, 'fetched');
-  // The directory holds the lists of an encrypted backup in plaintext, so it is also removed after a signal.
+  // The directory holds the lists in plaintext even if the backup is encrypted, so it must also be removed after a signal.
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   const read = async (): Promise<T> => {
     const open = (options: MergeOptions) => RestoredRows.open({ ...options, chains: opened.chainsIn(scratch), directory });
@@ -48,8 +48,8 @@ export async function withBackup<T>(
 }
 
 /**
- * Runs `restore`, which fills a data directory. A signal empties the work folder but leaves it in place, so that no node starts
- * on incomplete data.
+ * Runs `restore`, which fills a data directory. If a signal interrupts the restore, the work folder is emptied but left in place,
+ * so that no node starts on incomplete data.
  * @throws CommandError
  */
 export async function restoreInto(

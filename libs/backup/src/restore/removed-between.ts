@@ -27,7 +27,7 @@ export interface Removals {
   readonly gap: string | null;
 }
 
-/** If the wait would be longer, running `backup` is quicker. */
+/** The longest wait for the next run of a continuous backup. Beyond this, running `backup` by hand is quicker. */
 const WAIT_MAX_MS = 120_000;
 const POLL_MS = 500;
 
@@ -47,7 +47,10 @@ export async function withRemovals(
   );
 }
 
-/** If a continuous backup is about to cover the end of the range, waits until it has done so or is overdue. */
+/**
+ * Waits for a continuous backup to reach the end of the time range, if it is expected to do so soon. Stops waiting when the
+ * backup is overdue.
+ */
 async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, output: Output): Promise<void> {
   const [files, cipher] = [readerOf(backup), keyFile ? await readKey(keyFile) : null];
   const readLast = async (): Promise<RestorePoint | undefined> =>
@@ -56,7 +59,8 @@ async function awaitContinuousBackup({ backup, keyFile, toMs }: RemovalWindow, o
   const last = await readLast();
   if (last?.everyMs === undefined || !isLacking(last)) return;
   const { everyMs, mark } = last;
-  // The next run may start too early to cover that time, and each run may take one more interval to finish.
+  // Allow three intervals: the next run may start too early to cover `toMs`, and the run after it may take a whole interval to
+  // finish.
   const leftMs = Math.min(mark.sentAtMs + 3 * everyMs - Date.now(), 1.5 * WAIT_MAX_MS);
   if (leftMs <= 0 || toMs > Date.now() + everyMs || mark.sentAtMs + everyMs - Date.now() > WAIT_MAX_MS) return;
   output.warn(`waiting for the continuous backup to reach ${timeOf(toMs)} ...`);
@@ -93,7 +97,10 @@ async function searchLogs(
   return firstGap(points, from, to, unreadable);
 }
 
-/** Describes the first period between two restore points in which too few nodes have a complete log in the backup. */
+/**
+ * Finds the first two consecutive restore points between which the backup has complete logs for too few nodes. Returns a
+ * description of that period, or null if there is none.
+ */
 function firstGap(points: readonly RestorePoint[], from: number, to: number, unreadable: ReadonlySet<string>): string | null {
   const lastParts = new Map<string, ChainPart>();
   for (const [index, point] of points.slice(0, to + 1).entries()) {

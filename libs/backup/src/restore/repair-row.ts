@@ -1,6 +1,7 @@
 /**
- * `restore --table`: replays the adds and removals from a backup that a running cluster has lost (core/backup/lost-writes.ts in
- * libs/store). Lost adds are resent as the original writes, so replicas that know of a later removal ignore them.
+ * `restore --table`: finds the adds and removals that are in a backup but that the running cluster has lost, and replays them
+ * (core/backup/lost-writes.ts in libs/store). A lost add is resent as the original write, so a replica that knows of a later
+ * removal ignores it.
  */
 import type { Item, Operation, RowKey } from '@app/contracts';
 import type { RestoredRows } from '@app/store/adapters';
@@ -31,7 +32,8 @@ export async function repairRow(store: RepairedStore, backup: RestoredRows, key:
   for (const item of new Set([...present.keys(), ...backedUp.keys()])) {
     const [now, then] = [present.get(item), backedUp.get(item)];
     if (now !== undefined && then !== undefined && isSame(now, then)) continue;
-    // PREPARE has no effect. It returns the versions that a quorum has, and the removal can affect only those versions.
+    // PREPARE changes nothing. It returns the versions of the item that a quorum has, and the removal can affect only those
+    // versions.
     const prepare = () => lastValueFrom(store.prepare({ ...key, item, operation: REMOVE, level: 'QUORUM' }, callContext()));
     const removal = now === undefined ? null : (await prepare()).delta;
     const { writes, isOutdated, isDoubtful } = removal === null ? lost.ofAbsent(item) : lost.ofPresent(item, removal);

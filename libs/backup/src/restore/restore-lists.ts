@@ -54,7 +54,10 @@ export async function restoreLists(connection: ClusterConnection, request: ListR
   });
 }
 
-/** Includes rows that are empty in the backup, because the cluster may still have their last items. */
+/**
+ * Yields the key of every row. Rows that are empty in the backup are included, because the cluster may have lost the removals
+ * that emptied them.
+ */
 async function* keysOf(rows: RestoredRows, table: string): AsyncGenerator<{ readonly key: RowKey }> {
   for await (const key of inTurns(rows.rowsOf(table))) yield { key };
 }

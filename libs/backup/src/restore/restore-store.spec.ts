@@ -1,4 +1,4 @@
-/** Restores store nodes one by one, as each does on its own host. */
+/** Restores store nodes one by one, as an operator does on each node's host. */
 import fs from 'node:fs';
 import { nodeId } from '@app/contracts';
 import { describe, expect, vi } from 'vitest';
@@ -20,7 +20,10 @@ const it = clusterTest.extend<{ old: WireCluster; restored: WireCluster }>({
   },
 });
 
-/** An add is acknowledged once two nodes have it, and this one may be the third. */
+/**
+ * Waits until a node has the films. An add is acknowledged once two of the three nodes have it, so this node may receive it
+ * later.
+ */
 const has = (cluster: WireCluster, node: string, ...films: string[]) =>
   vi.waitFor(async () => expect(await cluster.filmsOn(node)).toEqual(films), { timeout: 10_000 });
 

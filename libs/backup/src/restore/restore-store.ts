@@ -58,7 +58,7 @@ export async function restoreStore(source: BackupSource, store: RestoredStore, o
   );
 }
 
-/** Existing session tokens remain valid if the gateways have the keys that signed them. */
+/** Restores the keys that sign session tokens, so that existing tokens remain valid. */
 function restoreKeys(secret: Uint8Array | null, file: string, { print, warn }: Output): void {
   if (secret === null)
     return warn(`The backup has no keys. Unless ${file} comes from the old cluster, devices need new session tokens.`);

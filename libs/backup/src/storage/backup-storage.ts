@@ -31,7 +31,7 @@ export interface BackupStorage extends BackupReader {
   directoryOf(folder: string): string;
   /**
    * Stores the files that were copied into `directoryOf(folder)`.
-   * @param source identifies their origin, so that files that an interrupted run stored can be recognized
+   * @param source identifies where the files came from, so that a run can recognize files already stored by an interrupted run
    */
   publish(folder: string, source: string): Promise<void>;
   /** Releases the storage. Idempotent. */

@@ -1,4 +1,7 @@
-/** Where the credentials of a bucket come from: variables, profiles, and roles that a token service on 127.0.0.1 grants. */
+/**
+ * Tests the sources of a bucket's credentials: environment variables, profiles, and roles granted by a token service on
+ * 127.0.0.1.
+ */
 import { once } from 'node:events';
 import fs from 'node:fs';
 import { createServer, type IncomingHttpHeaders, type Server } from 'node:http';
@@ -51,7 +54,7 @@ function fileWith(name: string, content: string): string {
   return path.join(scratch, name);
 }
 
-/** The headers of the last of two requests that the bucket accepted. */
+/** Sends two requests that the bucket accepts, and returns the headers of the second. */
 async function headersWith(variables: Record<string, string>): Promise<IncomingHttpHeaders> {
   const AWS_ENDPOINT_URL_STS = `http://127.0.0.1:${(tokenService.address() as AddressInfo).port}`;
   for (const [name, value] of Object.entries({ ...server.environment, AWS_ENDPOINT_URL_STS, ...variables }))

@@ -1,4 +1,4 @@
-/** Backups against the ways in which S3 servers, and whatever stands in front of them, differ. */
+/** Tests that backups cope with the differences between S3 servers, and with proxies in front of them. */
 import dns from 'node:dns';
 import fs from 'node:fs';
 import path from 'node:path';

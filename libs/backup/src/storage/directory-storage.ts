@@ -18,7 +18,7 @@ export class DirectoryStorage implements BackupStorage {
 
   /**
    * Locks the directory, and creates it if needed.
-   * @throws BackupBusy if another run holds the lock; CommandError if it contains other files; any system error
+   * @throws BackupBusy if another run holds the lock; CommandError if the directory contains unrelated files; any system error
    */
   static lock(directory: string): DirectoryStorage {
     fs.mkdirSync(directory, { recursive: true, mode: 0o700 });

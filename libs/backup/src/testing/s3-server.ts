@@ -13,9 +13,9 @@ export interface CannedResponse {
 }
 
 /**
- * `throttle` responds with 503 SlowDown, `refuse` with 403, and `stall` not at all. A canned response replaces the request. With
- * the other faults, the request takes effect: `lose` closes the connection before the response, `break` closes it halfway through
- * the response, and `trail-off` goes silent halfway.
+ * `throttle` responds with 503 SlowDown, `refuse` responds with 403, and `stall` never responds. A canned response is sent
+ * without executing the request. With the other faults, the request takes effect: `lose` closes the connection before the
+ * response, `break` closes it halfway through the response, and `trail-off` stops sending halfway through.
  */
 export type Fault = 'throttle' | 'refuse' | 'stall' | 'break' | 'lose' | 'trail-off' | CannedResponse;
 
@@ -61,7 +61,7 @@ export class S3Server {
   readonly uploads = new Map<string, Upload>();
   /** The requests so far, such as `PUT a1-000001/log-1`. */
   readonly requests: string[] = [];
-  /** Chooses the fault for each request, which is described as in `requests`. */
+  /** Chooses the fault for each request. The `request` argument has the same format as the entries of `requests`. */
   faultFor: (request: string, headers: IncomingHttpHeaders) => Fault | null = () => null;
 
   private constructor(private readonly server: Server) {}

@@ -35,7 +35,7 @@ export class WireCluster {
   #joiner: RingMember | null = null;
 
   private constructor(
-    /** Removed by `end`. The data of node a1 is in `a1`. */
+    /** A temporary directory, which `end` removes. Each node keeps its data in a subdirectory named after the node. */
     private readonly scratch: string,
     readonly members: readonly RingMember[],
     private readonly options: Required<WireClusterOptions>,
@@ -111,7 +111,10 @@ export class WireCluster {
     await firstValueFrom(node.commit({ ...row, delta: delta! }, context()));
   }
 
-  /** Reads a row from a quorum, or from `only` that node. Each entry is `item`, or `item=value` if the item has a value. */
+  /**
+   * Reads a row at QUORUM, or from a single node if `only` names one. Each entry is `item`, or `item=value` if the item has a
+   * value.
+   */
   async list(table = 'favorites', row = 'ann', only?: string): Promise<string[]> {
     const { node, context } = only === undefined ? [...this.nodes.values()][0]! : this.nodes.get(only)!;
     const { items } = await firstValueFrom(node.list({ table, row, limit: 100, level: only ? 'ONE' : 'QUORUM' }, context()));

@@ -18,9 +18,9 @@ import { changeMembers, RETRYABLE, type StoreProcesses } from './change-members.
 
 let directory: string;
 let servers: Server[];
-/** The successive answers of the nodes; the last one is repeated. */
+/** The successive responses of the nodes. The last one is repeated. */
 let states: object[];
-/** Calls to the nodes, without reads, and to the supervisor. */
+/** The calls made to the nodes and to the supervisor, excluding reads. */
 let done: string[];
 let host: StoreProcesses;
 let cluster: AdminConnection;
@@ -122,7 +122,7 @@ it.each([
   ];
   const said: string[] = [];
   await change(command, (line) => said.push(line));
-  // The stub refuses, as a node does that has learnt of the decision.
+  // The stub rejects the request, as a real node does once it knows that the members have agreed.
   expect(done).toEqual(['POST /admin/members', ...(command.kind === 'replace' ? ['b2 stopped'] : [])]);
   expect(said.slice(1)).toEqual(['a majority of the members agreed', ...end]);
 });

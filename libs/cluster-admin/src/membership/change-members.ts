@@ -30,7 +30,10 @@ export interface MembershipPorts {
 
 const POLL_MS = 200;
 const RESPONSE_TIMEOUT_MS = 15_000;
-/** How long to retry a request while a node is still starting, or some members have not learned of the previous change. */
+/**
+ * How long to retry a request that fails because a node is still starting, or because some members have not learned of the
+ * previous change.
+ */
 const BEGIN_TIMEOUT_MS = 30_000;
 const HANDOVER_TIMEOUT_MS = 30_000;
 /** Fragments of the error messages in libs/store/src/node/membership that indicate a temporary condition. */
@@ -107,7 +110,8 @@ async function begin({ cluster, stores, output, signal }: MembershipPorts, chang
         continue;
       }
       if (newNode === null) throw error;
-      // If the first node died after the members agreed, the next node rejects the request as a duplicate.
+      // The change may have begun despite the error. If the first node that was called died after the members agreed, the next
+      // node rejects the request as a duplicate.
       const state = await readMembers(cluster).catch(() => null);
       if ([...(state?.members ?? []), ...(state?.next ?? [])].some(({ node }) => node === newNode)) break;
       await stores.removeStore(newNode);
@@ -132,7 +136,10 @@ async function callAnyStore(cluster: AdminConnection, skipped: string | null, ca
   throw new CommandError(failure);
 }
 
-/** Waits until every running member has adopted a stable membership. Fails if its weights do not satisfy `isAsRequested`. */
+/**
+ * Waits until every running member has adopted a stable membership. Fails if the weights in that membership do not satisfy
+ * `isAsRequested`.
+ */
 async function waitUntilApplied(
   { cluster, output, signal }: MembershipPorts,
   isAsRequested: (weights: ReadonlyMap<string, number>) => boolean,

@@ -23,8 +23,8 @@ export interface MembersState {
 }
 
 /**
- * Returns the view with the highest epoch among the store nodes that respond.
- * @throws CommandError if none responds
+ * Asks every store node for its view of the membership, and returns the view with the highest epoch.
+ * @throws CommandError if no node responds
  */
 export async function readMembers(cluster: AdminConnection): Promise<MembersState> {
   const { latest } = await pollMembers(cluster);

@@ -31,12 +31,15 @@ afterEach(async () => {
 });
 
 interface FakeGateway {
-  /** Undefined: of an older release. */
+  /** Undefined for a gateway of an older release. */
   version?: number | null;
   readonly posted: unknown[];
 }
 
-/** A gateway that answers with what it is given. @param post by default it takes the change and follows it */
+/**
+ * Starts a fake gateway that reports the given settings version.
+ * @param post handles a change; by default, the gateway accepts and applies the change
+ */
 async function gateway(name: string, version?: number | null, post?: (fake: FakeGateway) => unknown): Promise<FakeGateway> {
   const fake: FakeGateway = { ...(version !== undefined && { version }), posted: [] };
   const take = (): unknown => {
@@ -66,7 +69,7 @@ async function gateway(name: string, version?: number | null, post?: (fake: Fake
   return fake;
 }
 
-/** It accepts connections, and closes them without an answer. */
+/** Starts a fake gateway that accepts connections and closes them without responding. */
 async function silentGateway(name: string): Promise<void> {
   const server = createServer((socket) => socket.destroy()).listen(0, ADMIN_HOST);
   await once(server, 'listening');

@@ -7,7 +7,7 @@ import { hasIssuerKey, openIssuer } from './local-issuer.js';
 export interface ClusterAuth {
   /** Whether the gateways require tokens that this cluster issues. */
   readonly hasAuth: boolean;
-  /** Whether they require tokens from an external identity provider instead. */
+  /** Whether the gateways require tokens from an external identity provider instead. */
   readonly hasIdentityProvider: boolean;
   /** The variables that the processes inherit, including those that make gateways accept this cluster's tokens. */
   readonly environment: Environment;

@@ -9,7 +9,7 @@ import { stubClusters } from '../testing/stub-clusters.js';
 vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();
 
-/** By process: its mode, and the name in its certificate. */
+/** Returns each process's TLS mode and the name in its certificate. */
 async function seenBy(cluster: ClusterHandle): Promise<Record<string, [mode: string | undefined, name: string | undefined]>> {
   const seen = cluster.processes.map(async ({ name, host, port }) => {
     const { TRIPTYCH_TLS, TRIPTYCH_TLS_DIR } = (await (await fetch(`http://${host}:${port}/`)).json()) as Record<

@@ -19,7 +19,7 @@ const VALID_FOR = '1 day';
 export const hasIssuerKey = (directory: string): boolean => existsSync(path.join(directory, PRIVATE_KEY_FILE));
 
 /**
- * Returns a function that issues tokens, and the variables that make gateways accept them.
+ * Returns a function that issues tokens, and the environment variables that make gateways accept those tokens.
  * @param clusterId the audience of the tokens, so that other local clusters reject them
  */
 export async function openIssuer(directory: string, clusterId: string) {

@@ -78,7 +78,7 @@ describe('a cluster over Cassandra', () => {
         .map((gateway) => cassandraEnvironmentFor(gateway, plan, given, options));
     };
     expect(gateways(own).map(({ TRIPTYCH_CASSANDRA_SCHEMA: schema }) => schema)).toEqual(['create', 'check', 'check']);
-    // As the user has set it.
+    // With an existing Cassandra cluster, the first gateway keeps the user's own setting.
     expect(gateways(theirs).map(({ TRIPTYCH_CASSANDRA_SCHEMA: schema }) => schema)).toEqual([undefined, 'check', 'check']);
     expect(gateways(theirs, { TRIPTYCH_REPLICATION_FACTOR: '5' })[0]).toMatchObject({
       TRIPTYCH_ENGINE: 'cassandra',

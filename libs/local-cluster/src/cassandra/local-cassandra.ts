@@ -1,6 +1,7 @@
 /**
- * Local clusters that use Cassandra. The gateways connect to an existing Cassandra cluster, or to local nodes on 127.0.0.1 and up.
- * There is one local node for each zone, in a rack named after the zone. The nodes use two of the ports planned for store nodes.
+ * Local clusters that use Cassandra. The gateways connect either to an existing Cassandra cluster, or to local nodes on
+ * 127.0.0.1, 127.0.0.2, and so on. There is one local node for each zone, in a rack named after the zone. The local nodes use two
+ * of the ports that the plan reserves for store nodes.
  */
 import path from 'node:path';
 import type { MigrationOptions, PlannedProcess } from '@app/cluster-admin';
@@ -25,8 +26,8 @@ const COPIES_WANTED = 3;
 const HEAP_MB = { usual: 512, lean: 256 };
 
 /**
- * Downloads Cassandra if local nodes are needed, that is, without `contactPoints`.
- * @throws CommandError if this machine cannot run them
+ * Downloads Cassandra if local nodes are needed, which is the case when `contactPoints` is undefined.
+ * @throws CommandError if this machine cannot run local nodes
  */
 export async function prepareCassandra(
   contactPoints: readonly Address[] | undefined,

@@ -1,6 +1,6 @@
 /**
- * The program that runs a local Cassandra node. It writes the configuration and then replaces itself with Java, so that the
- * supervisor can signal Cassandra by the pid that it started.
+ * The program that runs a local Cassandra node. It writes the configuration and then replaces itself with Java. Cassandra thus
+ * keeps the pid of the process that the supervisor started, and receives the supervisor's signals.
  */
 import { execve } from 'node:process';
 import { CommandError } from '@app/terminal';
@@ -17,7 +17,7 @@ function main(): void {
   const { node, jars } = JSON.parse(env[VARIABLE]) as { readonly node: LocalNode; readonly jars: string };
   const found = findJava(env);
   if (found.java === null) throw new CommandError(found.why);
-  // With its default number of arenas, glibc retains hundreds of MB more.
+  // Limit the number of malloc arenas. With the default number, glibc retains hundreds of MB more memory.
   execve!(found.java, [found.java, ...prepareNode(node, jars)], { ...env, MALLOC_ARENA_MAX: '4' });
 }
 

@@ -1,6 +1,6 @@
 /**
- * The configuration of a Cassandra node on loopback. Other settings keep Cassandra's defaults. Each node is assigned 16 evenly
- * spaced tokens, so the nodes are balanced and do not have to start one after another.
+ * The configuration of a Cassandra node on a loopback address. Settings that are not listed here keep Cassandra's defaults. Each
+ * node is assigned 16 evenly spaced tokens, so the nodes are balanced and do not have to start one after another.
  */
 export interface LocalNode {
   /** Zero-based. */

@@ -1,4 +1,7 @@
-/** Starts with one engine in a data directory that has had both. The processes are stubs, so nothing connects to the contact points. */
+/**
+ * Tests starting a cluster with one engine in a data directory that has used both engines. The processes are stubs, so nothing
+ * connects to the contact points.
+ */
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
 import type { Engine, EnginesRecord } from '@app/environment';

@@ -1,4 +1,7 @@
-/** Prevents a migrated cluster from starting with the engine that has outdated lists, and keeps engines.json up to date. */
+/**
+ * After a migration, one of the two engines may have outdated lists. This file prevents a cluster from starting with that engine,
+ * and keeps engines.json up to date.
+ */
 import {
   type Address,
   type Engine,
@@ -34,7 +37,10 @@ function startCommand(directory: string, engine: Engine, contactPoints: readonly
   );
 }
 
-/** Returns why this start would serve outdated lists and which command to use instead, or null if no problem is known. */
+/**
+ * If this start would serve outdated lists, returns the reason and the command to use instead. Returns null if no problem is
+ * known.
+ */
 export function engineProblem(directory: string, engines: EnginesRecord | null, requested: RequestedEngines): string | null {
   if (engines === null || requested.migration !== undefined) return null;
   const { serving, writesBoth, contactPoints } = engines;
@@ -49,7 +55,7 @@ export function engineProblem(directory: string, engines: EnginesRecord | null, 
   return null;
 }
 
-/** Returns why some lists may be outdated even though the start is allowed, or null. */
+/** Returns a warning if the start is allowed but some lists may be outdated. Otherwise returns null. */
 export function engineWarning({ previous, engines }: KnownEngines, requested: RequestedEngines): string | null {
   if (previous?.hadBothEngines !== true || requested.migration !== undefined) return null;
   const engine = engineOf(requested);
@@ -65,8 +71,8 @@ export function engineWarning({ previous, engines }: KnownEngines, requested: Re
 type OpenDirectory = KnownEngines & { readonly path: string; readonly clusterId: string };
 
 /**
- * Creates engines.json at the first start with both engines. If an older release began the migration, only the stores know its state,
- * and the next `triptych migrate` command records it.
+ * Creates engines.json the first time that a cluster starts with both engines. If an older release began the migration, the file
+ * is not created here, because only the stores know the migration's state. The next `triptych migrate` command then creates it.
  */
 export function recordFirstEngines({ path, clusterId, previous }: OpenDirectory, { migration }: RequestedEngines): void {
   if (migration === undefined || previous?.hadBothEngines === true) return;
@@ -74,7 +80,10 @@ export function recordFirstEngines({ path, clusterId, previous }: OpenDirectory,
   writeEnginesFile(path, { clusterId, serving, isChosen: false, writesBoth: false, contactPoints: migration.contactPoints });
 }
 
-/** Updates engines.json. Call this only once the cluster serves, because a failed start must not rule out an engine. */
+/**
+ * Updates engines.json. Call this only once the cluster is serving, because a failed start must not mark the other engine as
+ * outdated.
+ */
 export function recordServingEngine({ path, clusterId }: OpenDirectory, requested: RequestedEngines): void {
   // Read the file again: `triptych migrate` may have changed it during the start.
   const engines = readEnginesFile(path, clusterId);

@@ -124,7 +124,7 @@ describe('a data directory', () => {
       `${directory} contains a cluster with --zones 5 --nodes-per-zone 1, not 3 and 2: ` +
         'start it with that layout, choose another directory with --data, or delete its data with --fresh',
     );
-    // A refusal releases the lock.
+    // A rejected open releases the lock.
     expect(await refusal(() => open({ zones: 5, nodesPerZone: 1 }))).toBe('accepted');
   });
 

@@ -118,7 +118,7 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
       if (problem !== null) throw new CommandError(problem);
       requireLayout(directory, found, layout);
     }
-    // This must precede `empty`, which deletes the record of their pids.
+    // Kill leftover processes before calling `empty`, which deletes the record of their pids.
     const ended = found === null ? [] : await killLeftovers(found);
     return orFail(directory, () => {
       if (fresh) empty(directory, found);
@@ -143,14 +143,20 @@ export async function openDataDirectory(request: DataDirectoryRequest): Promise<
   }
 }
 
-/** Avoids mkdir's `recursive` option, which loops forever on a file system that returns ENOENT, as /proc does. */
+/**
+ * Creates a directory and its parents. It avoids mkdir's `recursive` option, which loops forever if the file system keeps
+ * returning ENOENT, as /proc does.
+ */
 function makeDirectory(directory: string): void {
   if (existsSync(directory)) return;
   makeDirectory(path.dirname(directory));
   mkdirSync(directory, 0o700);
 }
 
-/** Accepts a directory that has a cluster.json, or only system files and the remains of an interrupted first start. */
+/**
+ * Throws unless the directory belongs to a cluster or is unused. A directory without a cluster.json may contain only system files
+ * and the remains of an interrupted first start.
+ */
 function requireClusterDirectory(directory: string): void {
   if (readClusterFile(directory) !== null) return;
   if (existsSync(path.join(directory, RESTORING))) {
@@ -189,7 +195,9 @@ function inUse(directory: string): CommandError {
   );
 }
 
-/** Also deletes the data of store nodes that have left, because a new cluster reuses their names. */
+/**
+ * Deletes the cluster's files. This includes the data of store nodes that have left, because a new cluster reuses their names.
+ */
 function empty(directory: string, found: ClusterRecord | null): void {
   const { processes = [], changes = NO_CHANGES } = found ?? {};
   const names = [...processes, ...changes.added].map(({ name }) => name);
@@ -198,7 +206,7 @@ function empty(directory: string, found: ClusterRecord | null): void {
   }
 }
 
-/** Returns the path of a file with a random secret, which is created on first use. */
+/** Returns the path of a file that contains a random secret. Creates the file if it does not exist. */
 function secretIn(directory: string, name: string): string {
   const file = path.join(directory, name);
   if (!existsSync(file)) replaceFile(file, `${randomBytes(32).toString('hex')}\n`);

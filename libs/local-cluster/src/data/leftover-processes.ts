@@ -1,6 +1,6 @@
 /**
- * Kills processes that an earlier supervisor left behind, because two processes on the same data would corrupt it. This happens
- * if the supervisor and its guard are both killed while a process is paused.
+ * Kills processes that an earlier supervisor left behind, because two processes that use the same data would corrupt it. A
+ * process is left behind if it is paused while both the supervisor and its guard (orphan-guard.ts) are killed.
  *
  * The pids in cluster.json may have been reused, so a process is killed only if its environment names this cluster and node. On
  * systems without /proc nothing is killed, and the start fails because the process still holds its port.

@@ -1,4 +1,7 @@
-/** Backups of one store node that runs in this process, and restores into clusters that are then looked into without supervisor and gateways. */
+/**
+ * Backs up one store node that runs in this process, and restores the backup into new clusters. The tests inspect the restored
+ * data directly, without a supervisor or gateways.
+ */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import path from 'node:path';
@@ -53,7 +56,7 @@ async function films(): Promise<string[]> {
   return items.map(({ item }) => item);
 }
 
-/** What the command does for each node. */
+/** Backs up the node with the same steps as `triptych backup`. */
 async function backUp(sentAtMs: number): Promise<void> {
   const backup = await Backup.open({ to: inScratch('backup'), clusterId: 'old', keyFile: null, warn: () => {} });
   const copier = await RemoteNode.begin({

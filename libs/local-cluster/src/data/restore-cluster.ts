@@ -1,8 +1,9 @@
 /**
  * Creates the data directory of a new local cluster from a backup. The layout may differ from that of the old cluster. The new
- * cluster gets a new id, so it rejects processes of the old one, but it keeps the signing keys, access control and TLS mode.
+ * cluster keeps the signing keys, access control and TLS mode. It gets a new id, so that it rejects processes of the old cluster.
  *
- * The folder `restoring` exists until the data is complete. No cluster starts in such a directory, and another restore starts over.
+ * The data directory contains a `restoring` folder until the data is complete. While that folder exists, no cluster starts in the
+ * directory, and a repeated restore starts from scratch.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -62,7 +63,10 @@ export async function restoreCluster(request: ClusterRestoreRequest, output: Out
   }).finally(() => lock.release());
 }
 
-/** Whether an interrupted restore can have left this entry: the directory of a store node, or a file that is written later. */
+/**
+ * Whether an interrupted restore could have left this entry behind. Such an entry is a store node's directory, the work folder,
+ * or one of the files written at the end of a restore.
+ */
 const isLeftOver = (name: string): boolean =>
   /^[a-z]\d{1,2}$/.test(name) || [RESTORING, SECRET_FILE, PRIVATE_KEY_FILE, `${CLUSTER_FILE}.next`].includes(name);
 
@@ -78,7 +82,7 @@ function lockEmpty(directory: string): { release(): void } {
     );
   const lock = tryLock(path.join(directory, LOCK_FILE));
   if (lock === null) throw new CommandError(`another restore into ${directory} is running`);
-  // Without `restoring`, a start could mistake a half-emptied directory for a new one.
+  // Keep the `restoring` folder. Without it, `triptych start` could mistake a half-emptied directory for a new one.
   for (const name of found) if (name !== RESTORING) rmSync(path.join(directory, name), { recursive: true });
   mkdirSync(path.join(directory, RESTORING), { recursive: true });
   return lock;

@@ -17,7 +17,10 @@ export interface ClusterIdentity {
   readonly adminTokenFile: string;
 }
 
-/** The variables of `triptych start`. Processes must not inherit them, because they interpret some differently. */
+/**
+ * The variables that configure `triptych start`. Child processes must not inherit them, because some of these variables have a
+ * different meaning in a child.
+ */
 const START_VARIABLES = Object.values(START_FLAGS).flatMap(({ variable }) => (variable === 'TRIPTYCH_FAULTS' ? [] : variable));
 
 export function environmentOf(

@@ -41,7 +41,10 @@ export function replicationFactorOf({ zones, nodesPerZone }: ClusterLayout): num
   return Math.min(COPIES_WANTED, zones * nodesPerZone);
 }
 
-/** Returns why no quorum would remain after losing the zone that has the most copies, or null if one would. */
+/**
+ * Checks whether a quorum would remain after losing the zone that has the most copies. Returns null if so, and otherwise an
+ * explanation.
+ */
 export function zoneLossProblem(layout: ClusterLayout): string | null {
   const copies = replicationFactorOf(layout);
   const quorum = Math.floor(copies / 2) + 1;

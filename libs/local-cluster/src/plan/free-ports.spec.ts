@@ -10,7 +10,7 @@ it('finds a free block of ports below those of outgoing connections', async () =
   expect(base).toBeGreaterThanOrEqual(10_000);
   expect(base + 19).toBeLessThanOrEqual(32_000);
   const ports = Array.from({ length: 19 }, (_, index) => base + index);
-  // Twice, because checking must not occupy them.
+  // Check a second time, because a check must not leave the ports occupied.
   expect(await firstUnusablePort(HOST, ports)).toBeNull();
   expect(await firstUnusablePort(HOST, ports)).toBeNull();
 });
@@ -21,7 +21,7 @@ it('names a port that is in use', async () => {
   const { port } = holder.address() as AddressInfo;
   const free = await freePortBlock(HOST, 2);
   expect(await firstUnusablePort(HOST, [free, port, free + 1])).toEqual({ port, reason: 'is in use' });
-  // The ports that were checked before it are free again.
+  // The ports that were checked before the occupied one are free again.
   expect(await firstUnusablePort(HOST, [free, free + 1])).toBeNull();
   holder.close();
 });

@@ -1,6 +1,6 @@
 /**
- * Finds free ports by binding and releasing them. Port 0 is not suitable, because it picks from the ephemeral range (from 32768
- * on Linux, 49152 on macOS), where an outgoing connection could take the port while a node restarts.
+ * Finds free ports by binding and releasing them. Port 0 is not suitable, because the system then picks from the ephemeral range
+ * (from 32768 on Linux, 49152 on macOS). An outgoing connection could take such a port while a node restarts.
  */
 import { randomInt } from 'node:crypto';
 import { createServer, type Server } from 'node:net';
@@ -12,7 +12,8 @@ const HIGHEST_PORT = 32_000;
 const TRIES = 100;
 
 /**
- * Ports above 1023 that `fetch` and browsers block, which would break readiness checks. Source: Fetch standard, "port blocking".
+ * Ports above 1023 that `fetch` and browsers block. Readiness checks would fail on these ports. Source: Fetch standard, "port
+ * blocking".
  */
 export const BLOCKED_BY_FETCH: readonly number[] = [
   1719, 1720, 1723, 2049, 3659, 4045, 4190, 5060, 5061, 6000, 6566, 6665, 6666, 6667, 6668, 6669, 6679, 6697, 10_080,

@@ -1,4 +1,4 @@
-/** Clusters that keep the build that they run. Their processes are stubs. */
+/** Tests clusters that keep a copy of the build that they run. Their processes are stubs. */
 import { createRequire } from 'node:module';
 import { cpSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
@@ -18,7 +18,7 @@ vi.setConfig({ testTimeout: 60_000 });
 const stubs = stubClusters();
 const dist = () => path.join(path.dirname(stubs.directory), 'dist');
 
-/** Replaces the build at hand with stubs that tell their release. */
+/** Replaces the current build with stubs that report their release. */
 function build(release: string): void {
   rmSync(dist(), { recursive: true, force: true });
   for (const program of Object.values(entriesIn(path.join(dist(), 'apps')))) {
@@ -142,7 +142,7 @@ it('is refused without a named build, on either side', async () => {
   const program = readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js'), 'utf8');
   cpSync(STUB, path.join(dist(), 'apps/gateway/main.js'));
   expect(readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js'), 'utf8')).toBe(program);
-  // Its stack traces name the same sources (`--enable-source-maps`).
+  // Stack traces from the copy name the same sources (`--enable-source-maps`).
   const { sourceRoot, sources } = JSON.parse(
     readFileSync(path.join(stubs.directory, 'builds/v1/apps/gateway/main.js.map'), 'utf8'),
   );

@@ -48,7 +48,7 @@ export class KeptBuilds {
     return { entry: entriesIn(path.join(this.#pathOf(release), 'apps'))[role], release };
   }
 
-  /** Records that the cluster has been ready with its release, which makes the release a valid rollback target. */
+  /** Records that the cluster has become ready on its current release. This makes the release a valid rollback target. */
   markServing(): void {
     const { untried: _, ...record } = this.record;
     this.record = record;
@@ -102,7 +102,10 @@ function copyBuild(build: string, copy: string): void {
   linkPackages(build, copy);
 }
 
-/** Adds a `sourceRoot`, so that the copy finds its sources. The map is not parsed, because that would slow down every start. */
+/**
+ * Copies a source map, and adds a `sourceRoot` so that the copy still points to the original sources. The map is edited as text,
+ * because parsing it would slow down every start.
+ */
 function copyMap(from: string, to: string): void {
   const map = fs.readFileSync(from);
   fs.writeFileSync(to, `{"sourceRoot":${JSON.stringify(`${pathToFileURL(path.dirname(from)).href}/`)},`);
@@ -111,7 +114,8 @@ function copyMap(from: string, to: string): void {
 
 /**
  * Makes the programs in `copy` resolve the same packages as those in `build`. An installed package can have dependencies both in
- * its own node_modules and in the project's, so the two nearest folders are linked in the same order.
+ * its own node_modules and in the project's. The two nearest node_modules folders are therefore both linked, so that Node
+ * searches them in the original order.
  */
 function linkPackages(build: string, copy: string): void {
   const [nearest, next] = packageFoldersAbove(build);

@@ -1,6 +1,6 @@
 /**
- * Turns TLS between processes on or off without downtime. A first rolling restart switches every zone to `optional`, which can talk
- * to both other modes. A second one switches to the requested mode.
+ * Turns TLS between processes on or off without downtime, in two rolling restarts. The first switches every zone to the mode
+ * `optional`, which is compatible with both `off` and `required`. The second switches to the requested mode.
  */
 import type { TlsMode } from '@app/environment';
 import { CommandError, counted } from '@app/terminal';
@@ -45,7 +45,10 @@ export async function changeTls(context: RestartContext, { supervisor, tls, save
   context.output.print(`done: TLS between processes is ${target}`);
 }
 
-/** The cluster's own processes use TLS by now, but other clients of the store nodes may not. */
+/**
+ * Throws if any process still has a connection without valid TLS. The cluster's own processes use TLS by now, but other clients
+ * of the store nodes may not.
+ */
 async function requireAllProtected({ cluster, processes }: RestartContext): Promise<void> {
   for (const process of inZones(processes())) {
     const call = { method: 'GET', path: 'state', timeoutMs: RESPONSE_TIMEOUT_MS } as const;

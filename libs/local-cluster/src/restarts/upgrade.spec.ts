@@ -1,4 +1,7 @@
-/** The order and the refusals of an upgrade, with processes that only exist as records and admin ports. kept-builds.spec.ts runs some. */
+/**
+ * Tests the order of an upgrade's steps, and when an upgrade is rejected. The processes exist only as records and admin ports;
+ * kept-builds.spec.ts uses real processes.
+ */
 import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
@@ -30,10 +33,10 @@ const allProcesses = (): ProcessRecord[] => [
   { ...processes[0]!, name: 'round-robin', role: 'round-robin', zone: null },
   ...processes,
 ];
-/** What was restarted, in order, and what a process says when it does not start. */
+/** The restarts so far, in order. `failing` holds the error of each process that is to fail at its start. */
 let restarts: string[];
 let failing: Record<string, string>;
-/** What store nodes report, where it is not that all is well. */
+/** The problems that store nodes report. By default, they report none. */
 let waitingSlots: Record<string, number>;
 let hints: Record<string, number>;
 let membership: { epoch: number; phase: string; members: readonly { node: string }[]; features?: object };
@@ -119,7 +122,10 @@ async function started(role: 'gateway' | 'store', name: string, zone: string): P
   };
 }
 
-/** What an upgrade says, ending with the reason if it fails. @param build null goes back */
+/**
+ * Returns the output of an upgrade. If the upgrade fails, the last line is the reason.
+ * @param build null to roll back
+ */
 async function run(
   build: string | null,
   { zone, ending = new AbortController() }: { zone?: string; ending?: AbortController } = {},
@@ -179,7 +185,7 @@ it('ends at a zone that does not start, which a better build or the one before r
   expect((await run('v3')).at(-1)).toContain(
     'zone-a did not come back: a1 exited with code 4. Now zone-a runs v3, zone-b runs v3, zone-c runs v1.',
   );
-  // Not to v2, which never ran everywhere.
+  // The rollback skips v2, which never ran in all zones.
   expect((await run(null)).at(-1)).toBe(`done: ${all('v1')}`);
   expect(restarts).toEqual(['gateway-b b1 v3', 'gateway-a a1 v3', 'gateway-a a1 v1', 'gateway-b b1 v1']);
 });
@@ -211,7 +217,7 @@ it('stops no zone while another is not up to date, or down', async () => {
   ];
   expect([await run('v2'), await run('v2', { zone: 'zone-a' })]).toEqual([refusal, refusal]);
   expect(restarts).toEqual([]);
-  // The zone that is down may be upgraded itself.
+  // The zone that is down can itself be upgraded.
   expect((await run('v2', { zone: 'zone-b' })).at(-1)).toBe('done: zone-a runs v1, zone-b runs v2, zone-c runs v1');
 });
 
@@ -240,7 +246,7 @@ it('does not go back once a feature is in use that the build before may not know
   membership = { ...membership, phase: 'stable', features: { active: ['old', 'table ratings'], waiting: [] } };
   const refusal = ['cannot roll back to v1: the cluster now uses table ratings, which that release may not support'];
   expect(await run(null)).toEqual(refusal);
-  // Nor by building it again.
+  // Rebuilding v1 and upgrading to it is rejected too.
   expect(await run('v1')).toEqual(refusal);
 });
 

@@ -9,7 +9,9 @@ export interface UpgradeHost {
   update(change: Partial<BuildsRecord>): void;
   /** Makes a build available to `restart`, and returns its release. */
   keepBuild(directory: string): string;
-  /** Restarts processes from a release. Returns why one of them did not start, or null. */
+  /**
+   * Restarts processes with the given release. Returns null if all of them started, and otherwise the reason that one did not.
+   */
   restart(names: readonly string[], release: string): Promise<string | null>;
 }
 
@@ -17,7 +19,8 @@ export interface UpgradeHost {
 export function buildsAtStart(release: string, previous: ClusterRecord | null): BuildsRecord {
   const last = previous?.builds;
   const hasServed = last !== undefined && !last.untried && last.unfinished === null && allRun(previous!.processes, last.release);
-  // The last run's features are unknown, so assume that its release supports no active feature.
+  // It is unknown which features were active in the last run. Recording none is the safe choice: any active feature then blocks a
+  // rollback.
   const before = hasServed && last.release !== release ? { release: last.release, features: [] } : (last?.before ?? null);
   const untried = !hasServed || last.release !== release;
   return { release, before: before?.release === release ? null : before, unfinished: null, ...(untried && { untried }) };
@@ -82,7 +85,7 @@ async function rollbackTarget(context: RestartContext, builds: BuildsRecord, rel
     if (added === '') return before;
     throw new CommandError(`cannot roll back to ${release}: the cluster now uses ${added}, which that release may not support`);
   }
-  // A release that never served in all zones may be broken, so it does not become the target.
+  // A release that never served in all zones may be broken, so it does not become the rollback target.
   const hasServed = builds.unfinished === null && allRun(context.processes(), builds.release);
   return release !== builds.release && hasServed ? { release: builds.release, features } : before;
 }

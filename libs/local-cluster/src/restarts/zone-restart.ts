@@ -26,7 +26,7 @@ export interface ZoneRestart {
   readonly names: () => readonly string[];
   /** Completes the message `restarting a1, a2 ...`. */
   readonly how: string;
-  /** Returns why one of the processes did not start, or null. */
+  /** Restarts the processes. Returns null if all of them started, and otherwise the reason that one did not. */
   readonly restart: (names: readonly string[]) => Promise<string | null>;
 }
 

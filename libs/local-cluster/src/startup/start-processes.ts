@@ -9,9 +9,9 @@ import type { SupervisedProcess } from '../supervisor/supervised-process.js';
 export interface ClusterStart {
   readonly children: readonly SupervisedProcess[];
   readonly connection: AdminConnection;
-  /** The timeout for a process to listen, and for gateways that make no progress. */
+  /** How long to wait for a process to listen, or for gateways to make progress. */
   readonly timeoutMs: number;
-  /** Runs when the store nodes listen. */
+  /** Runs once the store nodes are listening, before the gateways start. */
   readonly beforeGateways: () => Promise<void>;
   readonly output: Output;
   readonly signal: AbortSignal;

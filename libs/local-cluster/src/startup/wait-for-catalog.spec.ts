@@ -7,7 +7,10 @@ import { waitForCatalog } from './wait-for-catalog.js';
 const servers: Server[] = [];
 afterEach(() => servers.splice(0).forEach((server) => void server.close()));
 
-/** A gateway that knows one more film with each question for its genres, and whose third home page is whole. */
+/**
+ * Starts a fake gateway. Each request for its genres reports one more film, and its home page is degraded until the third
+ * request.
+ */
 async function gateway(): Promise<{ url: string; asked: string[] }> {
   const asked: string[] = [];
   const server = createServer(({ url = '' }, response) => {

@@ -4,8 +4,8 @@ const POLL_MS = 100;
 const TIMEOUT_MS = 10_000;
 
 /**
- * Waits, for at most 10 seconds in total, until every gateway serves a newly loaded catalog. Gateways warm up when they start,
- * but a new cluster may have no films at that time.
+ * Waits until every gateway serves a newly loaded catalog, for at most 10 seconds in total. A gateway reads the catalog when it
+ * starts, but a new cluster may have no films yet at that time.
  * @param filmsWithGenre the minimum number of films that the genres must contain
  * @param token an access token, if the gateways require one
  */

@@ -3,7 +3,10 @@ import { readFileSync } from 'node:fs';
 /** Logging is buffered, so this many log entries may follow a process's final message. */
 const LATE_ENTRIES = 5;
 
-/** Returns the first line of a process's final plain-text output, in parentheses, or '' if it only wrote JSON log entries. */
+/**
+ * Finds the last block of plain text in a process's log, and returns its first line in parentheses. Returns '' if the log ends
+ * with only JSON entries.
+ */
 export function lastOutput(logFile: string): string {
   const isEntry = (line: string): boolean => line.startsWith('{');
   const lines = readFileSync(logFile, 'utf8').trimEnd().split('\n');

@@ -1,6 +1,7 @@
 /**
- * A child process of the supervisor. Signals are sent through its handle, never by pid, because pids can be reused. A process
- * that exits is not restarted automatically, because a local cluster exists to show what happens when processes fail.
+ * A child process of the supervisor. Signals are sent through the child's handle, never by pid, because pids can be reused. A
+ * process that exits is not restarted automatically, because the purpose of a local cluster is to show what happens when
+ * processes fail.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
 import { connect } from 'node:net';
@@ -76,7 +77,8 @@ export class SupervisedProcess {
     if (this.#state === 'starting') return this.#started;
     assert(this.#child === null, 'the process is not running before it is started');
     const log = openLog(this.launch.logFile);
-    // Normal priority is deliberate: peers and clients connect early, and would wait for a process that gets no CPU time.
+    // The process deliberately starts at normal priority. Peers and clients connect early, and a low priority could leave them
+    // waiting for a process that gets no CPU time.
     const child = spawn(process.execPath, [this.launch.entry], {
       env: this.launch.environment,
       // A separate session shields the process from Ctrl-C, so that the supervisor controls the shutdown order.
@@ -146,7 +148,10 @@ export class SupervisedProcess {
     await this.#exited;
   }
 
-  /** Sends SIGTERM, and SIGKILL after `graceMs` plus a gateway's drain time. Resolves when the process has exited. */
+  /**
+   * Sends SIGTERM, followed by SIGKILL if the process has not exited after `graceMs`. A gateway also gets its drain time.
+   * Resolves when the process has exited.
+   */
   async stop(graceMs: number): Promise<'stopped' | 'killed'> {
     const child = this.#child;
     if (child === null) return 'stopped';

@@ -66,7 +66,10 @@ export class Supervisor implements ProcessControl {
     );
   }
 
-  /** Stops processes and starts them with new settings. Returns why one of them did not start, or null. */
+  /**
+   * Stops processes and starts them with new settings. Returns null if all of them started, and otherwise the reason that one did
+   * not.
+   */
   async restart(names: readonly string[], launchOf: (child: SupervisedProcess) => Launch): Promise<string | null> {
     // Set before the stop, so that a concurrent `start` command also uses the new settings.
     for (const child of this.#named(names)) child.launch = launchOf(child);

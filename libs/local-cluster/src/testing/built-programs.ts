@@ -70,7 +70,7 @@ export function runProgram(
   const linesOf = (all: string) => (all === '' ? [] : all.replace(/\n$/, '').split('\n'));
   const out = () => linesOf(text.out);
   let over = false;
-  // Not `close`: the children of a killed program may keep its output open briefly.
+  // Wait for `exit`, not `close`, because the children of a killed program may keep its output open briefly.
   const ended = once(child, 'exit').then(([code, signal]) => {
     over = true;
     return { code: code as number | null, signal: signal as string | null };

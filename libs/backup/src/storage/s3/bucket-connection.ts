@@ -15,9 +15,15 @@ export interface RetryPolicy {
   readonly maxDelayMs: number;
   /** The total timeout for all attempts of a request. */
   readonly giveUpAfterMs: number;
-  /** The total timeout after a conflict, or if the server has never responded and its address may be wrong. */
+  /**
+   * A shorter total timeout. It applies after a conflict, and also if the server has never responded, because the address may
+   * then be wrong.
+   */
   readonly giveUpEarlyMs: number;
-  /** An attempt has stalled when no byte moved for this long. Tripled after each stall, in case the server is only slow. */
+  /**
+   * An attempt counts as stalled when no data has been transferred for this long. The timeout is tripled after each stall, in
+   * case the server is only slow.
+   */
   readonly silenceMs: number;
 }
 
@@ -38,7 +44,10 @@ const RETRY_WARNING_INTERVAL_MS = 10_000;
 export const patienceFor = (bytes: Uint8Array): number => Math.min(3, 1 + Math.floor(bytes.length / (4 * 1024 * 1024)));
 
 export class BucketConnection {
-  /** Clients by region, addressing style and socket timeout, which are fixed when a client is created. */
+  /**
+   * One client for each combination of region, addressing style and socket timeout, because these cannot be changed on an
+   * existing client.
+   */
   readonly #clients = new Map<string, S3Client>();
   #settings: BucketSettings;
   /** Shared by the clients. The SDK renews temporary credentials before they expire. */
@@ -98,7 +107,7 @@ export class BucketConnection {
         const limitMs = this.#hasResponded && !failure.isConflict ? giveUpAfterMs : giveUpEarlyMs;
         const isExhausted = (failure.isStall && ++stalls === STALLS_MAX) || performance.now() + waitMs - beganMs > limitMs;
         if (!failure.isTemporary || isExhausted) throw this.#explained(failure, what);
-        // A single lost connection or throttled request is routine.
+        // Do not warn about a single lost connection or throttled request, which is routine.
         if (failures > 1 || failure.isStall) this.#warnOfRetry(`${what}: ${failure.message}; retrying`);
         await delay(waitMs);
       }

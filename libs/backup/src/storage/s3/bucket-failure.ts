@@ -15,7 +15,7 @@ export interface FailureDetails {
   readonly code?: string | undefined;
   /** The bucket's region, if the server rejected the request for using the wrong region. */
   readonly region?: string | undefined;
-  /** Whether the SDK has adopted the server's time because of this failure. */
+  /** Whether this failure made the SDK correct its clock to match the server's. */
   readonly isClockCorrected?: boolean | undefined;
 }
 

@@ -42,7 +42,10 @@ export async function bucketSettings(): Promise<BucketSettings> {
 const endpointOfProfile = async (): Promise<string | undefined> =>
   new S3Client({ region: DEFAULT_REGION, defaultsMode: 'standard' }).config.serviceConfiguredEndpoint?.();
 
-/** Avoids the SDK's default, which queries the instance metadata service and then fails. */
+/**
+ * Reads the region from the AWS profile. The SDK's default lookup is not used, because without a configured region it queries the
+ * instance metadata service and then fails.
+ */
 const regionOfProfile = (): Promise<string> =>
   loadConfig<string>(
     { environmentVariableSelector: () => undefined, configFileSelector: (profile) => profile['region'], default: DEFAULT_REGION },
@@ -70,7 +73,10 @@ function matching(names: readonly string[], isValid: (text: string) => boolean, 
   return undefined;
 }
 
-/** Trims the value, because a secret that was created from a file often ends in a newline. The error omits the value. */
+/**
+ * Reads an environment variable. The value is trimmed, because a secret that was created from a file often ends in a newline.
+ * Error messages omit the value, which may be a secret.
+ */
 function variable(name: string): string | undefined {
   const value = process.env[name]?.trim();
   if (value && /\p{Cc}/u.test(value)) throw new Error(`${name} contains a line break or another control character`);

@@ -1,4 +1,4 @@
-/** Uploads a large object in parts, so that little memory is needed and a broken connection costs one part. */
+/** Uploads a large object in parts. This needs little memory, and after a broken connection only one part has to be resent. */
 import { createHash } from 'node:crypto';
 import {
   AbortMultipartUploadCommand,
@@ -28,8 +28,8 @@ const COMPLETION_PATIENCE = 6;
 export const contentMd5 = (bytes: Uint8Array): string => createHash('md5').update(bytes).digest('base64');
 
 /**
- * Uploads the parts. The caller must then check the stored object, because a lost upload is indistinguishable from one that an
- * earlier attempt completed.
+ * Uploads the parts. The caller must then check the stored object. If the server no longer knows the upload, this function cannot
+ * tell whether the upload was lost or an earlier attempt completed it.
  */
 export async function uploadParts(connection: BucketConnection, key: string, parts: Parts, metadata: Metadata): Promise<void> {
   const object = { Bucket: connection.bucket, Key: key };
@@ -55,7 +55,8 @@ export async function uploadParts(connection: BucketConnection, key: string, par
     await abort(connection, key, UploadId).catch(() => {});
     throw error;
   }
-  // This comes last, because overlapping runs would otherwise abort each other's uploads, and none might ever finish.
+  // Abort other uploads only after this one is complete. Otherwise, overlapping runs could keep aborting each other's uploads,
+  // and none would finish.
   await abortUnfinished(connection, key);
 }
 

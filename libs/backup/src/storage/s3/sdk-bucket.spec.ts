@@ -33,7 +33,7 @@ afterEach(async () => {
 const open = (policy: Partial<RetryPolicy> = {}, name: string = 'films'): Promise<SdkBucket> =>
   SdkBucket.open(name, (line) => warnings.push(line), { ...RETRIES, ...policy });
 
-/** Each request meets one fault after another before it succeeds. */
+/** Makes each request fail with the given faults, in order, before it succeeds. */
 function failFirst(...faults: Fault[]): void {
   const seen = new Map<string, number>();
   server.faultFor = (request) => {
@@ -59,7 +59,7 @@ describe('a file in a bucket', () => {
     await expect(bucket.upload('key', file, {}, 16 * KIB)).rejects.toThrow('AccessDenied');
     expect([server.objects.size, server.uploads.size]).toEqual([0, 0]);
 
-    // As after a kill: nobody could clean up.
+    // Reject the abort too, so that the upload is left behind as if the process had been killed.
     server.faultFor = (request) => (/^(PUT|DELETE) key/.test(request) ? 'refuse' : null);
     await expect(bucket.upload('key', file, {}, 16 * KIB)).rejects.toThrow('AccessDenied');
     expect(server.uploads.size).toBe(1);
