@@ -26,13 +26,13 @@ export function judgeByErrorTable(error: unknown): ErrorVerdict {
   return error instanceof TriptychError && error.breaker === 'ignores' ? 'mistake' : 'failure';
 }
 
-/** Errors with which a responsive coordinator reports that other replicas timed out. */
+/** Errors that mean that the coordinator responded, but other replicas timed out. */
 const OTHERS_LATE: ReadonlySet<ErrorCode> = new Set(['STORE_READ_TIMEOUT', 'STORE_WRITE_TIMEOUT']);
 const TIME_OVER: ReadonlySet<ErrorCode> = new Set(['DEADLINE_EXCEEDED', 'WIRE_DEADLINE']);
 
 /**
- * Classifies the errors of a process that calls other processes. With the error table alone, callers with short deadlines would
- * open a healthy node's circuit.
+ * Classifies the errors of a dependency that calls other processes in turn. The error table alone is not enough, because callers
+ * with short deadlines would then open the circuit of a healthy node.
  */
 export function judgeCoordinator(error: unknown): ErrorVerdict {
   if (!(error instanceof TriptychError)) return 'failure';

@@ -9,7 +9,7 @@ interface Call {
   readonly slow: boolean;
 }
 
-/** A simple model: all calls ever, filtered. */
+/** A reference model, which filters the list of all calls. */
 function reading(policy: CallWindowPolicy, calls: readonly Call[], beganMs: number, nowMs: number): WindowReading {
   const bucketOf = (ms: number) =>
     policy.kind === 'time' ? Math.floor((ms - beganMs) / (policy.durationMs / policy.bucketCount)) : 0;

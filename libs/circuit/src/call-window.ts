@@ -22,7 +22,10 @@ export function callWindow(policy: CallWindowPolicy, nowMs: number): CallWindow 
   return policy.kind === 'time' ? new TimeWindow(policy, nowMs) : new CountWindow(policy.callCount);
 }
 
-/** Returns whether the circuit should open. It is checked only after bad calls, so a good call never opens a circuit. */
+/**
+ * Returns whether the circuit should open. This is checked only after a bad call (failed or slow), so a good call never opens a
+ * circuit.
+ */
 export function isTripped(window: WindowReading, policy: CircuitPolicy): boolean {
   if (window.calls < policy.volumeThreshold) return false;
   // Divide rather than multiply: in floating point, 7 / 100 equals 0.07, but 0.07 * 100 exceeds 7.

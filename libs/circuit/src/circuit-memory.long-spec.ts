@@ -4,12 +4,12 @@ import { heapBytes } from './testing/leave-at-random.js';
 import { opossumWorld, ownWorld } from './testing/worlds.js';
 import type { Circuit } from './circuit.js';
 
-/** So many that what else the heap holds, which varies by some 500,000 bytes, counts for little. */
+/** The rest of the heap varies by about 500,000 bytes. With this many circuits, that noise is negligible. */
 const CIRCUITS = 1_000;
-/** Those that get more traffic later. */
+/** The number of circuits that receive more traffic later. */
 const BUSY_CIRCUITS = 100;
 
-/** Answers, failures and callers who leave, while time passes. */
+/** Sends successful, failing and cancelled calls through the circuits while advancing the clock. */
 function traffic(world: CircuitWorld, circuits: readonly Circuit[], rounds: number): void {
   times(rounds, () => {
     for (const circuit of circuits) {
@@ -44,7 +44,7 @@ describe('memory of a circuit', () => {
     const growthBytes = late - early;
     if (process.env.TRIPTYCH_PRINT) console.log({ bytesPerCircuit, growthBytes });
     expect(bytesPerCircuit).toBeLessThan(bytesAtMost);
-    // One number per call would be 4,800,000 bytes; the heap itself varies by some 300,000.
+    // Leaking one number per call would add 4,800,000 bytes. The heap itself varies by about 300,000 bytes.
     expect(growthBytes).toBeLessThan(600_000);
     for (const circuit of circuits) circuit.stop();
   });

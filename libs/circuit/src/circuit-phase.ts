@@ -1,9 +1,10 @@
 /**
  * The built-in state machine, as pure functions: (phase, event, now) -> phase. An unchanged phase is returned as the same object,
- * so a closed circuit allocates nothing per call. An open phase expires when it is next queried, so no timer is needed.
+ * so a closed circuit allocates nothing per call. The expiry of an open phase is checked whenever the phase is queried, so no
+ * timer is needed.
  *
- * An outcome counts only in the generation in which its call began. A call that began before the circuit opened is therefore not
- * a probe.
+ * Every state change starts a new generation, and a call's outcome counts only in the generation in which the call began. A call
+ * that began before the circuit opened is therefore never mistaken for a probe.
  */
 import type { Evidence } from './call-outcome.js';
 import type { CircuitPolicy } from './circuit-policy.js';
@@ -14,7 +15,7 @@ export type CircuitPhase =
   | {
       readonly state: 'half-open';
       readonly generation: number;
-      /** Probes in flight, and probes that succeeded; together at most the policy's `probeCount`. */
+      /** The number of probes in flight, and the number that succeeded. Their sum is at most the policy's `probeCount`. */
       readonly probesOut: number;
       readonly probesGood: number;
     };

@@ -41,7 +41,7 @@ describe('a policy', () => {
 });
 
 describe.each([storeRead, storeWrite])('the circuit of a store node', (policy) => {
-  /** After twenty concurrent calls that all failed `tookMs` later. */
+  /** Returns the circuit's state after twenty concurrent calls have each failed after `tookMs`. */
   const stateAfter = (tookMs: number, code: ErrorCode): string => {
     const clock = new SimClock();
     const circuit = ownCircuit('a1', policy, clock);

@@ -14,14 +14,20 @@ export interface CircuitPolicy {
    */
   readonly timeoutMs: number;
   /**
-   * What must happen within `timeoutMs`. With 'end', for single values and short streams, the call must complete. With
-   * 'first-value', for endless streams, it must emit or complete, and later events do not affect the circuit. In both cases, the
-   * call holds its permit until it ends.
+   * What must happen within `timeoutMs`. With 'end', the call must complete; use this for single values and short streams. With
+   * 'first-value', the call must emit a value or complete, and later events do not affect the circuit; use this for endless
+   * streams. In both cases, the call holds its permit until it ends.
    */
   readonly timeoutUntil: 'end' | 'first-value';
-  /** Maximum concurrent calls, >= 1; further calls are rejected. A hanging dependency holds call rate x `timeoutMs`. */
+  /**
+   * Maximum number of concurrent calls (permits), >= 1. Further calls are rejected. When a dependency hangs, the number of
+   * permits in use reaches the call rate times `timeoutMs`.
+   */
   readonly capacity: number;
-  /** The window over which the rates are computed. A shorter window reacts faster, and to smaller disturbances. */
+  /**
+   * The window over which the rates are computed. A shorter window reacts faster, but is also more sensitive to small
+   * disturbances.
+   */
   readonly window: CallWindowPolicy;
   /** Minimum number of calls in the window before the circuit can open, >= 1. */
   readonly volumeThreshold: number;
@@ -31,7 +37,10 @@ export interface CircuitPolicy {
   readonly slow?: { readonly callMs: number; readonly rateThreshold: number };
   /** How long an open circuit rejects all calls before it admits probes, in ms, > 0. */
   readonly openMs: number;
-  /** Half-open probes, >= 1. The circuit closes if all succeed, and reopens if one is bad. Neutral probes are replaced. */
+  /**
+   * Number of probe calls in the half-open state, >= 1. The circuit closes if all succeed, and reopens if one fails or is slow.
+   * If a probe has a neutral outcome (call-outcome.ts), another call takes its place.
+   */
   readonly probeCount: number;
   /** Classifies an error of the call; `judgeByErrorTable` by default. If it throws, the call counts as a failure. */
   readonly judge?: (error: unknown) => ErrorVerdict;
@@ -44,10 +53,10 @@ export type CallWindowPolicy =
   | { readonly kind: 'count'; readonly callCount: number };
 
 /**
- * For reads from one store node. The client hedges after about 60 ms, so callers do not wait for the 1.5 s timeout; it only
- * determines when the node is considered faulty. With 0.5 s, a brief stall of the local machine would time out the calls to every
- * replica. 512 permits absorb 340 reads per second to a hanging node. The circuit stays open for only a second, so that a
- * restarted node is soon used again.
+ * For reads from one store node. The client hedges after about 60 ms, so callers do not wait for the 1.5 s timeout. The timeout
+ * only determines when the node is considered faulty. If it were 0.5 s, a brief stall of the local machine would time out the
+ * calls to every replica. The 512 permits are enough for 340 reads per second to a hanging node. The circuit stays open for only
+ * a second, so that a restarted node is soon used again.
  */
 export const storeRead: CircuitPolicy = Object.freeze({
   timeoutMs: 1_500,
@@ -62,14 +71,14 @@ export const storeRead: CircuitPolicy = Object.freeze({
 });
 
 /**
- * Like `storeRead`, but separate, because a node with a failing disk may still serve reads. Slow calls are ignored, because
- * another replica may be the cause.
+ * For writes to one store node. The settings match `storeRead`, but writes have their own circuit, because a node with a failing
+ * disk may still serve reads. Slow calls are ignored, because another replica may be the cause.
  */
 export const storeWrite: CircuitPolicy = Object.freeze({ ...storeRead });
 
 /**
- * For a lookup, or a batch of lookups, within a page's 300 ms deadline. A page can be served without one of its parts, so a call
- * that takes most of that time is as bad as a failure.
+ * For a lookup, or a batch of lookups, within a page's 300 ms deadline. A call that uses most of that time is as bad as a
+ * failure, because the page could have been served without that part.
  */
 export const serviceRead: CircuitPolicy = Object.freeze({
   timeoutMs: 250,

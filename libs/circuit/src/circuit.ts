@@ -49,7 +49,10 @@ export interface Circuit {
   /** The state that a new call would encounter. */
   readonly state: CircuitState;
 
-  /** Hot; completes at `stop`. The built-in machine emits half-open at the first call after `openMs`, later than `state`. */
+  /**
+   * Emits state changes. Hot; completes at `stop`. With the built-in machine, `state` becomes half-open as soon as `openMs` has
+   * elapsed, but that transition is not emitted until the next call.
+   */
   readonly transitions$: Observable<Transition>;
 
   statistics(): CircuitStatistics;
@@ -71,7 +74,10 @@ export interface CircuitStatistics {
   readonly machine: 'own' | 'opossum';
   readonly state: CircuitState;
   readonly inFlight: number;
-  /** The sliding window. Until the circuit closes again, it shows the unexpired calls that opened it. */
+  /**
+   * The sliding window. While the circuit is open or half-open, the window still shows the calls that opened it, until they
+   * expire.
+   */
   readonly window: WindowReading;
   /** Cumulative number of calls by outcome. */
   readonly totals: Readonly<Record<CallOutcome, number>>;

@@ -1,4 +1,4 @@
-/** docs/extend/circuits.md: its code is quoted from this file, and its tables match the presets. */
+/** Checks that the code in docs/extend/circuits.md is quoted from this file, and that the guide's tables match the presets. */
 import { readFileSync } from 'node:fs';
 import {
   briefRetry,

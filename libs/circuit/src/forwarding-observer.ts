@@ -1,9 +1,9 @@
 import { Subscription, type Subscriber } from 'rxjs';
 
 /**
- * Forwards the end of a call to the destination, and then tears the call down. See guarded-circuit.ts for why it extends
- * Subscription. Each subclass calls `destination.add(this)` itself, because a closed destination would unsubscribe it before its
- * fields exist.
+ * Forwards the end of a call to the destination, and then tears the call down. See guarded-circuit.ts for why this class extends
+ * Subscription. Each subclass must call `destination.add(this)` itself. If the base constructor made that call, a closed
+ * destination would unsubscribe the observer before the subclass's fields were initialized.
  */
 export abstract class ForwardingObserver<T> extends Subscription {
   protected abstract readonly destination: Subscriber<T>;

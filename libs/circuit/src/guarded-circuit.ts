@@ -4,7 +4,7 @@
  *
  * This is a hot path, so a call allocates one Observable and one `ProtectedCall`, but no promise, operator or timer.
  * `ProtectedCall` is both an Observer and a Subscription. RxJS passes such an object to the source without wrapping it, so the
- * call can be cancelled even before `subscribe` returns, which is the only way to stop a synchronous, endless source.
+ * call can be cancelled even before `subscribe` returns. There is no other way to stop a synchronous, endless source.
  */
 import { TriptychError } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -16,7 +16,10 @@ import type { Circuit, CircuitState, CircuitStatistics, Transition } from './cir
 import { ForwardingObserver } from './forwarding-observer.js';
 import { TimeoutQueue, type TimedCall } from './timeout-queue.js';
 
-/** After this fraction of `timeoutMs`, "deadline exceeded" counts as a timeout: it can just beat the circuit's timer. */
+/**
+ * A "deadline exceeded" error counts as a timeout once the call has used this fraction of `timeoutMs`. The fraction is below 1
+ * because that error can arrive just before the circuit's own timer fires.
+ */
 const NEARLY_ALL = 0.95;
 
 export class GuardedCircuit implements Circuit {

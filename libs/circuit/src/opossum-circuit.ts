@@ -66,7 +66,8 @@ class OpossumMachine implements CircuitMachine {
     this.#breaker = new CircuitBreaker((outcome: Promise<void>) => outcome, {
       name,
       timeout: false,
-      // opossum opens above its threshold, but a circuit must open at the threshold. The offset is harmless below 10^9 calls.
+      // opossum opens only above its threshold, but a circuit must open at the threshold, so subtract a tiny offset. The offset
+      // is harmless below 10^9 calls.
       errorThresholdPercentage: 100 * policy.failureRateThreshold - 1e-9,
       volumeThreshold: policy.volumeThreshold,
       resetTimeout: policy.openMs,
@@ -149,7 +150,10 @@ class OpossumMachine implements CircuitMachine {
   }
 }
 
-/** opossum calls `then` on any object, so these settle synchronously. The contract suite's first test verifies this. */
+/**
+ * opossum calls `then` on any object, so the thenables SUCCEEDED and FAILED can settle synchronously. The contract suite's first
+ * test verifies this.
+ */
 const FAILURE = new Error('a call failed');
 const SUCCEEDED = {
   then(callback: () => void) {

@@ -1,6 +1,7 @@
 /**
- * Why opossum is told how calls ended instead of running them: each defect of plain opossum, and the same case through our circuit
- * with opossum inside. If a release fixes a defect, its first test fails, and a workaround in opossum-circuit.ts may go.
+ * Shows why opossum only receives the outcomes of calls and does not run them. Each defect is tested twice: first with plain
+ * opossum, and then with our opossum-based circuit. If an opossum release fixes a defect, the first of the two tests fails, and a
+ * workaround in opossum-circuit.ts may no longer be needed.
  */
 import { SimClock } from '@app/time';
 import CircuitBreaker from 'opossum';
@@ -27,7 +28,7 @@ const bare = (action: unknown, options: CircuitBreaker.Options = {}): CircuitBre
 const ours = (change: Partial<typeof SMALL_POLICY> = {}) => opossumCircuit('films', { ...SMALL_POLICY, ...change });
 
 const failing = () => Promise.reject(new Error('dependency failed'));
-/** Fires and resolves to the answer, or to the error's code or message. */
+/** Fires the breaker. Resolves to the result, or to the error's code or message. */
 const outcome = (breaker: CircuitBreaker, ...args: unknown[]): Promise<unknown> =>
   breaker.fire(...args).catch((error: Error & { code?: string }) => error.code ?? error.message);
 

@@ -2,8 +2,8 @@
  * Tracks the timeouts of many calls with a single timer. All calls have the same timeout, so they expire in the order in which
  * they began. The queue is a linked list with a timer for its head, and a call that ends in time does not touch the timer.
  *
- * A timer per call would cost up to 0.7 us to set and clear, which is more than the rest of a circuit. The drawback is that the
- * shared timer can outlive the last call by up to one timeout.
+ * A timer per call would cost up to 0.7 us to set and clear, which is more than all the other work that a circuit does per call.
+ * The drawback of a shared timer is that it can outlive the last call by up to one timeout.
  */
 import { afterReading, type Cancel, type Clock } from '@app/time';
 
@@ -35,7 +35,7 @@ export class TimeoutQueue {
     this.youngest = call;
   }
 
-  /** Removes a call. Call it exactly once for each added call. */
+  /** Removes a call from the queue. Each added call must be removed exactly once. */
   remove(call: TimedCall): void {
     if (call.older === null) this.oldest = call.younger;
     else call.older.younger = call.younger;

@@ -1,7 +1,7 @@
 /**
- * The network port of the wire protocol: an ordered, bidirectional byte stream. The same session code runs over TCP
- * (adapters/tcp-channel.ts) and in virtual time (testing/sim-wire-network.ts). A message-level port would hide exactly what needs
- * testing: framing, split frames, and what had been sent when a connection was lost.
+ * The network interface that the wire protocol runs on: an ordered, bidirectional byte stream. The same session code runs over
+ * TCP (adapters/tcp-channel.ts) and in virtual time (testing/sim-wire-network.ts). A message-level interface would hide exactly
+ * what needs testing: framing, split frames, and what had been sent when a connection was lost.
  */
 import type { TriptychError } from '@app/contracts';
 
@@ -14,7 +14,7 @@ export interface WireAddress {
 export interface PeerCertificate {
   /** The process's identities, which handshake.ts checks. */
   readonly uris: readonly string[];
-  /** The earlier expiry time of the two ends' certificates, as Unix time in ms. */
+  /** When the first of the two ends' certificates expires, as Unix time in ms. */
   readonly validUntilMs: number;
 }
 

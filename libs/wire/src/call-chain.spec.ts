@@ -1,4 +1,4 @@
-/** Cancellation and deadlines across three processes in a row: gateway, coordinator, replica. */
+/** Tests cancellation and deadlines along a chain of three processes: gateway, coordinator and replica. */
 import type { CallContext } from '@app/contracts';
 import { SeededRandom, SimClock } from '@app/time';
 import fc from 'fast-check';
@@ -11,7 +11,7 @@ import { WireServer } from './wire-server.js';
 
 const ONE_WAY_MS = 5;
 
-/** gateway -> a1 -> b1, which never answers. */
+/** Builds the chain gateway -> a1 -> b1, in which b1 never responds. */
 function chain(latencyMs: readonly [number, number] = [ONE_WAY_MS, ONE_WAY_MS], seed = 1) {
   const clock = new SimClock();
   const random = new SeededRandom(seed);
@@ -103,7 +103,8 @@ describe('a deadline', () => {
         clock.advance(10);
         for (const name of ['a1', 'b1']) {
           const { deadlineMs, ...rest } = given[name]!;
-          // Less by the time the message took, which nobody can measure, and never more.
+          // A receiver cannot measure how long a message was in transit, so the deadline moves later by that time, but never by
+          // more.
           expect(deadlineMs - context.deadlineMs).toBeLessThanOrEqual(8);
           const { deadlineMs: _, ...sent } = context;
           expect(rest).toEqual(sent);

@@ -25,7 +25,7 @@ export class CreditWindow {
     this.#grant?.(count);
   }
 
-  /** Called by the session to provide the function that sends grants. */
+  /** The session calls this to supply the function that sends credit to the server. */
   bind(grant: (count: number) => void): void {
     this.#grant = grant;
   }

@@ -1,4 +1,4 @@
-/** What Nest's own transport does not do, over real sockets and processes. */
+/** Uses real sockets and processes to test the behavior that Nest's built-in transport lacks. */
 import type { CallContext } from '@app/contracts';
 import { systemClock, systemRandom } from '@app/time';
 import { firstValueFrom, Observable } from 'rxjs';
@@ -48,7 +48,7 @@ async function serverProcess(limits: Partial<WireLimits> = {}): Promise<{ child:
   return { child, client };
 }
 
-/** Calls `never`. @returns how it ended, and when */
+/** Subscribes to a call to the `never` handler, and records how and when the call ends. */
 function watch(call: Observable<unknown>): { error?: { code: string; applied: string }; afterMs?: number; unsubscribe(): void } {
   const startMs = systemClock.monotonicMs();
   const watched: ReturnType<typeof watch> = { unsubscribe: () => subscription.unsubscribe() };

@@ -1,8 +1,8 @@
 /**
- * Tracks the deadlines of many calls with a single timer, set for the earliest one. Removing a deadline leaves the timer set,
- * even if the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining deadline. A
- * clock task per call would cost five times as much. In exchange, a deadline can expire up to DEADLINE_TICK_MS late, but never
- * early.
+ * Tracks the deadlines of many calls with a single timer, set for the earliest deadline. Removing a deadline leaves the timer
+ * set, even if the queue is now empty. If the timer fires and nothing is due, it is set again for the earliest remaining
+ * deadline. A separate timer per call would cost five times as much. The drawback of the shared timer is that a deadline can
+ * expire up to DEADLINE_TICK_MS late, although never early.
  */
 import { afterReading, type Cancel, type Clock, type InFlightEntry, InFlightList } from '@app/time';
 

@@ -40,7 +40,10 @@ export interface LinkPorts {
   readonly deadlines: DeadlineQueue;
 }
 
-/** The offset of a frame that an injected fault may delay. The frame counts as sent, since it may still go out. */
+/**
+ * Returned in place of an offset for a frame that an injected fault may delay. The frame counts as sent, since it may still go
+ * out.
+ */
 const DIVERTED = -1;
 
 export class FrameLink implements ChannelEvents {
@@ -75,7 +78,7 @@ export class FrameLink implements ChannelEvents {
     this.#maxFrameBytes = ports.limits.maxFrameBytes;
     this.#decoder = new FrameDecoder(HANDSHAKE_MAX_FRAME_BYTES, (kind, id, bytes, start, end) => {
       if (kind === FrameKind.ping) {
-        // A peer that does not read must not make PONGs pile up here.
+        // Skip the PONG if the peer is not reading, so that PONGs do not pile up here.
         if (this.unsentBytes <= this.#limits.maxUnsentBytes) this.sendSignal(FrameKind.pong, id);
       } else if (kind !== FrameKind.pong) this.owner.frame(kind, id, bytes, start, end);
     });
@@ -274,8 +277,9 @@ export class FrameLink implements ChannelEvents {
     }
     const isIdle = this.#decoder.missingBytes === 0 && this.owner.callsInFlight === 0;
     const mayGoIdle = keepaliveMs > heartbeatIntervalMs && this.#receivedBytes > 0 && isIdle;
-    // Ping even while receiving, because the peer's PING may be queued behind its data. The exception is a corrupt frame length,
-    // which makes all input look like one endless frame. In that case, stay silent so that the peer closes the connection.
+    // Ping even while receiving, because the peer's PING may be queued behind its data. The exception is when the current frame's
+    // length appears to be corrupt, which makes all input look like one endless frame. In that case, stay silent so that the peer
+    // closes the connection.
     const sentNothing = this.#outbox.offset === this.#offsetAtHeartbeat;
     const isProgressing = this.#decoder.missingBytes <= (this.#receivedBytes * frameLimitMs) / heartbeatIntervalMs;
     if (isProgressing && !mayGoIdle && (sentNothing || silentMs >= heartbeatIntervalMs / 2))
@@ -305,7 +309,10 @@ export class FrameLink implements ChannelEvents {
 
   // --- writing ---
 
-  /** Returns the outbox for the next frame. While faults are injected, each frame gets its own so that it can be delayed. */
+  /**
+   * Returns the outbox for the next frame. While faults are injected, each frame gets its own outbox so that the frame can be
+   * delayed.
+   */
   #target(): Outbox {
     return this.ports.faults?.active === true ? new Outbox(0) : this.#outbox;
   }

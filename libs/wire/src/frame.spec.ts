@@ -90,7 +90,8 @@ describe('frames', () => {
       const bytes = Buffer.from(good);
       bytes[bit >> 3]! ^= 1 << (bit & 7);
       const decoder = new FrameDecoder(1 << 20, () => expect.unreachable());
-      // The damaged length may claim more than was sent: the frame then waits for the rest, and its checksum fails.
+      // A corrupt length may exceed the number of bytes sent. The decoder then waits for the rest, so add padding to make it
+      // reach the checksum test.
       const push = (): void => decoder.push(Buffer.concat([bytes, Buffer.alloc(bit < 32 ? 1 << 20 : 0)]));
       expect(push, `bit ${bit}`).toThrow(expect.objectContaining({ code: 'WIRE_PROTOCOL' }) as TriptychError);
     }

@@ -74,7 +74,10 @@ export function sealFrames(bytes: Buffer, start: number, end: number): void {
   }
 }
 
-/** Avoids Buffer.subarray, which is slower. `memory` is `bytes.buffer`, a native getter that callers read once per batch. */
+/**
+ * Avoids Buffer.subarray, which is slower. `memory` must be `bytes.buffer`. That property is a native getter, so callers read it
+ * only once per batch and pass it in.
+ */
 const checksumOf = (memory: ArrayBufferLike, bytes: Buffer, start: number, end: number): number =>
   crc32(new Uint8Array(memory, bytes.byteOffset + start, end - start));
 
@@ -94,7 +97,10 @@ export type FrameVisitor = (kind: number, id: number, bytes: Buffer, start: numb
 
 /** Splits a byte stream into frames. Only a frame that arrives in several chunks is copied. */
 export class FrameDecoder {
-  /** An incomplete frame. It is sized for the length field at first, and for the whole frame once the length is known. */
+  /**
+   * Buffer for an incomplete frame. At first it has room only for the length field. Once the length is known, it is replaced by a
+   * buffer for the whole frame.
+   */
   #partial: Buffer | null = null;
   #partialBytes = 0;
   #stopped = false;

@@ -1,6 +1,7 @@
 /**
- * The bytes of every kind of frame, kept in test/golden/wire for as long as their version is supported. Changing these bytes takes a new
- * version, not a new golden file. Version 4 changed no frame; its greeting has new keys.
+ * Checks the bytes of every kind of frame against test/golden/wire. A golden file is kept for as long as its version is
+ * supported. To change these bytes, add a protocol version instead of replacing the golden file. Version 4 only added keys to the
+ * greeting, and changed no frame.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { TriptychError, type CallContext } from '@app/contracts';
@@ -57,7 +58,7 @@ const requestOf = (kind: number, id: number, body: Buffer) => {
 
 type Golden = [send: Send, read: Read, expected: unknown[]];
 
-/** By kind of frame: what is sent, and how it is decoded. */
+/** For each kind of frame, what is sent and how it is decoded. */
 const frames: Record<string, Golden> = {
   hello: [
     (link) => link.sendBody(FrameKind.hello, encodeGreeting(greeting)),
@@ -134,7 +135,7 @@ const frames: Record<string, Golden> = {
   ],
 };
 
-/** By file name. */
+/** Keyed by the name of the golden file. */
 const goldens: Record<string, Golden> = {
   ...Object.fromEntries(Object.entries(frames).map(([kind, golden]) => [`v3-${kind}`, golden])),
   'v4-hello': [

@@ -1,8 +1,8 @@
 /**
  * The first frame in each direction. The client sends HELLO, and the server responds with WELCOME, or with REFUSE and a reason.
- * Both ends check that they belong to the same cluster, share a protocol version, and agree on their restore point and on every
- * table that they both have. The connection then uses the highest common version. Release db38a0a sends one hash of all tables
- * instead of a hash per table, and that hash must match.
+ * Both ends check that they belong to the same cluster, share a protocol version and have the same restore point. They also check
+ * that the tables they have in common have the same schemas. The connection then uses the highest common version. Release db38a0a
+ * sends one hash of all tables instead of a hash per table, and that hash must match.
  *
  * Without TLS, these checks prevent mistakes but not attacks, because anyone who knows the cluster id is trusted. With TLS
  * (adapters/tls-network.ts), the cluster, role and name in the greeting must match the certificate.
@@ -28,10 +28,10 @@ export interface WireIdentity {
   readonly release?: string;
   /**
    * A short schema hash for each table name. Peers may have different sets of tables, but common tables must have equal hashes.
-   * Omitted if it exceeds 3,000 bytes (about 100 tables), in which case `schemaHash` is compared instead.
+   * If this map exceeds 3,000 bytes (about 100 tables), it is not sent, and `schemaHash` is compared instead.
    */
   readonly tables?: Readonly<Record<string, string>>;
-  /** The backup and time from which a store node was restored. Peers must have the same restore point, or none. */
+  /** The backup and time from which a store node was restored. If both peers have a restore point, the two must be equal. */
   readonly restorePoint?: string | undefined;
 }
 
@@ -168,8 +168,8 @@ const REFUSALS: Record<RefusalReason, string> = {
 };
 
 /**
- * Removes this process's values from a rejection, because they would tell an attacker what to send. Restore points are kept: they
- * are compared only with peers in the same cluster, and an operator needs both values.
+ * Removes this process's values from a rejection, because they would tell an attacker what to send. Restore points are not
+ * removed, because they are compared only after the cluster id has matched, and an operator needs to see both values.
  */
 export function redacted(error: TriptychError): TriptychError {
   const { code, message, details } = error;

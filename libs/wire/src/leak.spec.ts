@@ -1,4 +1,4 @@
-/** However calls end, no entry, timer or subscription remains. */
+/** No entry, timer or subscription may remain, regardless of how calls end. */
 import { SeededRandom } from '@app/time';
 import { concat, Observable, of, range, throwError } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -91,7 +91,7 @@ describe('after thousands of calls that end in every possible way', () => {
     expect(seen.filter(({ subscription }) => !subscription.closed)).toEqual([]);
     expect(wire.clock.runUntil(() => wire.client.isConnected && wire.server.connections === 1, 5000)).toBe(true);
     wire.settle();
-    // Heartbeats: one timer at each end of the connection, and their frames in flight.
+    // Only heartbeats remain: one timer at each end of the connection, and the heartbeat frames in flight.
     expect(wire.clock.pending).toBeLessThanOrEqual(4);
     wire.client.close();
     wire.clock.advance(1000);

@@ -2,8 +2,8 @@
  * Injects network faults in the wire layer, so a drill needs neither root nor netem and can target a single message type. Rules
  * apply to outgoing frames, so a two-way partition needs a rule at each end.
  *
- * Packet loss is simulated as the delay that it causes in TCP: a "lost" frame is sent after a retransmission timeout, which
- * doubles each time the frame is lost again, and later frames wait behind it.
+ * Packet loss is simulated as the delay that it causes in TCP. A "lost" frame is sent after a retransmission timeout, and later
+ * frames wait behind it. The timeout doubles each time the frame is lost again.
  */
 import { SeededRandom, type Cancel, type Clock } from '@app/time';
 

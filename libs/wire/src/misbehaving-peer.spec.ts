@@ -1,4 +1,4 @@
-/** Every breach of the protocol closes that peer's connection, and harms nobody else. */
+/** A protocol violation closes the offending peer's connection, and affects no other peer. */
 import fc from 'fast-check';
 import { NEVER, Observable, of } from 'rxjs';
 import { describe, expect, it } from 'vitest';
@@ -145,7 +145,7 @@ describe('a client that breaks the protocol is told WIRE_PROTOCOL and loses its 
 });
 
 describe('a server that breaks the protocol loses its client, whose calls end', () => {
-  /** Takes the place of the client's server: sends this WELCOME, then does what the test wants with each request. */
+  /** Replaces the server with a fake that sends `welcome` and then passes each request to `onRequest`. */
   function rogue(
     wire: SimWire,
     onRequest: (peer: RawPeer, id: number) => void,

@@ -1,6 +1,6 @@
 /**
  * Collects outgoing frames in a block and sends them together once per tick. Sent regions are never overwritten, so no copy is
- * needed. An unsent frame can still change its kind: NEXT becomes RESULT if the Observable completes in the same tick.
+ * needed. The kind of an unsent frame can still be changed: NEXT becomes RESULT if the Observable completes in the same tick.
  */
 import { FRAME_HEADER_BYTES, FRAME_KIND_AT, sealFrames, writeFrameHeader } from './frame.js';
 
@@ -75,7 +75,7 @@ export class Outbox {
     send(bytes);
   }
 
-  /** Writes the checksums of the unsent frames and returns the frames, which must not change afterwards. */
+  /** Writes the checksums of the unsent frames, and returns those frames. They must not be modified afterwards. */
   #sealed(): Buffer {
     sealFrames(this.block, this.#taken, this.#written);
     return this.block.subarray(this.#taken, this.#written);

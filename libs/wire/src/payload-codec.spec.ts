@@ -9,7 +9,9 @@ const through = (encoder: PayloadEncoder, decoder: PayloadDecoder, value: unknow
   return decoder.decode(bytes, 0, bytes.length);
 };
 
-/** Values like messages: few keys, so that shapes recur, yet enough to overflow the table of shapes. */
+/**
+ * Generates values that resemble messages. There are few enough keys for shapes to recur, but enough to overflow the shape table.
+ */
 const { value: anyValue } = fc.letrec((tie) => ({
   value: fc.oneof(
     { maxDepth: 4 },

@@ -1,5 +1,5 @@
 /**
- * The head that precedes a request's payload. It is hand-encoded instead of using msgpack, because every call pays for it.
+ * The head that precedes a request's payload. Every call has one, so it is encoded by hand, which is faster than msgpack.
  *
  * Layout: time remaining in ms (4 bytes; all ones for no deadline), credit (2), priority (1), principal kind (1), the lengths of
  * the pattern (1), trace id (1) and principal name (2), and then those three strings in UTF-8. The deadline is relative because
@@ -12,7 +12,7 @@ import { readUint32, writeUint32 } from './frame.js';
 const PRIORITIES: readonly Priority[] = ['write', 'read', 'prefetch', 'background'];
 const PRINCIPAL_KINDS: readonly Principal['kind'][] = ['device', 'service', 'admin'];
 const FIXED_BYTES = 12;
-/** Maximum length, in characters, of a string that is encoded with a loop. */
+/** Strings of up to this many characters are encoded with a loop instead of a native call. */
 const SHORT_TEXT = 64;
 const NO_DEADLINE = 0xffffffff;
 /** The trace id and the span of a traced request. */
@@ -82,7 +82,10 @@ export interface RequestHead {
 
 /** Must be a power of two. */
 const NAMES_KEPT = 64;
-/** Caches decoded patterns and principal names, since the same few recur. Hashed by length, first byte and last byte. */
+/**
+ * Caches decoded patterns and principal names, because the same few occur repeatedly. A name's slot is a hash of its length,
+ * first byte and last byte.
+ */
 const names: (string | undefined)[] = new Array<string | undefined>(NAMES_KEPT).fill(undefined);
 
 function nameIn(bytes: Buffer, start: number, end: number): string {

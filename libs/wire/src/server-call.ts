@@ -17,7 +17,10 @@ const NOTHING_SENT = -1;
 /** The default encoder. The value is sent as msgpack, or unchanged if it is already bytes. */
 export const asPayload = (value: unknown): unknown => value;
 
-/** Gives an oversized response its own code, because the handler has run and the caller must not assume that nothing happened. */
+/**
+ * Reports an oversized response with a different error code than an oversized request. The handler has already run, so the caller
+ * must not assume that nothing happened.
+ */
 const asAnswerError = (error: unknown): unknown =>
   error instanceof TriptychError && error.code === 'WIRE_FRAME_TOO_LARGE'
     ? new TriptychError('WIRE_ANSWER_TOO_LARGE', 'The response exceeds the maximum frame size.', error.details)

@@ -168,8 +168,8 @@ export class ServerSession implements LinkOwner, CallSession {
 
   /**
    * Drains the connection before either certificate expires, because certificates are checked only when connecting. Both
-   * processes should have renewed theirs by then. The drains are spread over the last hour, so that connections do not all close
-   * at once.
+   * processes should have renewed their certificates by then. The drains are spread over the last hour before expiry, so that
+   * connections do not all close at once.
    */
   #drainBeforeExpiry(): void {
     const { certificate } = this.link;

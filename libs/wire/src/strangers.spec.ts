@@ -1,6 +1,6 @@
 /**
- * Strangers at a server on a real port. They send random bytes, or the right ones with a few mistakes, before and after each handshake. Each
- * is disconnected soon, and the server goes on answering others.
+ * Connects misbehaving clients ("strangers") to a server on a real port. They send random bytes or slightly corrupted frames,
+ * before and after each handshake. The server must disconnect each one promptly, and continue to serve other clients.
  */
 import { connect as connectSocket, createServer, type AddressInfo, type Socket } from 'node:net';
 import { readFileSync } from 'node:fs';
@@ -26,9 +26,9 @@ import { WireServer } from './wire-server.js';
 
 const STRANGERS = 60;
 const HOST = '127.0.0.1';
-/** Far more than the limits below, for a busy machine. */
+/** Much longer than the timeouts below, to allow for a busy machine. */
 const SOON_MS = 5000;
-/** A stranger answers no PING, so silence ends what looks harmless. */
+/** A stranger never responds to a PING, so the silence limit closes its connection even if its bytes look valid. */
 const limits = { connectTimeoutMs: 300, heartbeatIntervalMs: 100, keepaliveMs: 100, silenceLimitMs: 400 };
 const certificates = new TestCertificates();
 const context = (): CallContext => ({
@@ -48,7 +48,7 @@ function requestBody(): Buffer {
   return Buffer.concat([head.subarray(0, writeRequestHead(head, 0, 'echo', context(), 1000, 8)), Buffer.from([format]), bytes]);
 }
 
-/** The bytes with up to five mistakes: changed, missing, repeated or foreign ones. */
+/** Corrupts the bytes in up to five places, by changing, removing, repeating or inserting bytes. */
 function damaged(bytes: Uint8Array, random: SeededRandom): Buffer {
   let out = Buffer.from(bytes);
   for (let left = 1 + random.below(5); left > 0; left--) {
@@ -66,7 +66,7 @@ function damaged(bytes: Uint8Array, random: SeededRandom): Buffer {
 }
 
 const noise = (random: SeededRandom): Uint8Array => random.bytes(1 + random.below(3000));
-/** Its checksum is right, so the mistakes reach whoever reads the frame. */
+/** Builds a corrupt frame with a valid checksum, so that the corruption reaches the code that parses the frame. */
 const damagedFrame = (kind: number, body: Uint8Array, random: SeededRandom): Buffer =>
   frameOf(random.below(4) === 0 ? random.below(16) : kind, random.below(3), damaged(body, random));
 
@@ -85,7 +85,7 @@ const afterHello = (random: SeededRandom): Uint8Array => {
   return Buffer.concat([frameOf(FrameKind.hello, 0, HELLO), request(), request()]);
 };
 
-/** The first bytes that a caller with TLS sends. */
+/** Returns the first bytes that a TLS client sends. */
 async function clientHello(): Promise<Buffer> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, HOST, resolve));
@@ -103,7 +103,7 @@ function securely(port: number): Socket {
   return connectTls({ host: HOST, port, ca: ca!, cert: cert!, key: key!, checkServerIdentity: () => undefined });
 }
 
-/** Settles once the server has closed the connection, with how long it took, ms. */
+/** Sends the bytes, and resolves to the time in ms until the server closes the connection. */
 function untilDisconnected(socket: Socket, bytes: Uint8Array): Promise<number> {
   const beganMs = performance.now();
   socket.on('error', () => {}).resume();
@@ -120,7 +120,10 @@ const UNHARMED = {
   failures: [],
 };
 
-/** How a server and its neighbour are, who talks to it all the while, once it has disconnected the strangers. */
+/**
+ * Waits until the server has disconnected all strangers. Returns the state of the server and of a well-behaved client (the
+ * "neighbour") that makes calls throughout.
+ */
 async function afterStrangers(
   networks: { server: WireNetwork; neighbour: WireNetwork },
   connect: (port: number) => Socket,

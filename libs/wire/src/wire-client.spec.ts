@@ -256,7 +256,7 @@ describe('a stranger', () => {
     wire.settle();
     expect(seen.error).toMatchObject({ code: 'WIRE_HANDSHAKE_REFUSED', applied: 'no' });
     expect(client.state).toMatchObject({ kind: 'down', reason: { code: 'WIRE_HANDSHAKE_REFUSED' } });
-    // Only the log of the refusing side shows what would have been accepted.
+    // The expected value appears only in the log of the side that rejected the handshake.
     const [theirs] = Object.values(difference);
     expect(seen.error!.details).toEqual({ reason, ours: theirs });
     expect(wire.reports).toMatchObject([

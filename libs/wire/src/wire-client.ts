@@ -1,6 +1,6 @@
 /**
- * Calls one peer over a single connection, which is opened on first use and reopened when lost. Calls wait for a connection
- * attempt in progress. After a failed attempt they fail immediately, so that the caller can try another replica.
+ * Calls one peer over a single connection, which is opened on first use and reopened when lost. If a connection attempt is in
+ * progress, calls wait for it. After a failed attempt, calls fail immediately, so that the caller can try another replica.
  */
 import { TriptychError, type CallContext } from '@app/contracts';
 import type { Cancel, Clock, Random } from '@app/time';
@@ -51,7 +51,7 @@ export class WireClient implements ClientSessionOwner {
   readonly #ports: LinkPorts;
   readonly #state = new BehaviorSubject<WireState>({ kind: 'idle' });
   readonly #waiting = new Set<WaitingCall>();
-  /** A copy of `#state.value`, whose getter is too slow for a value that every request reads for several peers. */
+  /** A copy of `#state.value`. That getter is too slow, because every request reads the state of several peers. */
   #current: WireState = this.#state.value;
   /** The connection that is open or being opened. */
   #session: ClientSession | null = null;

@@ -6,7 +6,7 @@ import { ERRORS, TriptychError, type ErrorCode, type ErrorDetails } from '@app/c
 import { WIRE_VERSION } from './frame.js';
 import { encodeSelfContained, type EncodedPayload } from './payload-codec.js';
 
-/** Maps the codes that version 3 lacks to the codes that it used for the same cause. */
+/** Maps each error code that protocol version 3 lacks to the code that version 3 used for the same cause. */
 const CODES_BEFORE_4: Readonly<Partial<Record<ErrorCode, ErrorCode>>> = { STORE_TABLE_UNKNOWN: 'REQUEST_INVALID' };
 
 /** @param version the connection's protocol version */

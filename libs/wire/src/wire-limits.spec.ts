@@ -136,7 +136,7 @@ describe('limits', () => {
     expect(wire.call('echo', 'x'.repeat(5000)).error).toMatchObject({ code: 'WIRE_FRAME_TOO_LARGE' });
     const [big, small] = [wire.call('big'), wire.call('echo', { field: 1 })];
     wire.settle();
-    // Its handler has run.
+    // The handler has run, so the request may have taken effect.
     expect(big.error).toMatchObject({ code: 'WIRE_ANSWER_TOO_LARGE', applied: 'unknown', details: { maxFrameBytes: 5000 } });
     expect(small.values).toEqual([{ field: 1 }]);
   });

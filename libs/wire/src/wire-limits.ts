@@ -9,13 +9,16 @@ export interface WireLimits {
   /** How often a quiet peer is pinged while a call is in flight, in ms. */
   readonly heartbeatIntervalMs: number;
   /**
-   * How often a quiet peer is pinged while no call is in flight, in ms. If this is at most `heartbeatIntervalMs`, as on gateways,
-   * the connection never goes idle, so failures are detected before a request hits them.
+   * How often a quiet peer is pinged while no call is in flight, in ms. If this is at most `heartbeatIntervalMs`, the connection
+   * never goes idle. Gateways use such a value, so that they detect a failure before a request runs into it.
    */
   readonly keepaliveMs: number;
   /** How long a peer may be silent before it is considered dead, in ms. Checked at each heartbeat. */
   readonly silenceLimitMs: number;
-  /** If the rest of a frame would take longer than this to arrive at the current rate, its length is assumed to be corrupt. */
+  /**
+   * A frame's length field is assumed to be corrupt if, at the current rate, the rest of the frame would take longer than this to
+   * arrive.
+   */
   readonly frameLimitMs: number;
   /** Timeout for connecting and completing the handshake, in ms. It also limits a server's wait for HELLO. */
   readonly connectTimeoutMs: number;
@@ -30,7 +33,10 @@ export interface WireLimits {
   readonly maxUnsentBytes: number;
   /** Number of stream values that the server may send ahead of the subscriber, 1 to 65535. */
   readonly creditWindow: number;
-  /** Queue limit in bytes for a call that is out of credit. Exceeding it fails the call, but one value always fits. */
+  /**
+   * Maximum bytes queued for a call that is out of credit. Exceeding this limit fails the call, except that a single value of any
+   * size can always be queued.
+   */
   readonly maxQueuedBytes: number;
 }
 

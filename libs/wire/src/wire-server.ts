@@ -1,6 +1,7 @@
 /**
- * Accepts connections and dispatches calls to handlers. To drain, the server sends GOAWAY to every client. Each client
- * disconnects once its calls have ended, and is forced to only if that takes too long, so a graceful restart fails no calls.
+ * Accepts connections and dispatches calls to handlers. To drain, the server sends GOAWAY to every client, and each client
+ * disconnects once its calls have ended. The server closes a connection itself only if that takes too long. A graceful restart
+ * therefore fails no calls.
  */
 import { assert, type Tracing, TriptychError } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
@@ -20,7 +21,10 @@ export interface WireServerOptions {
   readonly identity: WireIdentity;
   readonly network: WireNetwork;
   readonly clock: Clock;
-  /** Receives unexpected handler failures, rejected peers and lost connections. A node stops on an InvariantViolation. */
+  /**
+   * Receives unexpected handler failures, rejected peers and lost connections. A store node stops if the reported error is an
+   * InvariantViolation.
+   */
   readonly report: (report: WireReport) => void;
   readonly limits?: Partial<WireLimits>;
   readonly faults?: LinkFaults;

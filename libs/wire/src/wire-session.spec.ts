@@ -41,7 +41,7 @@ describe('a call', () => {
     wire.network.tap = (_bytes, byCaller) => sent[byCaller ? 'client' : 'server']++;
     const pending = wire.clock.pending;
     const seen = Array.from({ length: 100 }, (_, n) => wire.call('echo', n));
-    // One flush, and one deadline for all of them.
+    // All the calls share two timers: one for the flush, and one for the deadlines.
     expect(wire.clock.pending).toBe(pending + 2);
     wire.settle();
     expect(seen.every(({ completed }) => completed)).toBe(true);
@@ -312,7 +312,7 @@ describe('a deadline', () => {
 
 describe('a connection attempt survives a stall of either process, since what arrived meanwhile is read first:', () => {
   const network = { minLatencyMs: 500, maxLatencyMs: 500 };
-  /** No timer of this end fires before. */
+  /** Simulates a stalled process: no timer fires before `untilMs`. */
   const standsStillUntil = (untilMs: number, clock: Clock): Clock => ({
     wallMs: () => clock.wallMs(),
     monotonicMs: () => clock.monotonicMs(),

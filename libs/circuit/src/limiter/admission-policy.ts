@@ -3,13 +3,14 @@ import type { LimitPolicy } from './concurrency-limit.js';
 
 /**
  * The concurrency limit of a gateway, whose requests take from a few to tens of milliseconds on average. A mean latency of up to
- * 100 ms is always acceptable, because users do not notice it, and concurrent requests are cheaper: writes share a sync, and
- * messages share a packet. Above that, up to twice the baseline is tolerated, because the latency of mixed requests varies that
- * much. The baseline is capped at 100 ms, because a slower store is saturated.
+ * 100 ms is always acceptable. Users do not notice it, and requests cost less when they run concurrently: writes share a sync,
+ * and messages share a packet. Above 100 ms, up to twice the baseline is tolerated, because the latency of a mix of requests
+ * varies that much. The baseline is capped at 100 ms, because a store that is slower than that is saturated.
  *
- * The maximum of 512 is half a second's worth at 1,000 requests per second. The minimum is 24, because with fewer, three gateways
- * cannot keep a one-core cluster busy. The limit starts lower, because a new gateway is still compiling its code, and should
- * reject excess requests quickly instead of slowing down all of them. Under load, the limit reaches 24 within a second.
+ * The maximum of 512 is half a second of traffic at 1,000 requests per second. The minimum is 24, because with a lower limit,
+ * three gateways cannot keep a one-core cluster busy. The initial limit is below the minimum, because a new gateway is still
+ * compiling its code. During that time, it should reject excess requests quickly instead of slowing down every request. Under
+ * load, the limit reaches 24 within a second.
  */
 export const gatewayLimit: LimitPolicy = Object.freeze({
   initial: 16,

@@ -13,7 +13,7 @@ import {
   type VisitEnd,
 } from './admission-queue.js';
 
-/** Two permits, whatever the latencies. */
+/** A fixed limit of two permits, regardless of latency. */
 const TWO = { ...gatewayLimit, initial: 2, min: 2, max: 2, measureEveryMs: 2_000_000_000 };
 const line = { length: 3, standingLength: 2, burstWaitMs: 100, standingWaitMs: 20 };
 const SMALL: AdmissionPolicy = { limit: TWO, lines: { write: line, read: line, prefetch: line }, lowerEvery: 3 };
@@ -27,7 +27,7 @@ function scene(policy = SMALL) {
     const name = `${priority} ${++count}`;
     return queue.enter(priority, deadlineMs, (refusal) => log.push(`${name} ${refusal ?? 'in'}`));
   };
-  /** Answers since the last call. */
+  /** Returns the admissions and rejections since this function was last called. */
   const answers = (): string[] => log.splice(0);
   return { clock, queue, enter, answers };
 }
@@ -87,7 +87,7 @@ describe('an admission queue', () => {
     });
     const visits = [enter()];
     const leave = (): void => visits.find(({ state }) => state === 'inside')!.leave();
-    // Two always wait: the line is never empty.
+    // Two callers are always waiting, so the queue is never empty.
     visits.push(enter(), enter());
     for (let i = 0; i < 11; i++) {
       clock.advance(10);
@@ -259,7 +259,7 @@ describe('whatever the order of requests, waits and ends', () => {
             clock.advance(step.durationMs);
             model.advance(step.durationMs);
           }
-          // Waits that end at the same moment in different lines may be answered in any order.
+          // Callers in different queues that time out at the same time may be rejected in any order.
           expect(step.kind === 'wait' ? log.toSorted() : log).toEqual(step.kind === 'wait' ? model.log.toSorted() : model.log);
           log = [];
           model.log.length = 0;
@@ -314,7 +314,7 @@ describe('in a flood of all priorities', () => {
     expect(write.good).toBeGreaterThan(0.99 * write.came);
     expect(write.good + read.good + prefetch.good).toBeGreaterThan(0.98 * 8_000);
     expect(read.good).toBeGreaterThan(2_000);
-    // A tenth of the permits given out while reads wait.
+    // Prefetches get only a tenth of the permits that are granted while reads are waiting.
     expect(prefetch.good).toBeLessThan(0.1 * prefetch.came);
     expect(percentile(write.latenciesMs, 0.99)).toBeLessThan(120);
   });

@@ -1,11 +1,11 @@
 /**
- * Decides which callers are served under overload. An adaptive limit (concurrency-limit.ts) bounds the permits, and each priority
- * has a queue, called a line. A queue absorbs bursts, but a standing queue, one that never empties, only delays every response.
- * Callers may therefore wait long in a new queue, but only briefly in a standing one ("controlled delay"). Queues are also
- * bounded in length, and callers whose deadline has passed are dropped.
+ * Decides which callers are served under overload. An adaptive limit (concurrency-limit.ts) bounds the number of permits, and
+ * each priority has a queue, called a line. A queue is useful for absorbing bursts. However, a queue that never empties (a
+ * standing queue) only delays every response. Callers are therefore allowed a long wait in a new queue, but only a short wait in
+ * a standing one ("controlled delay"). Queues are also bounded in length, and callers whose deadline has passed are dropped.
  *
- * Higher priorities go first, but while a lower queue is waiting, it receives one in every `lowerEvery` permits. The first queue
- * therefore cannot starve the second, although the first two together can starve the third.
+ * Higher priorities go first, except that every Nth permit (N = `lowerEvery`) goes to the next lower queue that has waiting
+ * callers. The first queue therefore cannot starve the second, although the first two together can starve the third.
  *
  * A queue is FIFO, but a standing queue switches to LIFO and lets its oldest callers time out. Throughput is the same, but most
  * callers are served without waiting: in a simulation at twice the capacity, the median latency was 27 ms instead of 125 ms.
@@ -36,7 +36,7 @@ export interface LinePolicy {
 export interface AdmissionPolicy {
   readonly limit: LimitPolicy;
   readonly lines: Readonly<Record<AdmissionPriority, LinePolicy>>;
-  /** One in this many permits goes to the next lower queue, >= 2. */
+  /** Every Nth permit goes to the next lower queue that has waiting callers. N must be at least 2. */
   readonly lowerEvery: number;
 }
 
@@ -99,9 +99,9 @@ export class AdmissionQueue {
   }
 
   /**
-   * Requests a permit. `answer` is called once, possibly synchronously, with null if the permit is granted or with the reason for
-   * rejection. It is not called after `leave`. A caller that holds a permit must call `leave` once; a waiting caller may call it
-   * to cancel.
+   * Requests a permit. `answer` is called once, possibly synchronously. It receives null if the permit is granted, and otherwise
+   * the reason for the rejection. It is not called after `leave`. A caller that holds a permit must call `leave` once, and a
+   * waiting caller may call `leave` to cancel.
    * @param deadlineMs monotonic time, or Infinity; checked only when the caller's turn comes
    */
   enter(priority: AdmissionPriority, deadlineMs: number, answer: (refusal: AdmissionRefusal | null) => void): Visit {
@@ -157,7 +157,10 @@ export class AdmissionQueue {
     visit.answer(null);
   }
 
-  /** Gives free permits to waiting callers. If their callbacks re-enter this method, the outer call does the work. */
+  /**
+   * Gives free permits to waiting callers. If a callback re-enters this method, the nested invocation returns immediately and the
+   * outer loop continues.
+   */
   #admitWaiting(): void {
     if (this.#isAdmitting || !this.#isAnybodyWaiting()) return;
     this.#isAdmitting = true;
@@ -271,7 +274,10 @@ class Line {
     return this.#visits.youngest as Visit | null;
   }
 
-  /** Whether the queue has outlasted a burst. Brief gaps are ignored, because one event loop turn can end many requests. */
+  /**
+   * Whether the queue has existed for longer than `burstWaitMs`. Being briefly empty does not reset its age, because many
+   * requests can end in a single event loop turn.
+   */
   isStanding(nowMs: number): boolean {
     return this.waiting > 0 && nowMs - this.#formedMs > this.policy.burstWaitMs;
   }

@@ -5,7 +5,7 @@ import { gatewayAdmission, gatewayLimit } from './admission-policy.js';
 import type { AdmissionPolicy } from './admission-queue.js';
 import { ConcurrencyLimit, type LimitPolicy } from './concurrency-limit.js';
 
-/** Serves 800 a second: eight in flight keep it busy, 10 ms each. */
+/** Serves 800 requests per second. Each takes 10 ms, so eight concurrent requests keep the server busy. */
 const SHAPE: ServerShape = { workers: 8, serviceMs: 10 };
 const policyWith = (limit: Partial<LimitPolicy>): AdmissionPolicy => ({
   ...gatewayAdmission,
@@ -20,7 +20,7 @@ function scene(limit: Partial<LimitPolicy> = {}, shape = SHAPE) {
   return { clock, server, flood, limit: () => flood.queue.state().limit };
 }
 
-/** The limit at every 100 ms of a run. */
+/** Runs the load, and returns the limit sampled every 100 ms. */
 function watched({ clock, flood, limit }: ReturnType<typeof scene>, rate: number, durationMs: number): number[] {
   const seen: number[] = [];
   for (let atMs = 0; atMs < durationMs; atMs += 100) clock.after(atMs, () => seen.push(limit()));
@@ -41,7 +41,7 @@ describe('a flood', () => {
     const { good, late, latenciesMs } = flood.run(times * server.capacity, 10_000);
     expect(good / 10 / server.capacity).toBeGreaterThan(share);
     expect(late).toBe(0);
-    // At most the longest wait in line plus the work of all permits.
+    // The latency is at most the longest wait in the queue, plus the time to serve all admitted requests.
     expect(percentile(latenciesMs, 0.99)).toBeLessThan(gatewayAdmission.lines.read.burstWaitMs);
     expect(percentile(latenciesMs, 0.5)).toBeLessThan(60);
   });
@@ -73,9 +73,9 @@ describe('the limit', () => {
     watched(made, 2 * made.server.capacity, 10_000);
     const limits = watched(made, 2 * made.server.capacity, 20_000);
     expect(mean(limits)).toBeGreaterThan(workers);
-    // Latency may be twice the baseline; the square root term probes for more.
+    // The latency may reach twice the baseline, and the square root term raises the limit further to probe for capacity.
     expect(mean(limits)).toBeLessThan(2 * workers + 2 * Math.sqrt(2 * workers) + 4);
-    // No oscillation: it hardly moves, except while the baseline is measured.
+    // The limit does not oscillate. It barely changes, except while the baseline is being measured.
     const steady = limits.filter((limit) => limit > mean(limits) / 2);
     expect(steady.length).toBeGreaterThan(0.97 * limits.length);
     expect(Math.max(...steady) - Math.min(...steady)).toBeLessThan(0.35 * mean(limits) + 4);
@@ -114,7 +114,8 @@ describe('the limit', () => {
   it('follows a server that answers later at the same capacity, as with a dead zone, without refusing anybody', () => {
     const made = scene({}, { workers: 40, serviceMs: 10 });
     made.flood.run(2_000, 10_000);
-    // Answers take three times as long, but 2,000 a second still fit with three times as many in flight.
+    // Responses now take three times as long. The server can still handle 2,000 requests per second, given three times the
+    // concurrency.
     made.server.shape = { workers: 120, serviceMs: 30 };
     made.flood.run(2_000, 60_000);
     const { came, refused } = made.flood.run(2_000, 10_000);
@@ -144,13 +145,14 @@ describe('the limit', () => {
     const made = scene({ toleratedMs: 100, initial: 16 });
     made.flood.run(made.server.capacity / 2, 3_000);
     const limits = watched(made, 2 * made.server.capacity, 10_000).slice(50);
-    // 100 ms at 800 a second, and the square root.
+    // A latency of 100 ms at 800 requests per second means 80 in flight, and the square root term adds a few more.
     expect(mean(limits)).toBeGreaterThan(70);
     expect(mean(limits)).toBeLessThan(110);
   });
 
   it('learns from callers who leave unserved if nobody is served in time', () => {
-    // 33 a second: with 100 in flight an answer takes three seconds, and callers wait for one.
+    // The server handles 33 requests per second. With 100 in flight, a response takes three seconds, but callers wait only one
+    // second.
     const made = scene({ initial: 100, toleratedMs: 100 }, { workers: 1, serviceMs: 30 });
     made.flood.leaveAtOnce = true;
     made.flood.run(2 * made.server.capacity, 20_000);

@@ -8,12 +8,14 @@
  *     gradient = clamp(fine / latency, 1/2, 1)
  *     limit    <- (1 - smoothing) * limit + smoothing * (gradient * limit + sqrt(limit))
  *
- * This is Gradient2 from Netflix's concurrency-limits, with a different baseline. Gradient2 uses a long-term average, which rises
- * under sustained overload until the limit reaches its maximum. TCP Vegas uses the minimum, which a single cheap request makes
- * too small. Here, the baseline is a mean that falls with every faster window, but rises only in windows that used little of the
- * limit. If overload leaves no such window, the limit is periodically lowered for a few requests to measure the baseline, as in
- * BBR and brpc. These measurements are aligned to the wall clock, so that gateways that share a store measure at the same time.
- * Clock skew only reduces their accuracy.
+ * This is Gradient2 from Netflix's concurrency-limits, with a different baseline. Gradient2 uses a long-term average latency,
+ * which rises under sustained overload until the limit reaches its maximum. TCP Vegas uses the minimum latency, but a single
+ * cheap request can make that too small.
+ *
+ * Here, the baseline is a moving average over windows of samples. Any faster window lowers it, but a slower window raises it only
+ * if little of the limit was in use. Under sustained overload there may be no such window, so the limit is periodically lowered
+ * for a few requests to measure the baseline, as in BBR and brpc. These measurements are aligned to the wall clock, so that
+ * gateways that share a store measure at the same time. Clock skew only makes the measurements less accurate.
  *
  * There are no timers. Every decision is made when a sample arrives.
  *
@@ -26,8 +28,8 @@ import { assertCounts, assertDurations, assertRates } from '../circuit-policy.js
 
 export interface LimitPolicy {
   /**
-   * The initial value and the bounds of the limit, in concurrent requests. An `initial` below `min` enables slow start: the limit
-   * grows by one in every window that uses it, regardless of latency, until it reaches `min`.
+   * The initial value and the bounds of the limit, in concurrent requests. An `initial` below `min` enables slow start: until the
+   * limit reaches `min`, it grows by one per window regardless of latency, provided that at least half of the limit was in use.
    */
   readonly initial: number;
   readonly min: number;
@@ -39,7 +41,7 @@ export interface LimitPolicy {
   readonly tolerance: number;
   /** A mean latency that is always acceptable, in ms, or 0 for none. */
   readonly toleratedMs: number;
-  /** Weight of the latest window, in (0, 1], in the limit and in the baseline. */
+  /** The weight of the latest window when the limit and the baseline are updated, in (0, 1]. */
   readonly smoothing: number;
   /** Upper bound of the baseline, in ms, as a guard against bad measurements. */
   readonly baselineMaxMs: number;
@@ -58,9 +60,12 @@ export interface LimitSample {
   readonly isDropped: boolean;
 }
 
-/** Divides the limit during a baseline measurement. Any window with such low concurrency also measures the baseline. */
+/**
+ * During a baseline measurement, the limit is divided by this number. An ordinary window also updates the baseline if its
+ * concurrency stays that low.
+ */
 const MEASURE_DIVISOR = 4;
-/** A measurement that takes longer is abandoned, because an idle period will give a better one. */
+/** A baseline measurement that takes longer than this is abandoned, because an idle period will give a better result. */
 const MEASURE_MAX_MS = 1_000;
 const BACK_OFF = 0.9;
 

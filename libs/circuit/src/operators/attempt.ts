@@ -1,6 +1,7 @@
 /**
- * An inner subscription that can end without ending the caller's subscription. It is torn down before the operator is notified,
- * so its permits are released before the next attempt begins. See guarded-circuit.ts for why it extends Subscription.
+ * An attempt is an inner subscription that can end without ending the caller's subscription. It is torn down before the operator
+ * is notified, so its permits are released before the next attempt begins. See guarded-circuit.ts for why Attempt extends
+ * Subscription.
  */
 import { Subscription, type Observable, type Observer } from 'rxjs';
 

@@ -1,6 +1,6 @@
 /**
- * Limits concurrent calls, with a short FIFO queue for bursts that last milliseconds, such as the lookups of one page. A finished
- * call is torn down before the next one begins, so the number of live calls never exceeds the number of slots.
+ * Limits concurrent calls. A short FIFO queue absorbs bursts that last a few milliseconds, such as the lookups of one page. A
+ * finished call is torn down before the next one begins, so the number of live calls never exceeds the number of slots.
  */
 import { TriptychError, assert } from '@app/contracts';
 import type { Clock } from '@app/time';
@@ -98,7 +98,10 @@ export class Bulkhead {
     call.begin();
   }
 
-  /** Fills free slots from the queue. If a synchronous call re-enters this method, the outer call does the work. */
+  /**
+   * Fills free slots from the queue. A call that ends synchronously re-enters this method. The nested invocation then returns
+   * immediately, and the outer loop continues.
+   */
   #admitWaiting(): void {
     if (this.#isAdmitting) return;
     this.#isAdmitting = true;

@@ -1,7 +1,7 @@
 /**
- * Fused operators for single-value calls on the hot path. Each allocates one Observable and one observer, where the standard
- * operators allocate both, plus closures, for every step. Prefer the standard operators elsewhere. Cold; unsubscribing cancels
- * the call.
+ * Fused operators for single-value calls on the hot path. Each allocates only one Observable and one observer. The standard
+ * operators allocate an Observable, an observer and closures for every step, but should still be preferred outside the hot path.
+ * Cold; unsubscribing cancels the call.
  */
 import { Observable, type Observer, type Subscriber } from 'rxjs';
 import { ForwardingObserver } from '../forwarding-observer.js';

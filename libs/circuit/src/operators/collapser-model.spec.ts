@@ -1,4 +1,4 @@
-/** The collapser against a simple model, for random sequences of callers, unsubscriptions, answers and waits. */
+/** Compares the collapser with a reference model, on random sequences of lookups, cancellations, responses and delays. */
 import { SimClock } from '@app/time';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';

@@ -3,11 +3,13 @@
  * lookup opens a batch, which is sent when its window ends or it is full.
  *
  * Each caller receives its own result or error, and times out at its own deadline. If a caller unsubscribes before the batch is
- * sent, its key is removed. When no caller is left, the batch is torn down. The batch therefore uses the latest deadline of its
- * callers: the earliest would fail callers that still have time, and the latest wastes nothing if they all unsubscribe early.
+ * sent, its key is removed. When no caller is left, the batch is torn down.
  *
- * A batch has a single context, with the highest priority of its callers, and the trace id and principal of the first. Callers
- * with different principals therefore get separate batches, unless `groupOf` combines them.
+ * The batch uses the latest of its callers' deadlines, because an earlier one would fail callers that still have time. This
+ * wastes no work: if all callers unsubscribe early, the batch is torn down anyway.
+ *
+ * A batch has a single context. It takes the highest priority among the callers, and the trace id and principal of the first
+ * caller. Callers with different principals therefore get separate batches, unless `groupOf` combines them.
  *
  * A caller never joins a batch that has already been sent; the request cache covers that case. Sources: Hystrix's request
  * collapser (10 ms window) and DataLoader (one tick).
@@ -26,7 +28,7 @@ export interface CollapsePolicy {
   readonly keysMax: number;
 }
 
-/** For the lookups of one page, which are made within the few milliseconds in which its rows arrive. */
+/** For the lookups of one page. They are all made within a few milliseconds, as the page's rows arrive. */
 export const pageLookups: CollapsePolicy = Object.freeze({ windowMs: 2, keysMax: 50 });
 
 /** The result for one key. If the batch completes without an entry for a key, that lookup fails. */
@@ -217,7 +219,10 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
     }
   }
 
-  /** Removes and returns the callers of `key`. If they were the last, the call is torn down before they are notified. */
+  /**
+   * Removes and returns the callers of `key`. If no other callers remain, the batch call is torn down before these callers are
+   * notified.
+   */
   #take(key: K): Iterable<Caller<K, V>> {
     const callers = this.#waiting.get(key) ?? [];
     this.#waiting.delete(key);
@@ -275,7 +280,9 @@ class Batch<K, V> implements AttemptListener<BatchEntry<K, V>> {
 
 const MOST_URGENT_FIRST: readonly Priority[] = ['write', 'read', 'prefetch', 'background'];
 
-/** Merges the contexts of a batch's callers. There must be at least one, and they must be in joining order. */
+/**
+ * Merges the contexts of a batch's callers. `contexts` must not be empty, and must be in the order in which the callers joined.
+ */
 function contextOf(contexts: readonly CallContext[]): CallContext {
   return {
     ...contexts[0]!,

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { isTransient, isUnavailable, keepDoubt, mayHaveApplied } from './error-reading.js';
 
 const ofCode = (code: ErrorCode) => new TriptychError(code, code);
-/** In the order of the table. */
+/** In the same order as the error table. */
 const MISTAKES: readonly ErrorCode[] = [
   'REQUEST_INVALID',
   'LEVEL_UNKNOWN',

@@ -1,7 +1,7 @@
 /**
- * Classifies errors for the operators, based on the error table. An error that does not count against the dependency is either a
- * rejection, which a fallback may cover, or a caller's mistake, which only the caller can fix. Unknown errors are treated as the
- * worst case.
+ * Classifies errors for the operators, based on the error table. Two kinds of error do not count against the dependency:
+ * rejections and caller mistakes. A fallback may cover a rejection, but only the caller can fix a mistake. Unknown errors are
+ * treated as the worst case.
  */
 import { InvariantViolation, TriptychError } from '@app/contracts';
 

@@ -39,7 +39,7 @@ describe('the extra-load budget', () => {
       fc.property(policies, fc.array(fc.boolean(), { minLength: 50, maxLength: 300 }), (policy, steps) => {
         const budget = new ExtraLoadBudget(policy);
         let model = policy.burst;
-        // Spending beyond what calls earned rises by at most the burst between any two moments.
+        // In any interval, the tokens spent exceed the tokens earned by at most the burst.
         let beyond = 0;
         let lowest = 0;
         for (const isCall of steps) {

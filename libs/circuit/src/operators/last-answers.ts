@@ -1,6 +1,6 @@
 /**
- * An LRU cache of the last good result per key, for use as a fallback. It is bounded in size and age. It does not save calls,
- * unless a caller chooses to use `recent`.
+ * An LRU cache of the last good result per key, for use as a fallback. It is bounded in size and age. It does not reduce the
+ * number of calls, unless a caller checks `recent` first.
  */
 import { assert } from '@app/contracts';
 import type { Clock } from '@app/time';

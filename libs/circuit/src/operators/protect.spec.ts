@@ -14,7 +14,10 @@ const LOST = new TriptychError('WIRE_CONNECTION_LOST', 'lost on the way');
 const READ: CallTerms = { idempotent: true, deadlineMs: 300 };
 const shortest: Random = { fraction: () => 0, bytes: (count) => new Uint8Array(count) };
 
-/** A circuit of 100 ms and 4 permits, 2 slots and a queue of 2, a hedge after 30 ms, 3 attempts. */
+/**
+ * The circuit has a 100 ms timeout and 4 permits. The bulkhead has 2 slots and a queue of 2. Calls are hedged after 30 ms, and
+ * get 3 attempts.
+ */
 function scene() {
   const clock = new SimClock();
   const circuit = ownCircuit('films', SMALL_POLICY, clock);

@@ -49,7 +49,10 @@ export class RequestCache<K> {
     this.#forgotten.next();
   }
 
-  /** Ends the request, and tears down calls without subscribers. Nothing else stops such a call if it is endless. */
+  /**
+   * Empties the cache at the end of the request, and tears down calls that have no subscribers. An endless call without
+   * subscribers would otherwise never stop.
+   */
   clear(): void {
     this.#answers.clear();
     this.#forgotten.next();
@@ -88,7 +91,10 @@ export class RequestCache<K> {
   }
 }
 
-/** Evicts a result that did not complete before any subscriber is notified, so that a retry makes a new call. */
+/**
+ * If the call fails or is torn down, evicts its cache entry. This happens before any subscriber is notified, so that a retry
+ * makes a new call.
+ */
 class CachedCall<T> extends ForwardingObserver<T> implements Observer<T> {
   #values = 0;
   #isComplete = false;

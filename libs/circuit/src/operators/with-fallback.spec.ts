@@ -10,7 +10,7 @@ import { withFallback, type Fallback } from './with-fallback.js';
 const OPEN = new TriptychError('CIRCUIT_OPEN', 'open');
 const MISTAKE = new TriptychError('ITEM_NOT_FOUND', 'no such film');
 
-/** Degraded values in brackets. */
+/** Records the served values, with degraded values in parentheses. */
 function served(call: FakeCall, fallback: Fallback<string>): Diary {
   const served$ = call.call$.pipe(withFallback(fallback));
   return new Diary(served$.pipe(map(({ value, degraded }) => (degraded ? `(${value})` : value))));

@@ -1,7 +1,7 @@
 /**
  * Serves a fallback when a call fails: a constant, another call, or the last good result. `Served` shows whether the fallback was
- * used. It does not apply after the first value of a stream, nor to caller mistakes and invariant violations, which it would
- * hide.
+ * used. The fallback is not used once a stream has emitted a value. Nor is it used for caller mistakes and invariant violations,
+ * because it would hide them.
  */
 import { defer, Observable, type OperatorFunction, type Subscriber } from 'rxjs';
 import { Attempt, type AttemptListener } from './attempt.js';

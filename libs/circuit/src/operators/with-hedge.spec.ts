@@ -12,7 +12,7 @@ const plenty = () => new ExtraLoadBudget({ perCall: 1, burst: 1_000 });
 const UNREACHABLE = new TriptychError('WIRE_UNREACHABLE', 'no way there');
 const LOST = new TriptychError('WIRE_CONNECTION_LOST', 'lost on the way');
 
-/** The first subscription goes to `first$`, the second to `second$`, 3 ms later. */
+/** The first attempt subscribes to `first$`. The hedge subscribes to `second$` 3 ms later. */
 function race({ clock }: MarbleHelpers, first$: Observable<string>, second$: Observable<string>, budget = plenty()) {
   const attempts = [first$, second$];
   const call$ = new Observable<string>((subscriber) => attempts.shift()!.subscribe(subscriber));
@@ -201,7 +201,7 @@ describe('hedges of a dependency that is slow for all callers', () => {
               error: () => (received += `error at ${clock.monotonicMs() - begun.at}`),
             });
           clock.advance(30);
-          // Expected from a simple model: the first value of all attempts made, else the last error.
+          // The reference model expects the earliest value from any attempt, or the last error if all attempts fail.
           const ends = races
             .slice(0, begun.attempts)
             .map(({ takesMs, ends: end }, which) => ({ atMs: takesMs + 4 * which, end }));

@@ -22,7 +22,10 @@ export interface HedgePolicy {
   readonly delayMs: number | (() => number);
 }
 
-/** For reads that take a few milliseconds. The delay exceeds nearly all of them, and is well within a 300 ms deadline. */
+/**
+ * For reads that take a few milliseconds. Nearly all such reads finish before this delay, which is still well within a 300 ms
+ * deadline.
+ */
 export const lateHedge: HedgePolicy = Object.freeze({ delayMs: 50 });
 
 export interface HedgePorts {

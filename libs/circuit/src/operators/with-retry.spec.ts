@@ -14,11 +14,11 @@ const ofCode = (code: ErrorCode) => new TriptychError(code, code);
 const UNREACHABLE = ofCode('WIRE_UNREACHABLE');
 const LOST = ofCode('WIRE_CONNECTION_LOST');
 
-/** Always draws the longest wait. */
+/** A random source that always selects the longest delay. */
 const longest: Random = { fraction: () => 1, bytes: (count) => new Uint8Array(count) };
 const plenty = () => new ExtraLoadBudget({ perCall: 1, burst: 1_000 });
 
-/** A source that fails with each of `errors`, one per attempt, then answers. */
+/** A source that fails with each of `errors`, one per attempt, and then succeeds. */
 function failing(...errors: unknown[]) {
   let attempts = 0;
   const call$ = defer(() => (attempts < errors.length ? throwError(() => errors[attempts++]) : of(`answer ${++attempts}`)));

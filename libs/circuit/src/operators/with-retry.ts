@@ -25,7 +25,7 @@ export interface RetryPolicy {
 export const briefRetry: RetryPolicy = Object.freeze({ attemptsMax: 3, backoffMs: 20, backoffMaxMs: 80 });
 
 export interface RetryTerms {
-  /** Whether the call is safe to repeat. Other calls are retried only if they are known to have had no effect. */
+  /** Whether the call is safe to repeat. If false, the call is retried only if it is known to have had no effect. */
   readonly idempotent: boolean;
   /** Monotonic time in ms, or Infinity for no deadline. */
   readonly deadlineMs: number;

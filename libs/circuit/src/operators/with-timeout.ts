@@ -1,4 +1,6 @@
-/** Limits how long a caller waits, without counting against any circuit. It can also wrap a retry, a hedge or a queue. */
+/**
+ * Limits how long a caller waits. The timeout does not count against any circuit, and can also wrap a retry, a hedge or a queue.
+ */
 import { TriptychError, assert } from '@app/contracts';
 import type { Cancel, Clock } from '@app/time';
 import { Observable, type MonoTypeOperatorFunction, type Observer, type Subscriber } from 'rxjs';
@@ -8,7 +10,10 @@ import { ForwardingObserver } from '../forwarding-observer.js';
 export interface TimeoutPolicy {
   /** Counted from subscription, in ms, > 0. */
   readonly timeoutMs: number;
-  /** What must happen in time: completion, or the first value (or completion) of an endless stream. */
+  /**
+   * What must happen in time. With 'end', the source must complete. With 'first-value', which suits endless streams, it must emit
+   * a value or complete.
+   */
   readonly until: 'end' | 'first-value';
 }
 

@@ -1,4 +1,4 @@
-/** A reference model of an admission queue with a fixed limit. It searches all requests for every decision. */
+/** A reference model of an admission queue with a fixed limit. It makes each decision by scanning all requests. */
 import { ADMISSION_PRIORITIES, type AdmissionPolicy, type AdmissionPriority } from '../limiter/admission-queue.js';
 
 interface Visitor {

@@ -19,9 +19,12 @@ import { withDeadline } from '../operators/with-timeout.js';
 import { opossumCircuit } from '../opossum-circuit.js';
 import { ownCircuit } from '../own-circuit.js';
 
-/** CPU microseconds per call (user and system, all threads). The minimum of all rounds excludes unrelated load. */
+/**
+ * CPU microseconds per call (user and system, all threads). Each value is the minimum over all rounds, which filters out
+ * unrelated load.
+ */
 export interface CircuitBenchResult {
-  /** An asynchronous response, as over a network, which sets and clears a timeout. */
+  /** An asynchronous response, as over a network. The circuit has to set and clear a timeout. */
   readonly later: { readonly bare: number; readonly own: number; readonly opossum: number };
   /** A synchronous response, as from a cache. */
   readonly atOnce: { readonly bare: number; readonly own: number; readonly opossum: number };

@@ -1,6 +1,6 @@
 /**
- * A reference model of a circuit. It keeps a list of every call, and computes everything from that list. The test advances its
- * time, which triggers timeouts.
+ * A reference model of a circuit. It keeps a list of every call, and computes everything from that list. Timeouts fire when the
+ * test advances the model's clock.
  */
 import type { CallOutcome } from '../call-outcome.js';
 import type { CircuitPolicy } from '../circuit-policy.js';
@@ -10,7 +10,7 @@ type ModelEnding = 'answer' | 'fail' | 'mistake' | 'leave';
 
 interface ModelCall {
   readonly beganMs: number;
-  /** Index of the period between two transitions in which the call began. */
+  /** Index of the period in which the call began. Every state change starts a new period. */
   readonly period: number;
   valueSeen: boolean;
   judged: { readonly outcome: CallOutcome; readonly atMs: number; readonly period: number } | null;

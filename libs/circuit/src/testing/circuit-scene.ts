@@ -3,7 +3,7 @@ import type { CircuitPolicy } from '../circuit-policy.js';
 import type { Circuit } from '../circuit.js';
 import { Diary, FakeCall } from './fake-call.js';
 
-/** Creates circuits and advances their time. Each state machine has an implementation. */
+/** Creates circuits and advances their clock. There is one implementation for each state machine. */
 export interface CircuitWorld {
   circuit(policy: CircuitPolicy): Circuit;
   advance(durationMs: number): void;

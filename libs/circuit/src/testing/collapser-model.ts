@@ -9,7 +9,7 @@ export interface ModelCaller {
   readonly group: string;
   readonly deadlineMs: number;
   readonly batch: ModelBatch;
-  /** What the caller has received. A caller is waiting while this is empty, unless it has unsubscribed. */
+  /** What the caller has received. A caller is waiting if this is empty and it has not unsubscribed. */
   readonly received: string[];
   left: boolean;
 }

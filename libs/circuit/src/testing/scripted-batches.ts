@@ -1,4 +1,4 @@
-/** A fake dependency for a collapser. The test supplies the results of each batch, by default the latest one. */
+/** A fake dependency for a collapser. The test supplies the results of each batch. Methods act on the latest batch by default. */
 import type { CallContext } from '@app/contracts';
 import { Observable, type Subscriber } from 'rxjs';
 import type { BatchCall, BatchEntry } from '../operators/collapser.js';

@@ -8,7 +8,10 @@ import { recordLastBackup } from '../node/backup/last-backup.js';
 
 export type { MarkedNode };
 
-/** Logs a mark, and emits once it is durable in a closed segment. Unsubscribing only drops the response. */
+/**
+ * Writes a backup mark (core/backup/mark.ts) to the log, and emits once the mark is durable in a closed segment. Unsubscribing
+ * only drops the response.
+ */
 export function answerMark(marked: MarkedNode, mark: Mark): Observable<MarkAnswer> {
   return new Observable((subscriber) => {
     markNode(marked, mark, (answer) => {

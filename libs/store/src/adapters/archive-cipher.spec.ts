@@ -11,7 +11,7 @@ const content = (bytes: number): Buffer =>
     bytes,
   );
 
-/** The published format, read from beginning to end. */
+/** A reference implementation of the published format, which decrypts the file sequentially. */
 function plainly(name: string, bytes: Buffer): Buffer {
   const fileKey = Buffer.from(hkdfSync('sha256', key, bytes.subarray(1, 33), name, 32));
   const parts: Buffer[] = [];

@@ -41,7 +41,10 @@ export class ArchiveCipher {
     return new EncryptedFile(this.fileKey(name, salt), salt, prefix);
   }
 
-  /** Opens a file of `sizeBytes` stored bytes. Throws STORE_RECORD_CORRUPT if it is too short or has a bad header. */
+  /**
+   * Opens an encrypted file whose size on disk is `sizeBytes`. Throws STORE_RECORD_CORRUPT if the file is too short or has a bad
+   * header.
+   */
   open(name: string, sizeBytes: number, read: ReadPart): DecryptedFile {
     const header = read(0, HEADER_BYTES);
     if (header.length < HEADER_BYTES || header[0] !== HEADER_BYTES || sizeBytes < HEADER_BYTES + TAG_BYTES)

@@ -10,14 +10,17 @@ import { openLmdbEngine } from './lmdb-engine.js';
 
 const OWN_FILES = ['LOCK', 'live.table', 'live.table-lock'];
 
-/** A test cannot kill its own process. Instead the next engine opens a copy of the directory as it is then, page cache included. */
+/**
+ * A test cannot kill its own process. To simulate a crash, the next engine opens a copy of the live directory, including data
+ * that is still in the page cache.
+ */
 describeStorageEngine('LMDB on a real disk', (): EngineBench => {
   const root = fs.mkdtempSync(join(tmpdir(), 'triptych-engine-'));
   const opened: StorageEngine[] = [];
   let directory = join(root, '0');
   let copies = 0;
   let disk: FaultDisk;
-  /** The old engine keeps running: if it deletes a file during the copy, the copy is inconsistent and is made again. */
+  /** The old engine keeps running. If it deletes a file during the copy, the copy is inconsistent and is retried. */
   function copy(triesLeft = 20): void {
     const next = join(root, `${++copies}`);
     try {
@@ -37,7 +40,8 @@ describeStorageEngine('LMDB on a real disk', (): EngineBench => {
         clock: systemClock,
         ...owner,
         settings,
-        // `rot` damages the file, so the values that it is given must not stay in the buffer. Shorter ones do.
+        // `rot` corrupts a value in the table file, so the buffer must be too small to hold that value. Shorter values stay
+        // buffered.
         tableBuffer: { mutations: 4, bytes: 12 },
         wrapDisk: (inner) => (disk = new FaultDisk(inner)),
       });

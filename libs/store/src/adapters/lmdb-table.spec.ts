@@ -37,7 +37,7 @@ describe('the LMDB table', () => {
       for (let count = random.below(12); count >= 0; count--) {
         const key = Buffer.alloc(1 + random.below(60), random.below(256));
         key.writeUInt8(random.below(256), random.below(key.length));
-        // Some values fill pages of their own, so that every kind of page is freed and reused.
+        // Some values are large enough to need their own pages, so that every kind of page is freed and reused.
         const size = random.fraction() < 0.02 ? random.below(100_000) : random.below(300);
         const value = random.fraction() < 0.35 ? null : Buffer.alloc(size, random.bytes(8));
         mutations.push({ key, value });
@@ -79,7 +79,7 @@ describe('the LMDB table', () => {
       } else await nextTimers(0);
     }
     await close(table, null);
-    // A read transaction that outlived a write would keep its pages from being used again.
+    // A read transaction that outlived a write would prevent old pages from being reused, and the file would grow.
     expect(fs.statSync(join(directory, 'live.table')).size).toBeLessThan(200_000);
   });
 

@@ -1,7 +1,7 @@
 /**
  * Implements OrderedTable as a single-file LMDB database. The commit log provides durability, so the table is written without
- * syncing, and applying a group is one transaction of a few microseconds. A writable memory map would halve that time, but on a
- * full disk it kills the process with SIGBUS instead of returning an error.
+ * syncing. Each group of log writes is applied in one transaction, which takes a few microseconds. A writable memory map would
+ * halve that time, but on a full disk it kills the process with SIGBUS instead of returning an error.
  *
  * Reads return views of LMDB's buffers. Copying each key and value would make scans five times slower.
  */
@@ -29,7 +29,8 @@ export class LmdbTables implements TableFiles {
   }
 
   create(): OrderedTable {
-    // Check before deleting: if the table is too large for the map, recovery would only rebuild it and then fail.
+    // Check the size before deleting the table. If the table is too large for the memory map, recovery would rebuild it only to
+    // fail afterwards.
     new MapSize().checkRoomFor(this.#path);
     fs.rmSync(this.#path, { force: true });
     fs.rmSync(`${this.#path}-lock`, { force: true });
@@ -51,7 +52,7 @@ class LmdbTable implements OrderedTable {
   readonly #database: RootDatabase<Uint8Array, Uint8Array>;
   /**
    * Read transaction shared by all lookups until the next write. Without it, lmdb starts a transaction for the first lookup in
-   * each millisecond, and sets a timer that wakes the process to end it.
+   * each millisecond, and then wakes the process with a timer to end that transaction.
    */
   #reading: { readonly transaction: Transaction } | null = null;
 
@@ -133,7 +134,10 @@ class LmdbTable implements OrderedTable {
   }
 }
 
-/** Returns a view that is valid until the next read. lmdb passes a `length` in scans, but its options in lookups. */
+/**
+ * Returns a view that is valid until the next read. In scans, lmdb passes the length as the second argument. In lookups, it
+ * passes its options object instead.
+ */
 function decode(bytes: Uint8Array, length: unknown): Uint8Array {
   return new Uint8Array(bytes.buffer, bytes.byteOffset, typeof length === 'number' ? length : bytes.length);
 }

@@ -51,7 +51,7 @@ export class NodeDisk implements Disk {
     this.#hasDurableWrites = platform !== 'darwin';
     const made = fs.mkdirSync(directory, { recursive: true, mode: 0o700 });
     this.#lock = lockDirectory(directory);
-    // Sync the parent of each new directory, or a power loss could drop its entry.
+    // Sync the parent of each new directory. Otherwise, the new directory could disappear after a power loss.
     if (made !== undefined)
       for (let path = directory; path.length >= made.length; path = join(path, '..')) syncPath(join(path, '..'));
   }
@@ -97,7 +97,8 @@ export class NodeDisk implements Disk {
 
   /**
    * Returns the inode and creation time of the lock file, which is never modified. The device number is omitted because it can
-   * change on reboot: every node could then mistake its disk for a copy, and no replica would be able to vote.
+   * change on reboot. If it were included, every node could mistake its disk for a copy after a reboot, and no replica would be
+   * able to vote.
    */
   fingerprint(): string {
     const { ino, birthtimeMs } = fs.statSync(this.#path(LOCK_FILE));

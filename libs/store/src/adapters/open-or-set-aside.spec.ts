@@ -30,7 +30,7 @@ async function written(): Promise<void> {
   await closed(engine);
 }
 
-/** Flips a bit in the middle of the log, and removes the marker of the clean stop. */
+/** Flips a bit in the middle of the log, and removes the clean shutdown marker. */
 function damage(): void {
   const log = path.join(directory, 'log-0000000000000001');
   const bytes = readFileSync(log);
@@ -40,7 +40,7 @@ function damage(): void {
   writeFileSync(identity, readFileSync(identity, 'utf8').replace(/"cleanStopLsn":\d+/, '"cleanStopLsn":null'));
 }
 
-/** Renaming these fails, as it does for a mount point. */
+/** Makes renaming fail for the selected paths, as it does for a mount point. */
 function refuseToRename(isRefused: (name: string) => boolean): void {
   const { renameSync } = fs;
   vi.spyOn(fs, 'renameSync').mockImplementation((from, to) => {

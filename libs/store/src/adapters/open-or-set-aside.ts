@@ -1,15 +1,16 @@
 /**
  * Opens a node's data directory. If the directory is unreadable or damaged beyond recovery, it is set aside and the node starts
- * with an empty one. The cluster treats this as a lost disk and rebuilds it from the other replicas (slot-sync.ts). Failing to
- * start would instead keep the node down until an operator intervened.
+ * with an empty one. The cluster treats this as a lost disk and rebuilds the data from the other replicas (slot-sync.ts). Failing
+ * to start would instead keep the node down until an operator intervened.
  *
  * The old directory is never deleted: `data` is renamed to `data.set-aside-1`. If it is a mount point or its parent is read-only,
  * its files are moved to `data/set-aside-1` instead.
  *
  * Starting empty must not hide a mistake that an operator can correct. Startup therefore still fails if the directory belongs to
- * another node or cluster, has a newer format or is in use, if permissions are missing, or if the disk is full. Crashes during
- * opening are not a reason to set a directory aside either: all nodes recover at once after a power failure, and a supervisor
- * with a short timeout could make the whole cluster start empty.
+ * another node or cluster, has a newer format or is in use. It also fails if permissions are missing or the disk is full.
+ *
+ * A crash during opening does not cause the directory to be set aside either. After a power failure, all nodes recover at once,
+ * and a supervisor with a short timeout could kill them during recovery. The whole cluster would then start empty.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -26,7 +27,10 @@ export interface SetAside {
   readonly reason: string;
 }
 
-/** @throws the errors of `openLmdbEngine`, except those that set the directory aside; STORE_FAILED if it cannot be moved */
+/**
+ * @throws the errors of `openLmdbEngine`, except those that cause the directory to be set aside
+ * @throws TriptychError STORE_FAILED if the directory cannot be moved
+ */
 export function openOrSetAside(options: LmdbEngineOptions): OpenedEngine & { readonly setAside: SetAside | null } {
   const { directory } = options;
   try {
@@ -71,9 +75,11 @@ function moveAside(directory: string): string {
 }
 
 /**
- * Moves a directory's files into a new subdirectory, holding the lock so that no process opens a partial set. Existing
- * subdirectories (`lost+found`, data set aside earlier) stay in place. The identity file is moved first, durably: after an
- * interruption, the next start sets aside a log without an identity file, but would accept an identity file without its log.
+ * Moves a directory's files into a new subdirectory. Holds the lock meanwhile, so that no process opens a partial set of files.
+ * Existing subdirectories (`lost+found`, data set aside earlier) stay in place.
+ *
+ * The identity file is moved first, durably, in case the move is interrupted. If the next start finds a log without an identity
+ * file, it sets the log aside. If it found an identity file without its log, it would wrongly accept the directory.
  */
 function moveFiles(directory: string, aside: string): string {
   const lock = lockDirectory(directory);

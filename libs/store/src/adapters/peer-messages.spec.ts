@@ -7,7 +7,7 @@ import { decodePeerReply, decodePeerRequest, encodePeerReply, encodePeerRequest 
 import { codeOf } from '../testing/code-of.js';
 import { unknownFields, withOrWithoutFields } from '../testing/unknown-fields.js';
 
-/** One arbitrary for each field, so that a new field does not compile until it is covered here. */
+/** Requires a fast-check arbitrary for every field, so that adding a field causes a compile error until it is covered here. */
 const messageOf = <Message>(fields: { [Field in keyof AllFields<Message>]: fc.Arbitrary<Message[Field]> }) =>
   fc.record(fields) as unknown as fc.Arbitrary<Message>;
 

@@ -1,6 +1,6 @@
 /**
- * Incrementally backs up a running node over the network, and verifies every copy. It reconnects if the connection is lost, and a
- * run that follows an interrupted one skips the files that were already copied.
+ * Incrementally backs up a running node over the network, and verifies every copy. It reconnects if the connection is lost. If a
+ * run is interrupted, the next run skips the files that were already copied.
  */
 import { createHash } from 'node:crypto';
 import { setImmediate as nextTurn, setTimeout as delay } from 'node:timers/promises';
@@ -30,9 +30,12 @@ const LOST_TIMEOUT_MS = 30_000;
 const RETRY_MS = 500;
 /** Number of chunk requests in flight, enough to hide the latency of a distant node. */
 const PIECES_AHEAD = 4;
-/** Keepalive interval while the run copies other nodes. A node releases its files after five idle minutes (served-backups.ts). */
+/**
+ * Interval between keepalives to this node while the run is copying other nodes. A node releases its files after five idle
+ * minutes (served-backups.ts).
+ */
 const SIGN_OF_LIFE_MS = 60_000;
-/** Longest time that verification may block the event loop, so that the connection stays alive. */
+/** How long verification may block the event loop at a time. The limit keeps the connection alive. */
 const TURN_MS = 50;
 
 export interface RemoteNodeOptions {
@@ -91,7 +94,10 @@ export class RemoteNode {
     }
   }
 
-  /** Returns the node's standing, or null if its release is too old to report one. Rejects with a TriptychError. */
+  /**
+   * Returns the state that determines whether this node's copy counts towards a restore point, or null if the node's release is
+   * too old to report it. Rejects with a TriptychError.
+   */
   standing(): Promise<BackupStanding | null> {
     return this.#ask<BackupStanding>({ kind: 'standing', run: this.options.run }).catch(nullIfUnknown);
   }

@@ -1,7 +1,7 @@
 /**
- * Finds the items that were written after one restore point and removed before a later one. Neither state contains these items,
- * so the logs are searched. The causal contexts of the two states, not timestamps, determine whether a version was written in
- * between.
+ * Finds the items that were written after one restore point and removed before a later one. Neither restored state contains these
+ * items, so the logs are searched. To decide whether a version was written between the two points, the search uses the causal
+ * contexts of the two states instead of timestamps.
  */
 import type { Item, RowKey } from '@app/contracts';
 import { sameDot } from '../core/causality/dot.js';

@@ -1,7 +1,7 @@
 /**
  * Restores the data directory of one node of a new cluster, on that node's machine. All work happens in the subdirectory
- * `restoring`, so the data directory may be a mount point. A node does not start until the restore is complete. Repeating an
- * interrupted restore starts it from scratch.
+ * `restoring`, so the data directory may be a mount point. A node does not start until the restore is complete. If a restore is
+ * interrupted, the next attempt starts from scratch.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -32,7 +32,7 @@ export async function restoreDirectory({ directory, member, chainsIn, ...options
   const work = path.join(directory, RESTORING);
   const restored = path.join(work, 'data');
   try {
-    // Remove `restoring` last. Without it, a node could mistake the leftovers for an empty data directory.
+    // Remove `restoring` last. Once it is gone, a node could mistake any remaining leftovers for an empty data directory.
     for (const name of leftOver) if (name !== RESTORING) fs.rmSync(path.join(directory, name), { recursive: true });
     fs.rmSync(restored, { recursive: true, force: true });
     fs.mkdirSync(work, { recursive: true, mode: 0o700 });

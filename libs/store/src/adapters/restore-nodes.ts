@@ -1,6 +1,6 @@
 /**
  * Fills the data directories of a new cluster from a backup, before any node starts. Each node receives the rows that it will
- * replicate, merged from all archived nodes, so the new cluster may have different zones and nodes.
+ * replicate, merged from all archived nodes. The new cluster can therefore have different zones and nodes than the old one.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -26,7 +26,7 @@ import { LmdbTables } from './lmdb-table.js';
 import { writeRestorePoint } from './restore-point-file.js';
 import { zstdCompressor } from './zstd-compressor.js';
 
-/** The backup of one node. */
+/** The backup of one node, called a chain: a sequence of checkpoint and log files. */
 export interface ArchivedChain {
   readonly folder: string;
   /** Null or absent if the files are not encrypted. */
@@ -47,7 +47,10 @@ export interface MergeOptions {
   readonly scratch: string;
   /** Called after each archived node has been merged. */
   readonly onMerged?: (chain: ArchivedChain, counts: MergeCounts) => void;
-  /** Called before a damaged chain is skipped. Must throw if the other chains may lack its rows. The default throws. */
+  /**
+   * Called before a damaged chain is skipped. Must throw if the damaged chain may hold rows that the other chains lack. The
+   * default always throws.
+   */
   readonly onDamaged?: (chain: ArchivedChain, damage: Error) => void;
 }
 
@@ -57,7 +60,9 @@ export interface RestoreOptions extends MergeOptions {
   readonly tables: readonly TableSchema[];
   /** Identifies the backup and the point in time. Nodes with different restore points reject each other. */
   readonly restorePoint?: string;
-  /** All members of the new cluster, for when some are restored on other machines. Defaults to the members in `nodes`. */
+  /**
+   * All members of the new cluster. Needed if some of them are restored on other machines. Defaults to the members in `nodes`.
+   */
   readonly members?: readonly RingMember[];
   /** The nodes to restore, each with a new, empty data directory. */
   readonly nodes: readonly { readonly member: RingMember; readonly directory: string }[];

@@ -19,7 +19,10 @@ import { listSegments } from '../node/storage/log-recovery.js';
 import { answerCompleted, answerMark, type MarkedNode } from './answer-mark.js';
 import { HeldFiles } from './held-files.js';
 
-/** Idle time after which a run's files are released. It is long because the run may be verifying a large copy. */
+/**
+ * Idle time after which a run's files are released. The timeout is long because the backup process may be busy verifying a large
+ * copy.
+ */
 const SILENCE_LIMIT_MS = 5 * 60_000;
 /** Limit on concurrent runs. Each run holds deleted files open, which uses disk space. */
 const RUNS_MAX = 4;

@@ -1,7 +1,10 @@
 /**
- * The formats on disk. test/golden/storage has data directories as a kill left them, each with a checkpoint and a log after it. v1 has a
- * checkpoint of version 1, the others of version 2; the directory's format is 2 in v3 and 3 in v4. Every supported version must open.
- * Changed bytes need a new version. TRIPTYCH_WRITE_GOLDEN=1 rewrites the newest.
+ * Tests the on-disk formats. test/golden/storage contains the data directories of killed processes, each with a checkpoint and
+ * the log that follows it. The checkpoint has version 1 in v1, and version 2 in the other directories. The directory format is 2
+ * in v3, and 3 in v4.
+ *
+ * Every supported version must open, and any change to the bytes requires a new version. Set TRIPTYCH_WRITE_GOLDEN=1 to rewrite
+ * the newest directory.
  */
 import fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -69,7 +72,7 @@ describe('the formats on disk', () => {
     const directory = join(scratch, version);
     fs.cpSync(join(GOLDEN, version), directory, { recursive: true });
     const { engine, recovery } = open(directory);
-    // Opening upgrades the directory to format 3, because older programs cannot read what is written from now on.
+    // Opening upgrades the directory to format 3, because older releases cannot read what is written from now on.
     expect(JSON.parse(fs.readFileSync(join(directory, 'identity.json'), 'utf8'))).toMatchObject({ format: 3 });
     expect(recovery).toEqual({
       isNew: false,
@@ -93,7 +96,7 @@ describe('the formats on disk', () => {
 
   it('have not changed: a log of the same batches has the same bytes', () => {
     const groups = BATCHES.map((batch, index) => groupOf(index + 1, batch));
-    // A segment ends where a checkpoint begins.
+    // Starting a checkpoint ends the current log segment.
     const segments = {
       'log-0000000000000001': [encodeFileHeader('log', 1), ...groups.slice(0, 3)],
       'log-0000000000000004': [encodeFileHeader('log', 4), ...groups.slice(3)],
@@ -103,7 +106,7 @@ describe('the formats on disk', () => {
   });
 
   it('have not changed: a checkpoint of the same batches has the same bytes, apart from compression', () => {
-    // Versions of Zstandard compress differently, so this compressor leaves the bytes as they are.
+    // Compressed output differs between Zstandard versions, so this compressor leaves the bytes unchanged.
     const compressor = { compress: (bytes: Uint8Array) => Uint8Array.from(bytes), expand: (bytes: Uint8Array) => bytes };
     const clock = new SimClock(WALL_MS);
     const disk = new SimDisk(clock, new SeededRandom(1)).mount();

@@ -91,7 +91,10 @@ export class WirePeerTransport implements PeerTransport {
 }
 
 class ReplySink implements CallSink {
-  /** True during `begin`. A disconnected client fails synchronously, but the port guarantees that calls settle asynchronously. */
+  /**
+   * True during `begin`. A disconnected client fails synchronously, but PeerTransport guarantees that calls settle
+   * asynchronously. Errors are therefore deferred while this is true.
+   */
   isStarting = true;
 
   constructor(

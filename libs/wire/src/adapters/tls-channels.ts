@@ -26,7 +26,7 @@ export class TlsChannel extends TcpChannel {
     socket.once('connect', () => (this.hasBegunTls = true));
   }
 
-  /** Undefined if the cluster's CA did not sign the certificate, which is accepted only when TLS is optional. */
+  /** Undefined if the cluster's CA did not sign the peer's certificate. Such a peer is accepted only when TLS is optional. */
   get certificate(): PeerCertificate | undefined {
     if (!this.#tls.authorized) return undefined;
     const shown = this.shown();
@@ -56,7 +56,9 @@ abstract class Delegating implements ByteChannel {
   }
 }
 
-/** An incoming connection that is waiting for its first byte or its TLS handshake. The session's HELLO timeout covers both. */
+/**
+ * An incoming connection that is waiting for its first byte or its TLS handshake. The session's HELLO timeout limits both waits.
+ */
 export class ArrivingChannel extends Delegating {
   protected channel: ByteChannel | null = null;
   failure: Error | undefined;

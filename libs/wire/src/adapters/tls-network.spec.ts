@@ -96,7 +96,7 @@ describe('with TLS required', () => {
   it('a certificate of another authority is refused, at either end', async () => {
     const { port, reports } = await serverOn(networkOf(B1));
     await expect(echo(clientOn(networkOf(A1, { from: theirs }), port))).rejects.toMatchObject({ code: 'WIRE_UNREACHABLE' });
-    // Perhaps several: the client tries again, at times at once.
+    // There may be several reports, because the client retries, sometimes immediately.
     await vi.waitUntil(() => reports.length > 0, soon);
   });
 
@@ -149,7 +149,7 @@ describe('with TLS required', () => {
 });
 
 describe('a failed handshake is reported at both ends', () => {
-  /** Trusts the authority of the server, but is not trusted by it. */
+  /** A client that trusts the server's CA, but whose certificate the server does not trust. */
   const untrusted = (): TlsNetwork => {
     const directory = path.join(theirs.directory, 'store', 'untrusted');
     cpSync(theirs.of(A1), directory, { recursive: true });

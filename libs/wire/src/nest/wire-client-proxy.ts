@@ -1,4 +1,7 @@
-/** A Nest ClientProxy: `send(pattern, new WireRecord(payload, context))`. Calls through `unwrap()` cost half as much. */
+/**
+ * A Nest ClientProxy for the wire protocol. Use it as `send(pattern, new WireRecord(payload, context))`. Calling the WireClient
+ * that `unwrap()` returns costs half as much.
+ */
 import type { CallContext } from '@app/contracts';
 import { ClientProxy, type ReadPacket, type WritePacket } from '@nestjs/microservices';
 import { filter, firstValueFrom, ignoreElements, lastValueFrom } from 'rxjs';

@@ -16,7 +16,10 @@ export interface WireTransportOptions extends WireServerOptions {
   readonly drainGraceMs: number;
 }
 
-/** Passes the caller's subscriber to `send` on the response function, which Nest's hooks forward unchanged. */
+/**
+ * A response function with the caller's subscriber attached. Nest's hooks forward the function unchanged, so `send` can read the
+ * subscriber from it.
+ */
 interface Respond {
   (packet: WritePacket): void;
   readonly subscriber: Subscriber<unknown>;
